@@ -1,6 +1,6 @@
 """Decides whether the nodes of a cluster have converged, and which nodes are lagging.
 
-Waits during a run and checks after it both use these functions on a `ClusterState`.
+A drill uses these functions to wait for convergence, and checks use them afterwards.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ V = TypeVar("V")
 
 
 class Disagreement(Record, frozen=True):
-    """A reason why the cluster has not converged.
+    """One reason why the nodes have not converged, such as different leaders or a lagging replica.
 
     ``nodes`` are the nodes responsible, if known. The problem began no later than ``since``.
     """
@@ -58,7 +58,7 @@ def disagreement(
     now: float | None = None,
     settles: float = SETTLES,
 ) -> str | None:
-    """Return all `disagreements` as one message, or None if the nodes have converged."""
+    """Return one message with every reason why the nodes have not converged, or None if they have."""
     problems = disagreements(cluster_state, nodes=nodes, now=now, settles=settles)
     return "; ".join(problem.text for problem in problems) or None
 
@@ -79,8 +79,7 @@ def disagreements(
     - have applied every entry that some node applied more than ``settles`` seconds ago.
 
     Entries that existed when a node was first observed are of unknown age, so they get no such
-    grace
-    period. ``nodes`` defaults to all nodes that are not known to be down.
+    grace period. ``nodes`` defaults to all nodes that are not known to be down.
     """
     if nodes is None:
         down = cluster_state.nodes_in_state(ProcessState.DOWN, now=now)
@@ -107,7 +106,7 @@ def disagreements(
 def _unseen(
     cluster_state: ClusterState, group: str, nodes: Sequence[str]
 ) -> Iterator[Disagreement]:
-    """Yield each node that does not yet see some follower as a failover candidate."""
+    """Yield a `Disagreement` for each node that omits a follower from its failover candidates."""
     for name in nodes:
         observation = cluster_state.node(name).groups.get(group)
         if observation is None or observation.status.sees is None:
@@ -118,7 +117,7 @@ def _unseen(
 
 
 def lag(cluster_state: ClusterState, nodes: Iterable[str]) -> str | None:
-    """Describe the replication lag if it is the only obstacle to convergence, else return None.
+    """Return a message on lagging replicas if the nodes agree on everything else, or else None.
 
     Lag is often brief, so check again before reporting it as a problem.
     """
@@ -267,7 +266,10 @@ def _follows(status: GroupStatus, leader: Leader) -> bool:
 
 
 def _awaits_resync(cluster_state: ClusterState, node: str, group: str) -> bool:
-    """Return whether a node still has an earlier leader's history and has yet to resynchronise."""
+    """Return whether a replica has yet to resynchronise with the current leader.
+
+    That is the case if it reports a different replication history ID than the leader.
+    """
     leader, status = cluster_state.leader(group), cluster_state.status(node, group)
     led = cluster_state.status(leader.node, group) if leader else None
     if led is None or status is None or not (led.history and status.history):
@@ -278,7 +280,11 @@ def _awaits_resync(cluster_state: ClusterState, node: str, group: str) -> bool:
 def _overdue(
     observation: Observation, due: Mark | None, now: float, settles: float
 ) -> Iterator[tuple[str, float]]:
-    """Yield a message if a node is overdue in applying entries, with the time since when."""
+    """Yield (message, since when) if a node is taking too long to apply log entries.
+
+    ``due`` is the index that every node should have applied by now. A leader is also overdue if it
+    has unapplied entries and has made no progress for ``settles`` seconds.
+    """
     applied, last = observation.status.last_applied, observation.status.last_log or 0
     have = "has not reported applying any" if applied is None else f"has applied {applied}"
     if due and (applied or 0) < due.index:
@@ -311,7 +317,7 @@ def minority(views: Mapping[str, V]) -> tuple[str, ...]:
 
 
 def describe_views(views: Mapping[str, V], describe: Callable[[V], str]) -> str:
-    """Describe the value that each node reports, grouping equal values, with the minority first."""
+    """Return text such as "n3 sees X, n1 and n2 see Y", with the minority's value first."""
     odd = minority(views)
     seen: dict[str, list[str]] = {}
     for name in (*odd, *(name for name in views if name not in odd)):
@@ -358,7 +364,10 @@ def watermarks(cluster_state: ClusterState, now: float | None = None) -> dict[st
 def behind(
     cluster_state: ClusterState, marks: Mapping[str, int], nodes: Iterable[str]
 ) -> dict[str, str]:
-    """Return the nodes that have not reached the indexes in ``marks``, each with a description."""
+    """Return the nodes that have not yet applied each Raft group's target index in ``marks``.
+
+    Each node maps to a text that states how far it has got.
+    """
     lagging: dict[str, str] = {}
     for name in sorted(nodes):
         shortfalls = []
@@ -379,10 +388,8 @@ def awaits_quorum(cluster_state: ClusterState, node: str, launched: Collection[s
     """Return whether a node is waiting for a quorum because too few of its voters are running.
 
     After a full shutdown, the first node cannot become ready until a second one starts, so the
-    caller
-    must not wait for it. ``launched`` lists the nodes that were started but are not ready yet. It
-    is
-    needed for products whose nodes do not respond without a quorum.
+    caller must not wait for it. ``launched`` lists the nodes that were started but are not ready
+    yet. It is needed for products whose nodes do not respond without a quorum.
     """
     live = set(cluster_state.live())
     if node not in live:

@@ -1,7 +1,7 @@
 """`ClusterState`, an immutable snapshot of the cluster derived from the journal's events.
 
-Waits, the quorum guard and the checks all derive it with the same function, `fold.advance`. A
-verdict is therefore based on the same state that the running drill saw.
+The running drill and the checks that judge it afterwards derive it with the same function,
+`fold.advance`. A verdict is therefore based on the same state that the running drill saw.
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ class Observation(Record, frozen=True, gc=False):
 
     Attributes:
         status: The reported status.
-        since: With ``t``, bounds the last change of term, role, leader or voters to ``(since, t]``.
+        since: The last change of term, role, leader or voters happened after this time.
         t: When that change was observed.
         seen: When the status was last recorded.
         moved: When the node last applied an entry or had applied its whole log. It is minus
@@ -123,7 +123,10 @@ class NodeState(Record, frozen=True):
     """The product version that the node reports."""
 
     def process_state(self, now: float, silence: float) -> ProcessState:
-        """Return the node's state at ``now``, which is UNKNOWN after ``silence`` s of failed polls."""
+        """Return whether the node's process is alive, stopping, down or unknown at time ``now``.
+
+        The state is unknown once status polls have failed for more than ``silence`` seconds.
+        """
         if self.process is ProcessState.DOWN:
             return ProcessState.DOWN
         if self.heard is None or now - self.heard > _STALE:
@@ -180,14 +183,14 @@ class ClusterState(Record, frozen=True):
     def groups(self) -> tuple[str, ...]:
         """The sorted names of the Raft groups that nodes have reported since the last data reset.
 
-        Until a node reports any, these are the default Raft groups of the adapter.
+        Until a node reports any, these are the default Raft groups of the product.
         """
         shown = set(self.terms).union(*(node.groups for node in self.nodes.values()))
         return tuple(sorted(shown or (self.cluster.groups if self.cluster else ())))
 
     @property
     def silence(self) -> float:
-        """Seconds of failed polls after which a node's state is unknown."""
+        """For how many seconds status polls have to fail before a node's state counts as unknown."""
         period = self.cluster.poll_period if self.cluster else 0.0
         return max(_SILENT_PERIODS * period, _SILENT_AT_LEAST)
 
@@ -198,7 +201,7 @@ class ClusterState(Record, frozen=True):
 
     @property
     def leaderless(self) -> bool:
-        """Whether the nodes report the roles of a leaderless system, where all nodes accept writes."""
+        """Whether the cluster is a multi-primary system without a leader, judging by the nodes' roles."""
         observations = (
             observation for node in self.nodes.values() for observation in node.groups.values()
         )
@@ -242,7 +245,7 @@ class ClusterState(Record, frozen=True):
         return {name: status for name, status in shown.items() if status is not None}
 
     def vote(self, node: str, term: int) -> tuple[int, int, str]:
-        """Return the sort key of a node's leadership in a term. See `ClusterDescribed.vote`."""
+        """Return a key that orders leaders by recency: the term and, in some products, the node ID."""
         return self.cluster.vote(node, term) if self.cluster else (term, 0, "")
 
     def claimant(self, group: str, now: float | None = None) -> Leader | None:
@@ -261,14 +264,12 @@ class ClusterState(Record, frozen=True):
         """Return the confirmed leader of a Raft group, or None.
 
         A leader is confirmed if it reports being leader and a majority of the responding voters
-        follow
-        it. A dead leader does not count, even though its followers report it until the next
+        follow it. A dead leader does not count, even though its followers report it until the next
         election.
 
-        If a coordinator elects the leader, the leader's own report suffices, because the other
-        nodes may
-        not know of it yet. In a leaderless system, a node that accepts writes is returned with term
-        0.
+        If an external service (such as etcd or Sentinel) elects the leader, the leader's own report
+        suffices, because the other nodes may not know of it yet. In a leaderless system, a node
+        that accepts writes is returned with term 0.
         """
         leader, views = self.claimant(group, now), self.views(group, now)
         if leader is None:
@@ -283,7 +284,7 @@ class ClusterState(Record, frozen=True):
         return leader if live and len(naming) >= majority(len(live)) else None
 
     def leaders(self, now: float | None = None) -> dict[str, str]:
-        """Return the name of the confirmed leader of each Raft group that has one."""
+        """Return each Raft group's leader by name, omitting groups without a confirmed `leader`."""
         by_group = {group: self.leader(group, now) for group in self.groups}
         return {group: leader.node for group, leader in by_group.items() if leader}
 
@@ -309,10 +310,10 @@ class ClusterState(Record, frozen=True):
         return shown.pop() if len(shown) == 1 else None
 
     def member_state(self, node: str, now: float | None = None) -> MemberState | None:
-        """Return whether a node is a voter, a learner or absent, according to the leaders.
+        """Return whether a node is a voter, a learner or not a member, according to the leaders.
 
-        Returns None if a Raft group has no leader or is in joint consensus, or if the Raft groups
-        differ.
+        Returns None if a Raft group has no leader or is in joint consensus, or if the node's
+        membership differs between Raft groups.
         """
         states = set()
         for group in self.groups:

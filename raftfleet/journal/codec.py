@@ -92,12 +92,18 @@ def decode(raw: bytes) -> Event:
 
 
 def decode_lines(raw: bytes) -> list[Event]:
-    """Decode many lines quickly. On `msgspec.MsgspecError`, fall back to `decode` for each line."""
+    """Decode many journal lines at once, which is faster than decoding each line.
+
+    Raises `msgspec.MsgspecError` if any line is damaged or unusual. The caller should then call
+    `decode` for each line.
+    """
     return _decoder().decode_lines(raw)
 
 
 def skim(raw: bytes) -> list[Event | Stamps]:
-    """Decode lines like `decode_lines`, but reduce `TRAFFIC` events to their `Stamps`.
+    """Decode journal lines, keeping only the sequence number and time of high-volume events.
+
+    The high-volume events are status polls, writes and reads.
 
     The JSON syntax of those lines is still checked.
     """
@@ -105,7 +111,7 @@ def skim(raw: bytes) -> list[Event | Stamps]:
 
 
 def _decode_loosely(raw: bytes) -> Event:
-    """Decode a line that the strict decoder rejects: an unknown kind or an open interval."""
+    """Decode an event that has an unknown kind, or an interval whose upper bound is null."""
     fields = msgspec.json.decode(raw)
     kind = fields.pop("event", None) if isinstance(fields, dict) else None
     if not isinstance(kind, str):

@@ -1,4 +1,4 @@
-"""Compresses the large files of a run directory, to keep a long series of runs small."""
+"""Compresses the large files of a run directory, so that many repeated runs need little space."""
 
 from __future__ import annotations
 

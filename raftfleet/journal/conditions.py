@@ -44,12 +44,11 @@ CONDITIONS: Final = (
 
 
 class Condition:
-    """Tracks which nodes meet a trigger condition, over successive cluster states.
+    """Determines which nodes meet the condition on which a fault waits, such as "rejoining".
 
-    Create it when the wait begins. A node is "newly elected" if it is leader in a term in which it
-    was
-    not leader at that time. A node is "rejoining" from its start until it is ready and has applied
-    everything that the leaders had applied when it started.
+    Create it when the fault begins to wait. A node is "newly elected" if it has become leader since
+    then. A node is "rejoining" from its start until it is ready and has applied everything that the
+    leaders had applied when it started.
     """
 
     def __init__(self, name: str, cluster_state: ClusterState) -> None:
@@ -75,9 +74,10 @@ class Condition:
         }
 
     def came_to(self, cluster_state: ClusterState) -> dict[str, Interval]:
-        """Return the nodes that meet the condition now or have met it since the wait began.
+        """Return the nodes that have met the condition at any time since the fault began to wait.
 
-        The start and end lines of a short activity can arrive in the same read of the log.
+        This includes nodes on which it is already over, because a short snapshot can start and end
+        between two reads of the log. Each node maps to the time at which the condition began.
         """
         came = {
             name: activity.at

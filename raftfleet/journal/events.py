@@ -2,9 +2,8 @@
 
 A journal has one JSON object per line. The key ``event`` holds the kind of event, which is the
 ``tag`` of a class below. The other keys are the fields of that class and of `Event`. A field that
-has
-its default value is omitted. A reader ignores unknown fields, and keeps an event of an unknown kind
-as an `UnknownEvent`.
+has its default value is omitted. A reader ignores unknown fields, and keeps an event of an unknown
+kind as an `UnknownEvent`.
 
 Unless stated otherwise, times are seconds on the monotonic clock of the controller (the machine
 that runs raftfleet), and durations are seconds. A change detected by polling happened in the
@@ -127,8 +126,7 @@ class Event(
     """The base class of all events, with the fields that they share.
 
     Garbage collector tracking is off, because a journal can have millions of events and they form
-    no
-    reference cycles.
+    no reference cycles.
 
     Attributes:
         seq: The position in the journal, starting at 1. The `Recorder` assigns it.
@@ -223,8 +221,7 @@ class PlayStarted(Event, frozen=True, kw_only=True, tag="play.started"):
     """A play started on ``hosts``.
 
     ``unmatched`` lists the parts of its host pattern that matched no host. ``check`` is true in
-    check
-    mode.
+    check mode.
     """
 
     play: str
@@ -297,7 +294,8 @@ class TaskResult(Event, frozen=True, kw_only=True, tag="task.result"):
         rescued: Whether a `rescue` section handled a failure.
         delegated: The hosts that the task acted on instead of ``host``, separated by commas.
         quiet: Whether the result is too unimportant to display.
-        timed_out: Whether the task waited for something in vain, without counting as failed.
+        timed_out: Whether the task gave up waiting for a condition, which did not count as a
+            failure.
     """
 
     task: int
@@ -317,7 +315,10 @@ class TaskResult(Event, frozen=True, kw_only=True, tag="task.result"):
 
 
 class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"):
-    """Describes the cluster under test, so that checks can run without the product's adapter."""
+    """The product, nodes, timeouts and log rules of the cluster under test.
+
+    They are recorded so that a journal can be judged without any product-specific code.
+    """
 
     system: str
     nodes: tuple[NodeIdentity, ...]
@@ -379,11 +380,10 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
         return f"{partly}simulated {product}"
 
     def vote(self, node: str, term: int) -> tuple[int, int, str]:
-        """Return a sort key for a node's leadership in a term, according to ``vote_order``.
+        """Return a key that orders leaders by recency: the term and, in some products, the node ID.
 
         A leader with a greater key supersedes one with a smaller key. Only one node may be leader
-        for
-        any given key.
+        for any given key.
         """
         if self.vote_order is VoteOrder.TERM:
             return (term, 0, "")
@@ -398,7 +398,7 @@ class ClusterGeneration(Event, frozen=True, kw_only=True, tag="cluster.generatio
 
 
 class WaitBegan(Event, frozen=True, kw_only=True, tag="cluster.wait_began"):
-    """A wait for the condition ``what`` began, and will last at most ``timeout`` seconds.
+    """raftfleet began to wait for the condition ``what``, for at most ``timeout`` seconds.
 
     ``wait`` is a number that links this event to its `WaitEnded`.
     """
@@ -409,7 +409,10 @@ class WaitBegan(Event, frozen=True, kw_only=True, tag="cluster.wait_began"):
 
 
 class WaitEnded(Event, frozen=True, kw_only=True, tag="cluster.wait_ended"):
-    """A wait ended. If its condition was not ``met``, ``last_seen`` describes the last state."""
+    """raftfleet stopped waiting for a condition.
+
+    If the condition was not ``met``, ``last_seen`` describes the state that was last observed.
+    """
 
     wait: int
     met: bool
@@ -417,14 +420,17 @@ class WaitEnded(Event, frozen=True, kw_only=True, tag="cluster.wait_ended"):
 
 
 class SettingsDiffer(Event, frozen=True, kw_only=True, tag="cluster.settings_differ"):
-    """These nodes run with settings that differ from the inventory, and keep them on a restart."""
+    """The running ``nodes`` have settings that differ from those in the inventory.
+
+    A restart by raftfleet keeps the running settings. ``text`` describes the difference.
+    """
 
     nodes: tuple[str, ...]
     text: str
 
 
 class NodeDeployed(Event, frozen=True, kw_only=True, tag="node.deployed"):
-    """The binary at ``path`` on a node's host has the SHA-256 ``digest``."""
+    """A node's binary is deployed at ``path`` on its host, and has the SHA-256 hash ``digest``."""
 
     node: str
     path: str
@@ -456,7 +462,10 @@ class UpgradeEnded(Event, frozen=True, kw_only=True, tag="node.upgrade_ended"):
 
 
 class NodeFound(Event, frozen=True, kw_only=True, tag="node.found"):
-    """A host was checked for a node's process. ``incarnation`` is None if it is not running."""
+    """raftfleet looked for a node's process on its host.
+
+    ``incarnation`` identifies the process by PID and start time, and is None if none is running.
+    """
 
     node: str
     incarnation: Incarnation | None
@@ -489,8 +498,7 @@ class NodeReady(Event, frozen=True, kw_only=True, tag="node.ready"):
     """A started node is ready: its process is still alive and listens on all of its ports.
 
     ``seen_by`` lists the live nodes that report it as a voter in every Raft group. ``since`` is the
-    start
-    of the last probe that found a port closed, or None if no probe did.
+    start of the last probe that found a port closed, or None if no probe did.
     """
 
     node: str
@@ -526,10 +534,8 @@ class NodeExited(Event, frozen=True, kw_only=True, tag="node.exited"):
     """A node's process exited at ``at``.
 
     ``status`` is its exit status, the negated number of the signal that killed it, or None if
-    unknown.
-    ``latency`` is the time from raftfleet's ``signal`` to the exit, measured on the host. It is
-    None if
-    raftfleet sent no signal.
+    unknown. ``latency`` is the time from raftfleet's ``signal`` to the exit, measured on the host.
+    It is None if raftfleet sent no signal.
     """
 
     node: str
@@ -541,7 +547,7 @@ class NodeExited(Event, frozen=True, kw_only=True, tag="node.exited"):
 
 
 class NodeNotExited(Event, frozen=True, kw_only=True, tag="node.not_exited"):
-    """A node was still alive at the end of the grace period of a signal.
+    """A node's process was still running when the time allowed for it to exit had passed.
 
     ``sigign`` is the mask of ignored signals, from ``SigIgn`` in /proc/PID/status.
     """
@@ -554,7 +560,9 @@ class NodeNotExited(Event, frozen=True, kw_only=True, tag="node.not_exited"):
 
 
 class NodeSupervised(Event, frozen=True, kw_only=True, tag="node.supervised"):
-    """The node's supervisor kills it after at least ``kills_after`` seconds without a response.
+    """A supervisor, such as the kubelet, is configured to kill this node if it stops responding.
+
+    It does so after at least ``kills_after`` seconds.
 
     ``by`` names the supervisor and its setting.
     """
@@ -565,7 +573,7 @@ class NodeSupervised(Event, frozen=True, kw_only=True, tag="node.supervised"):
 
 
 class SupervisorKilled(Event, frozen=True, kw_only=True, tag="node.supervisor_killed"):
-    """The host reports that the node's supervisor killed this process.
+    """systemd killed a node's process, according to the node's host.
 
     ``reason`` is systemd's result for the unit: ``watchdog`` or ``timeout``.
     """
@@ -576,14 +584,14 @@ class SupervisorKilled(Event, frozen=True, kw_only=True, tag="node.supervisor_ki
 
 
 class DependentsStopped(Event, frozen=True, kw_only=True, tag="node.dependents_stopped"):
-    """These systemd units were active, and stop with the node because they depend on its unit."""
+    """Stopping a node also stops these active systemd ``units``, because they depend on its unit."""
 
     node: str
     units: tuple[str, ...]
 
 
 class DependentsChecked(Event, frozen=True, kw_only=True, tag="node.dependents_checked"):
-    """The state of a node's dependent units after the attempt to start them again."""
+    """Which systemd units that stopped along with a node are ``active`` again, and which ``down``."""
 
     node: str
     active: tuple[str, ...] = ()
@@ -605,7 +613,7 @@ class MemberChangeIntent(Event, frozen=True, kw_only=True, tag="member.change_in
 
 
 class MemberChanged(Event, frozen=True, kw_only=True, tag="member.changed"):
-    """A membership change took effect. ``at`` is when the last Raft group's leader reported it."""
+    """A membership change took effect. ``at`` is when the leaders of all Raft groups reported it."""
 
     node: str
     to: MemberState
@@ -628,8 +636,7 @@ class NodeBusy(Event, frozen=True, kw_only=True, tag="node.cpu"):
     """A node's process used ``cpu`` seconds of user and system CPU time in ``(since, t]``.
 
     ``waited`` is the time that its threads were runnable but waiting for a CPU. ``state`` is the
-    kernel's
-    process state at ``t``: R, S, D, T or Z.
+    kernel's process state at ``t``: R, S, D, T or Z.
     """
 
     node: str
@@ -641,11 +648,10 @@ class NodeBusy(Event, frozen=True, kw_only=True, tag="node.cpu"):
 
 
 class NodeActivity(Event, frozen=True, kw_only=True, tag="node.activity"):
-    """A node logged the start or end of an activity, such as taking a snapshot.
+    """A node logged the start or end of an operation, such as taking or receiving a snapshot.
 
-    It is recorded as the line appears, and only while a fault is waiting for that activity. The
-    logs
-    that are collected later contain the same line.
+    It is recorded as the line appears, and only while a fault is waiting for that operation as its
+    trigger. The logs that are collected later contain the same line.
     """
 
     node: str
@@ -658,7 +664,9 @@ class NodeActivity(Event, frozen=True, kw_only=True, tag="node.activity"):
 
 
 class FaultAwaits(Event, frozen=True, kw_only=True, tag="fault.awaits"):
-    """A triggered fault began to wait for its condition, for at most ``within`` seconds.
+    """A task began to wait for a condition, such as a snapshot, before it injects its fault.
+
+    It waits for at most ``within`` seconds.
 
     Attributes:
         wait: A number that links this event to its `FaultDue` and `FaultStruck`.
@@ -675,7 +683,10 @@ class FaultAwaits(Event, frozen=True, kw_only=True, tag="fault.awaits"):
 
 
 class FaultDue(Event, frozen=True, kw_only=True, tag="fault.due"):
-    """``node`` met a triggered fault's condition at ``at``. The fault is injected immediately."""
+    """The condition on which a fault was waiting, such as a snapshot, began on ``node`` at ``at``.
+
+    The fault is injected immediately afterwards.
+    """
 
     wait: int
     node: str
@@ -683,7 +694,10 @@ class FaultDue(Event, frozen=True, kw_only=True, tag="fault.due"):
 
 
 class FaultStruck(Event, frozen=True, kw_only=True, tag="fault.struck"):
-    """A triggered fault was injected into ``nodes``, or was not injected because of ``reason``."""
+    """A fault that had waited for a condition was injected into ``nodes``.
+
+    If it could not be injected, ``reason`` says why.
+    """
 
     wait: int
     nodes: tuple[str, ...] = ()
@@ -720,8 +734,7 @@ class FaultConfirmed(Event, frozen=True, kw_only=True, tag="fault.confirmed"):
     """A fault took effect at ``at``. For a partition, this is when contact ended.
 
     If the fault was to hit several nodes simultaneously, ``struck`` holds the time for each node,
-    as
-    measured on its host.
+    as measured on its host.
     """
 
     fault: str
@@ -754,8 +767,7 @@ class StatusSeen(Event, frozen=True, kw_only=True, tag="status.seen"):
     """A node responded to a status poll. Any change in its status happened in ``(since, t]``.
 
     ``groups`` has only the Raft groups that changed, except that the full status is repeated every
-    few
-    seconds and after failed polls.
+    few seconds and after failed polls.
     """
 
     node: str
@@ -787,7 +799,10 @@ class CoverageSampled(Event, frozen=True, kw_only=True, tag="status.coverage"):
 
 
 class StoreLed(Event, frozen=True, kw_only=True, tag="store.led"):
-    """The leader of the coordinator (the DCS or the Sentinels) changed in ``(since, t]``.
+    """The external service that elects the cluster's leader changed its own leader.
+
+    That service, the coordinator, is a configuration store such as etcd, or a group of Sentinels.
+    The change happened between ``since`` and ``t``.
 
     ``leader`` is "" while most of the coordinator's members report no leader. During that time, the
     coordinator cannot elect a leader for the cluster under test.
@@ -801,10 +816,9 @@ class StoreLed(Event, frozen=True, kw_only=True, tag="store.led"):
 
 
 class WriterStarted(Event, frozen=True, kw_only=True, tag="write.writer_started"):
-    """A writer started to send writes through the node ``via``.
+    """A test client (a writer) started to send a stream of writes to the node ``via``.
 
-    This is the intent event for all of its writes. If the journal is truncated, one more write may
-    have
+    Its writes are recorded only when they end. If the journal is truncated, one more write may have
     been in flight.
 
     Attributes:
@@ -822,7 +836,7 @@ class WriterStarted(Event, frozen=True, kw_only=True, tag="write.writer_started"
 
 
 class WriterStopped(Event, frozen=True, kw_only=True, tag="write.writer_stopped"):
-    """A writer stopped. Every write that it sent has a `WriteEnded` event."""
+    """A test client stopped sending writes. Every write that it sent has a `WriteEnded` event."""
 
     writer: str
 
@@ -833,8 +847,7 @@ class WriteEnded(Event, frozen=True, kw_only=True, tag="write.ended"):
     Attributes:
         sent: When the write was sent.
         outcome: ``ok`` if it was acknowledged, ``refused`` if it certainly had no effect, and
-    otherwise
-            ``unknown``. An unknown write may have been applied, or may be applied later.
+            otherwise ``unknown``. An unknown write may have been applied, or may be applied later.
         intended: When the write was scheduled. A delayed write is measured from this time.
         reason: The response or error as text.
         legs: The individual requests, if there were several, as after a redirect to the leader.
@@ -852,7 +865,7 @@ class WriteEnded(Event, frozen=True, kw_only=True, tag="write.ended"):
 
 
 class WriteSkipped(Event, frozen=True, kw_only=True, tag="write.skipped"):
-    """``count`` writes scheduled from ``intended`` to ``until`` could not be sent.
+    """A test client had to skip ``count`` writes that were scheduled from ``intended`` to ``until``.
 
     That period counts as an outage.
     """
@@ -880,8 +893,8 @@ class ChangeApplied(Event, frozen=True, kw_only=True, tag="kubernetes.applied"):
     """A change was submitted to a Kubernetes API server, as `kubectl apply` would do.
 
     ``host`` sent it at ``sent``, and the request ended at ``t``. ``server`` is the node on whose
-    host the
-    API server runs, or the address that clients use. ``reason`` is the error, or "" on success.
+    host the API server runs, or the address that clients use. ``reason`` is the error, or "" on
+    success.
     """
 
     server: str
@@ -895,8 +908,7 @@ class ReadEnded(Event, frozen=True, kw_only=True, tag="read.ended"):
 
     If ``latest`` is true, the product guarantees that the result includes every acknowledged write.
     Otherwise the node served it from its local data, which can be stale. If the read failed,
-    ``values``
-    is empty and ``reason`` holds the error.
+    ``values`` is empty and ``reason`` holds the error.
     """
 
     via: str
@@ -907,7 +919,10 @@ class ReadEnded(Event, frozen=True, kw_only=True, tag="read.ended"):
 
 
 class SharedKeyUsed(Event, frozen=True, kw_only=True, tag="client.key"):
-    """A client operation on a key that several clients share ran from ``sent`` to ``t``."""
+    """A client read, wrote or compare-and-swapped a key that several clients use concurrently.
+
+    The operation ran from ``sent`` to ``t``. These events are checked for linearizability.
+    """
 
     via: str
     key: str
@@ -923,7 +938,10 @@ class SharedKeyUsed(Event, frozen=True, kw_only=True, tag="client.key"):
 
 
 class SharedLockUsed(Event, frozen=True, kw_only=True, tag="client.lock"):
-    """A client operation on a lock that several clients compete for ran from ``sent`` to ``t``."""
+    """A client tried to take, renew or release a lock for which several clients compete.
+
+    The operation ran from ``sent`` to ``t``.
+    """
 
     via: str
     lock: str
@@ -943,7 +961,7 @@ class StoreRead(Event, frozen=True, kw_only=True, tag="read.store"):
 
     Attributes:
         round: A number that is shared by the reads, one per node, that are compared with each
-    other.
+            other.
         values: The keys that were requested by name, with None for a missing key.
         count: The number of keys with the drill's prefix, or None if unknown.
         digest: A hash of those keys and their values in sorted order, or "" if unknown.
@@ -951,8 +969,7 @@ class StoreRead(Event, frozen=True, kw_only=True, tag="read.store"):
         lacks: The keys among those that were missing.
         without_quorum: Whether too few voters were running, so that the data may be stale.
         unread: The number of keys that could not be read. If it is not 0, ``values`` holds every
-    key
-            that was read, and a `ReadMissed` event gives the reason.
+            key that was read, and a `ReadMissed` event gives the reason.
     """
 
     node: str
@@ -982,11 +999,10 @@ class StoreDigested(Event, frozen=True, kw_only=True, tag="read.digest"):
 
 
 class ListingRead(Event, frozen=True, kw_only=True, tag="read.listing"):
-    """A node's API listed its keys, which were compared with its local data of the same ``round``.
+    """The key listing of a node's API was compared with the keys that the node has stored.
 
     ``lacks`` are stored keys that are missing from the listing, and ``extra`` are listed keys that
-    are not
-    stored. This is recorded only for products whose API serves listings from a cache.
+    are not stored. This is recorded only for products whose API serves listings from a cache.
     """
 
     node: str
@@ -1009,7 +1025,10 @@ class PeersRead(Event, frozen=True, kw_only=True, tag="read.peers"):
 
 
 class ReadMissed(Event, frozen=True, kw_only=True, tag="read.missed"):
-    """A read from a node failed. ``what`` is ``store``, ``digest``, ``listing`` or ``peers``.
+    """A read from a node failed.
+
+    ``what`` is ``store`` (its local data), ``digest`` (a checksum of that data), ``listing`` (its
+    API's list of keys) or ``peers`` (its list of live nodes).
 
     It is also recorded for a ``digest`` that was skipped on purpose. For ``peers``, only the first
     failure of a streak is recorded, and ``round`` is 0.
@@ -1025,7 +1044,10 @@ class ReadMissed(Event, frozen=True, kw_only=True, tag="read.missed"):
 
 
 class LogLine(Event, frozen=True, kw_only=True, tag="log.line"):
-    """A line in a node's log matched a marker. ``at`` is its time on the controller's clock."""
+    """A node logged a known lifecycle line, such as the one that announces its shutdown.
+
+    ``marker`` names the kind of line. ``at`` is its time on the controller's clock.
+    """
 
     node: str
     marker: str
@@ -1068,8 +1090,7 @@ class LogCollected(Event, frozen=True, kw_only=True, tag="log.collected"):
     """A node's log was copied to the run directory, from byte ``start`` to byte ``end``.
 
     ``kept`` is the copy's path, relative to the run directory. ``newest`` is the time of the last
-    record on
-    the controller's clock, if known.
+    record on the controller's clock, if known.
     """
 
     node: str
@@ -1093,7 +1114,7 @@ class LogMissing(Event, frozen=True, kw_only=True, tag="log.missing"):
 
 
 class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
-    """A drill started with this declaration. Earlier events are setup and are not checked.
+    """A drill started, with these checks and limits. Earlier events are setup and are not checked.
 
     Attributes:
         drill: The drill's ID.
@@ -1101,16 +1122,14 @@ class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
         forbids: The checks whose warnings count as violations.
         evidence: The minimum counts, such as of acknowledged writes, that a pass requires.
         budget: Limits in seconds. ``outage`` limits how long writes may stall, and ``failover`` how
-    long
-            a Raft group may take to elect a new leader.
+            long a Raft group may take to elect a new leader.
         watch: How long the cluster is observed after the last fault is undone.
         leaves: Whether the drill leaves the cluster ``running`` or ``down``.
         allow_quorum_loss: Whether faults are allowed to break the quorum.
         keep_data: Whether the written keys stay in the cluster. None if the journal does not record
-    it.
+            it.
         stated: For each limit that the user set explicitly, how it was set. Such a limit is
-    enforced
-            regardless of ``expects``.
+            enforced regardless of ``expects``.
     """
 
     drill: str
@@ -1153,7 +1172,7 @@ class VerdictGiven(Event, frozen=True, kw_only=True, tag="verdict.given"):
 
 
 class LeftoverHealed(Event, frozen=True, kw_only=True, tag="cluster.leftover_healed"):
-    """Residue of an interrupted run, such as an active fault, was found or undone before a drill."""
+    """Before a drill, raftfleet found or undid a change left by an interrupted run, such as a fault."""
 
     text: str
 
@@ -1162,11 +1181,11 @@ class LeftoverHealed(Event, frozen=True, kw_only=True, tag="cluster.leftover_hea
 
 
 class LockAcquired(Event, frozen=True, kw_only=True, tag="cluster.lock.acquired"):
-    """This run acquired the cluster lock on ``hosts``.
+    """This run acquired, on ``hosts``, the lock that keeps other raftfleet runs off the cluster.
 
     ``epoch`` is the fencing token, which only increases. ``life`` is the lock's time to live.
-    ``after``
-    describes the previous holder, if the lock was taken over because it expired or its holder died.
+    ``after`` describes the previous holder, if the lock was taken over because it expired or its
+    holder died.
     """
 
     epoch: int
@@ -1176,19 +1195,22 @@ class LockAcquired(Event, frozen=True, kw_only=True, tag="cluster.lock.acquired"
 
 
 class LockRenewedLate(Event, frozen=True, kw_only=True, tag="cluster.lock.renewed_late"):
-    """The cluster lock was renewed on a majority of hosts late, ``seconds`` after the last renewal."""
+    """This run renewed its exclusive lock on the cluster later than planned.
+
+    ``seconds`` passed between two successful renewals on a majority of the hosts.
+    """
 
     seconds: float
 
 
 class LockLost(Event, frozen=True, kw_only=True, tag="cluster.lock.lost"):
-    """This run lost the cluster lock, so hosts refuse its commands from now on."""
+    """This run lost its exclusive lock on the cluster, so hosts refuse its commands from now on."""
 
     reason: str
 
 
 class LockReleased(Event, frozen=True, kw_only=True, tag="cluster.lock.released"):
-    """This run released the cluster lock."""
+    """This run released its exclusive lock on the cluster, so that another run can start."""
 
     epoch: int
 

@@ -55,14 +55,17 @@ def advance(cluster_state: ClusterState, event: ev.Event) -> ClusterState:
 
 
 def same_process(first: Incarnation | None, other: Incarnation | None) -> bool:
-    """Return whether two incarnations have the same PID and start time, ignoring ``counter``."""
+    """Return whether two process identities have the same PID and start time. None never matches."""
     if first is None or other is None:
         return False
     return (first.pid, first.start_time) == (other.pid, other.start_time)
 
 
 def same_but_for_indices(first: GroupStatus, other: GroupStatus) -> bool:
-    """Return whether two statuses are equal, ignoring indexes, history and ``quorum_ack_age``."""
+    """Return whether two Raft statuses agree on everything except replication progress.
+
+    The log and applied indexes, ``history`` and ``quorum_ack_age`` are ignored.
+    """
     return (
         first.term == other.term
         and first.role == other.role
@@ -77,9 +80,10 @@ def same_but_for_indices(first: GroupStatus, other: GroupStatus) -> bool:
 
 
 def without_old_terms(cluster_state: ClusterState, keep: int) -> ClusterState:
-    """Bound the state's memory by dropping the leader history of old terms.
+    """Return the cluster state without the leaders of old terms, to limit its memory use.
 
-    Once a Raft group has more than ``2 * keep`` terms, each keeps only its newest ``keep``.
+    Once a Raft group has more than ``2 * keep`` terms, every group keeps only its newest ``keep``
+    terms.
     """
     if all(len(terms) <= 2 * keep for terms in cluster_state.claims.values()):
         return cluster_state
@@ -193,7 +197,7 @@ def _signalled(cluster_state: ClusterState, event: ev.NodeSignalled) -> ClusterS
 
 
 def _not_exited(cluster_state: ClusterState, event: ev.NodeNotExited) -> ClusterState:
-    """Note the missed deadline. The node stays STOPPING until its host reports it alive again."""
+    """Record that a node outlived its stop signal. It counts as stopping until it is checked again."""
     return _with(cluster_state, replace(cluster_state.node(event.node), resisted=True))
 
 
@@ -351,7 +355,7 @@ def _marked(
 def _claimed(
     cluster_state: ClusterState, event: ev.StatusSeen
 ) -> tuple[Mapping[str, Mapping[int, tuple[str, ...]]], Mapping[str, int]]:
-    """Return the leader history and the highest terms, updated from a status event."""
+    """Return who was leader in each term, and each Raft group's highest term, after a status event."""
     claims, terms = cluster_state.claims, cluster_state.terms
     for group, status in event.groups.items():
         if status.term is None:

@@ -18,13 +18,11 @@ class LogVerdict(enum.StrEnum):
 
 
 class LogWindow(enum.StrEnum):
-    """A situation in which a log line is expected, based on which node is affected by a fault.
+    """A situation in which a log line is expected and harmless, such as while a peer is down.
 
-    `away`, `start` and `stop` refer to the node that logged the line. `peer-away` and `peer-start`
-    also
-    cover the peer that the line mentions, or any node if it mentions none. `fault` and `election`
-    cover
-    any node.
+    `away` (down, paused or partitioned), `start` and `stop` refer to the node that logged the line.
+    `peer-away` and `peer-start` also cover the peer that the line mentions, or any node if it
+    mentions none. `fault` and `election` cover any node.
     """
 
     START = "start"
@@ -49,8 +47,7 @@ class LogRule(msgspec.Struct, frozen=True, omit_defaults=True):
         message: A regular expression that is searched for in the message. A capture group named
             ``peer`` extracts the ID or address of the node that the line is about.
         during: The situations in which the line is expected. At other times it is reported like a
-    line
-            that matches no rule. If empty, the line is always expected.
+            line that matches no rule. If empty, the line is always expected.
         why: An explanation for reports.
     """
 

@@ -55,10 +55,8 @@ class Span(NamedTuple):
     """The position of one drill in a journal, as indexes into its events.
 
     ``start`` is the index of `DrillStarted`. ``end`` is the index of `DrillEnded`, or None if that
-    is
-    missing. ``until`` is the start of the next drill or the end of the journal, so the span
-    includes
-    data that was collected after the drill ended.
+    is missing. ``until`` is the start of the next drill or the end of the journal, so the span
+    includes data that was collected after the drill ended.
     """
 
     start: int
@@ -122,14 +120,14 @@ class Journal(Record, frozen=True, dict=True):
 
     @cached_property
     def notable(self) -> Sequence[tuple[int, Event]]:
-        """The (index, event) pairs of all events except the high-volume `TRAFFIC` kinds."""
+        """The (index, event) pairs of all events except status polls, writes and reads."""
         events = self.events
         if isinstance(events, _OnDisk):
             return tuple(events.notable.items())
         return tuple((i, event) for i, event in enumerate(events) if type(event) not in TRAFFIC)
 
     def notable_between(self, first: int, until: int) -> Sequence[tuple[int, Event]]:
-        """Return the `notable` events whose index is at least ``first`` and less than ``until``."""
+        """Return the (index, event) pairs in ``[first, until)``, except status polls, writes and reads."""
         notable, index = self.notable, itemgetter(0)
         return notable[
             bisect_left(notable, first, key=index) : bisect_left(notable, until, key=index)
@@ -165,8 +163,7 @@ class _Block(NamedTuple):
     """A range of lines in a large journal that is decoded as a unit.
 
     ``first`` is the index of its first event, and ``start`` and ``size`` are in bytes. ``events``
-    is set
-    only if the block has a damaged line, in which case it stays in memory.
+    is set only if the block has a damaged line, in which case it stays in memory.
     """
 
     first: int
@@ -176,7 +173,7 @@ class _Block(NamedTuple):
 
 
 class _OnDisk(Sequence[Event]):
-    """The events of a large journal. `TRAFFIC` events are read from the file on demand."""
+    """The events of a large journal. Status polls, writes and reads are loaded only on demand."""
 
     def __init__(self, file: BinaryIO, where: Path, lines: _Lines) -> None:
         self.seqs = array("q")
@@ -199,7 +196,7 @@ class _OnDisk(Sequence[Event]):
             os.close(self._file)
 
     def _added(self, data: bytes, start: int, lines: _Lines) -> _Block:
-        """Index the next block of lines, and return its descriptor."""
+        """Add the next block of journal lines to the index, and return the block's position."""
         first, ends = len(self), data.count(b"\n")
         kept: Sequence[Event] = ()
         try:
@@ -282,7 +279,7 @@ class _Lines:
         self._last_is_damaged = False
 
     def skip(self, count: int) -> None:
-        """Count ``count`` intact lines that were decoded elsewhere."""
+        """Advance the line counter past ``count`` intact lines that the caller has already decoded."""
         self._number += count
         self._whole += count
         self._last_is_damaged = False
@@ -329,8 +326,8 @@ def read_journal(path: Path, *, live: bool = False) -> Journal:
     """Read a journal, given its file or its run directory. The file can be gzipped.
 
     An incomplete last line is returned in ``torn``, and other damaged lines are listed in
-    ``unreadable``.
-    Raises `JournalError` with the line number if a line is valid JSON but not a valid event.
+    ``unreadable``. Raises `JournalError` with the line number if a line is valid JSON but not a
+    valid event.
     """
     file = journal_of(path) if path.is_dir() else path
     try:

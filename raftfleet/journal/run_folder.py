@@ -51,8 +51,8 @@ def make_run_folder(runs: Path, what: str, clock: Clock) -> Path:
     """Create ``runs/<UTC time>-<what>-<short id>/``, readable only by its owner.
 
     ``what`` is the drill's ID or the command's name. ``runs/latest`` is pointed at the new
-    directory,
-    unless it currently points to a run with a drill. Use `set_latest` to move it in that case.
+    directory, unless it currently points to a run with a drill. Use `set_latest` to move it in that
+    case.
     """
     stamp = datetime.fromtimestamp(clock.wall(), tz=UTC).strftime("%Y%m%dT%H%M%SZ")
     slug = re.sub(r"[^A-Za-z0-9_.]+", "-", what).strip("-.")[:60] or "run"
@@ -89,7 +89,7 @@ def set_latest(folder: Path) -> None:
 
 
 def has_drill(folder: Path) -> bool:
-    """Return whether a directory holds a series, or a run in which a drill started."""
+    """Return whether a directory holds a run in which a drill started, or the runs of `--repeat`."""
     import mmap  # noqa: PLC0415 - few commands need it
 
     if is_series(folder):
@@ -104,7 +104,9 @@ def has_drill(folder: Path) -> bool:
 
 
 def find_run(name: str | Path, runs: Path) -> Path:
-    """Resolve a path, a run's name or ``latest`` to a run directory, also searching inside series.
+    """Return the run directory for a path, a run's name or ``latest``.
+
+    The runs of repeated drills (`--repeat`) are searched too.
 
     Raises `JournalError`, suggesting the closest name, if there is no such run.
     """
@@ -129,12 +131,12 @@ def list_runs(runs: Path) -> list[Path]:
 
 
 def is_series(folder: Path) -> bool:
-    """Return whether a directory holds a series of runs."""
+    """Return whether a directory holds a series, which is the runs of one repeated drill."""
     return (folder / SERIES).exists()
 
 
 def runs_of(folder: Path) -> list[Path]:
-    """Return the runs of a series, oldest first. For a single run, return only its directory."""
+    """Return the run directories of a repeated drill, oldest first, or ``[folder]`` for one run."""
     return list_runs(folder) if is_series(folder) else [folder]
 
 
@@ -150,8 +152,7 @@ def write_file(
     """Write a file atomically, so that a reader sees either the old or the new content.
 
     ``content`` can be an iterable of chunks. With ``durable``, the data is synced to disk before
-    the
-    rename. Raises `JournalError` if the file cannot be written.
+    the rename. Raises `JournalError` if the file cannot be written.
     """
     part = path.with_name(f".{path.name}-{secrets.token_hex(4)}")
     try:

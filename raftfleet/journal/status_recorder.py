@@ -48,8 +48,7 @@ class StatusRecorder:
     """Records the results of status polls for all nodes. It is thread-safe.
 
     Create it with `Recorder.status_recorder`, so that it shares the journal's lock and is flushed
-    before
-    any other event.
+    before any other event.
     """
 
     def __init__(
@@ -67,11 +66,10 @@ class StatusRecorder:
     def saw(
         self, node: str, groups: Mapping[str, GroupStatus], since: float, t: float | None = None
     ) -> None:
-        """Handle a node's response to a status poll.
+        """Record a node's response to a status poll, if its status changed or is due to be repeated.
 
         The previous poll was sent at ``since`` and this one ended at ``t``, so any change happened
-        in
-        ``(since, t]``. Both are times on the controller's monotonic clock.
+        in ``(since, t]``. Both are times on the controller's monotonic clock.
         """
         t = self._clock.monotonic() if t is None else t
         with self._lock:
@@ -101,7 +99,7 @@ class StatusRecorder:
             polled_node.missing = True
 
     def flush(self) -> None:
-        """Record all buffered index increases."""
+        """Write the buffered statuses, in which only log or applied indexes rose, to the journal."""
         with self._lock:
             for node, polled_node in self._nodes.items():
                 self._write_buffered(node, polled_node)
@@ -170,7 +168,7 @@ def _indices(status: GroupStatus) -> tuple[int | None, int | None]:
 
 
 def _index_decreased(before: GroupStatus, now: GroupStatus) -> bool:
-    """Return whether an index decreased, or is present in only one of the two statuses."""
+    """Return whether the log or applied index decreased, appeared or disappeared between two polls."""
     return any(
         (old is None) != (new is None) or (old is not None and new is not None and new < old)
         for old, new in zip(_indices(before), _indices(now), strict=True)

@@ -68,7 +68,8 @@ def no_failover(cluster_state: ClusterState, now: float | None = None) -> str | 
 def no_successor(cluster_state: ClusterState, *nodes: str, now: float | None = None) -> str | None:
     """Return why no other node could succeed these nodes as leader, or None if one could.
 
-    This does not check whether enough voters remain for an election. The quorum guard does that.
+    This does not check whether enough voters remain for an election. That is checked separately
+    before each fault.
     """
     staying = set(cluster_state.live(now)).difference(nodes, cluster_state.isolated)
     for group, leader in cluster_state.leaders(now).items():
@@ -110,7 +111,7 @@ def _ineligible(
 
 
 def _why_unavailable(cluster_state: ClusterState, name: str, now: float | None) -> str:
-    """Return why a node that is otherwise eligible is currently unavailable."""
+    """Return why a node cannot become leader now, such as "down" or "paused or partitioned"."""
     if name in cluster_state.isolated:
         return "paused or partitioned"
     process_state = cluster_state.process_state(name, now)

@@ -54,7 +54,7 @@ class Interval(msgspec.Struct, frozen=True, array_like=True):
         return (self.lo + self.hi) / 2
 
     def minus(self, earlier: Interval) -> Interval:
-        """Return the range of possible durations since an earlier interval, clamped at zero."""
+        """Return the shortest and longest possible time from ``earlier`` to this interval, at least 0."""
         return Interval(max(0.0, self.lo - earlier.hi), max(0.0, self.hi - earlier.lo))
 
     def overlaps(self, other: Interval) -> bool:
@@ -92,8 +92,7 @@ class VoteOrder(enum.StrEnum):
     """How a Raft implementation decides which of two leaders is the newer.
 
     With `TERM`, as in the Raft paper, each term has at most one leader. With `TERM_AND_NODE`, a
-    node can
-    legitimately replace a leader with a lower node ID within the same term.
+    node can legitimately replace a leader with a lower node ID within the same term.
     """
 
     TERM = "term"
@@ -101,7 +100,11 @@ class VoteOrder(enum.StrEnum):
 
 
 class Chooser(enum.StrEnum):
-    """The component that elects the leader: the nodes, a DCS (`store`) or Sentinels (`watchers`)."""
+    """Who elects the leader of the cluster under test.
+
+    This is either the nodes themselves, a configuration store such as etcd (`store`), or Sentinels
+    (`watchers`).
+    """
 
     NODES = "nodes"
     STORE = "store"
@@ -114,13 +117,11 @@ class Votes(msgspec.Struct, frozen=True, omit_defaults=True):
     Attributes:
         chosen_by: The component that elects the leader.
         replicas: How many replicas besides the leader must acknowledge a write. None means a
-    majority
-            of all nodes, including the leader.
+            majority of all nodes, including the leader.
         max_lag: A node that is further than this behind the leader cannot be elected.
         hosts: The addresses of the Sentinels, if they do not run on the nodes' hosts.
         stopped_leave: Whether a node that is stopped gracefully leaves the voters, so that the
-    quorum
-            becomes a majority of the remaining nodes.
+            quorum becomes a majority of the remaining nodes.
     """
 
     chosen_by: Chooser = Chooser.NODES
@@ -134,15 +135,17 @@ class Votes(msgspec.Struct, frozen=True, omit_defaults=True):
 
     @property
     def elsewhere(self) -> bool:
-        """Whether a coordinator (a DCS or Sentinels) elects the leader, so one node is enough to lead."""
+        """Whether an external service, such as etcd or Sentinel, elects the leader instead of the nodes.
+
+        A single running node is then enough to have a leader.
+        """
         return self.chosen_by is not Chooser.NODES
 
     def may_keep(self, fault: str) -> bool:
-        """Return whether a leader may legitimately remain leader when this kind of fault isolates it.
+        """Return whether a partitioned leader may legitimately stay leader under this kind of fault.
 
-        Sentinels on other hosts still reach it, unless the fault partitions it from them. A DCS
-        reassigns
-        the leader lock only when another node requests it.
+        It may if a configuration store such as etcd holds the leader lock, which moves only when
+        another node requests it. It also may if Sentinels on other hosts can still reach it.
         """
         return self.chosen_by is Chooser.STORE or (bool(self.hosts) and fault != "lose-store")
 
@@ -185,11 +188,10 @@ class GroupStatus(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
 
 
 class Incarnation(msgspec.Struct, frozen=True):
-    """Identifies one process of a node. Each restart creates a new incarnation.
+    """Identifies one run of a node's process by PID and start time. Each restart changes it.
 
     ``start_time`` is field 22 of /proc/PID/stat (clock ticks since boot), which distinguishes
-    processes
-    with the same PID. ``counter`` numbers the processes that raftfleet started, from 1.
+    processes with the same PID. ``counter`` numbers the processes that raftfleet started, from 1.
     """
 
     pid: int
@@ -210,14 +212,13 @@ class MissingKeys(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class MayLose(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The acknowledged writes that a product's configuration allows it to lose.
+    """Which acknowledged writes a product's configuration allows it to lose.
 
     ``why`` is an explanation for reports.
 
-    For a failover, ``seconds`` limits the loss to writes acknowledged within that time of the old
-    leader's exit or last contact. After that, the old leader must refuse writes. If ``seconds`` is
-    None,
-    the new leader's replication lag limits the loss of earlier writes.
+    For a failover, only writes acknowledged within ``seconds`` before or after the old leader's
+    failure may be lost. If ``seconds`` is None, the new leader's replication lag limits the loss of
+    earlier writes.
 
     For a power failure (`ClusterDescribed.may_forget`), ``seconds`` is the maximum age of a lost
     write.
@@ -253,8 +254,7 @@ class NodeIdentity(msgspec.Struct, frozen=True):
     """The names and addresses of a node.
 
     ``name`` is its inventory name, ``id`` the product's own node ID, and ``address`` the address of
-    its
-    ports. ``machine`` is its SSH address and port, which is equal for nodes on the same host.
+    its ports. ``machine`` is its SSH address and port, which is equal for nodes on the same host.
     """
 
     name: str
@@ -322,11 +322,12 @@ class Timing(msgspec.Struct, frozen=True, tag_field="model"):
         still_heard: bool = False,
         silent: bool = False,
     ) -> Interval:
-        """Return the expected range of the time from a leader's exit to its successor's election.
+        """Return the range of failover times that these election settings predict, in seconds.
+
+        A failover lasts from the leader's exit to its successor's election.
 
         The last heartbeat can precede the exit, and timeouts are evaluated only at ticks. The range
-        is
-        therefore widened by 1.5 heartbeats, or at the upper end by one tick if that is longer.
+        is therefore widened by 1.5 heartbeats, or at the upper end by one tick if that is longer.
 
         Args:
             elections: The number of election rounds. Each split vote adds one.
@@ -353,8 +354,8 @@ class Timing(msgspec.Struct, frozen=True, tag_field="model"):
         """Return how long a leader with an inbound partition can delay an election.
 
         The leader receives no TCP acknowledgements, so its heartbeats go out only with
-        retransmissions.
-        The gap between those doubles each time, until it exceeds the followers' election timeout.
+        retransmissions. The gap between those doubles each time, until it exceeds the followers'
+        election timeout.
         """
         heard, gap = 0.0, _FIRST_RETRANSMISSION
         while gap <= self.leader_lease + self.silence_max + self.election_max:
@@ -363,7 +364,7 @@ class Timing(msgspec.Struct, frozen=True, tag_field="model"):
 
     @property
     def reaction(self) -> float:
-        """The longest expected time to react to a fault, and so the length of the observation period."""
+        """The longest time, in seconds, that the cluster should need to replace an unresponsive leader."""
         return self.predict(silent=True).hi
 
 
@@ -372,7 +373,10 @@ _UNKNOWN_REACTION = 45.0
 
 
 def reaction_of(timing: Timing | None) -> float:
-    """Return the longest expected time to react to a fault, or a safe default without ``timing``."""
+    """Return the longest time that replacing an unresponsive leader should take, in seconds.
+
+    If the election settings are unknown, return a default that suits the slowest known product.
+    """
     return timing.reaction if timing else _UNKNOWN_REACTION
 
 

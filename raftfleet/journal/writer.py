@@ -1,4 +1,4 @@
-"""Writes events to the journal, and maintains the current `ClusterState` for waits."""
+"""Writes events to the journal, and lets callers wait for a condition on the cluster state."""
 
 from __future__ import annotations
 
@@ -41,7 +41,10 @@ _STOP_CHECKED_EVERY = 1.0
 
 
 class Wait(Record):
-    """The outcome of a wait, which the code inside `Recorder.waiting` sets."""
+    """Whether an awaited condition was met and, if not, the state that was last observed.
+
+    The body of a `with Recorder.waiting(...)` block sets both fields.
+    """
 
     met: bool = True
     last_seen: str = ""
@@ -51,13 +54,11 @@ class Recorder:
     """Appends events to a run's journal and tracks the cluster state. It is thread-safe.
 
     Each event is a single `write()`, so a killed controller loses at most one line. If the disk is
-    full,
-    events are buffered in memory until space is available, because the run must still undo its
-    faults.
+    full, events are buffered in memory until space is available, because the run must still undo
+    its faults.
 
     ``folder`` is the run directory, or None to keep the events in memory. ``keep`` bounds the
-    memory of
-    long-running monitoring: it is the number of recent events and recent terms to retain.
+    memory of long-running monitoring: it is the number of recent events and recent terms to retain.
     """
 
     def __init__(self, folder: Path | None, clock: Clock, *, keep: int | None = None) -> None:
@@ -119,7 +120,7 @@ class Recorder:
         return self._cluster_state
 
     def journal(self) -> Journal:
-        """Return the events recorded so far, as a `Journal` that is marked as live."""
+        """Return the events recorded so far, as the `Journal` of a run that is still in progress."""
         self.flush()
         with self._lock:
             if self.folder is None:
@@ -134,9 +135,8 @@ class Recorder:
         """Call ``listener`` with every event from now on, in order.
 
         Listeners run without the journal's lock, so a slow listener does not block other threads. A
-        listener
-        that raises is unsubscribed, and its exception is added to ``broken`` unless it is an
-        `OSError`.
+        listener that raises is unsubscribed, and its exception is added to ``broken`` unless it is
+        an `OSError`.
         """
         self._listeners.append(listener)
 
@@ -164,18 +164,18 @@ class Recorder:
         return stamped
 
     def flush(self) -> None:
-        """Record the status updates that the status recorders have buffered."""
+        """Write all buffered results of status polls to the journal."""
         with _Exclusive(self):
             self._flush()
 
     def wake(self) -> None:
-        """Make every wait check its condition and its stop signal immediately."""
+        """Wake every thread in `wait_for`, so that it rechecks its condition and its ``stop`` event."""
         with self._changed:
             self._changed.notify_all()
 
     @contextmanager
     def waiting(self, what: str, timeout: float) -> Iterator[Wait]:
-        """Record the start and end of a wait that the caller performs in the ``with`` block.
+        """Record in the journal that the ``with`` block waits for the condition ``what``.
 
         The block sets ``met`` and ``last_seen`` on the yielded `Wait`. An exception counts as not
         met.
@@ -205,8 +205,8 @@ class Recorder:
         """Wait until ``predicate`` returns a value other than None for the cluster state, and return it.
 
         Returns None after ``timeout`` seconds or once ``stop`` is set. Call `wake` to make a stop
-        take effect
-        immediately. The events that satisfied the predicate precede `WaitEnded` in the journal.
+        take effect immediately. The events that satisfied the predicate precede `WaitEnded` in the
+        journal.
         """
         with self.waiting(what, timeout) as wait:
             result = self._until(predicate, Deadline.after(timeout, self._clock), stop)
