@@ -56,7 +56,7 @@ class _Trigger:
 
 
 class DryRunTriggers:
-    """Simulates faults that wait for a `while:` condition, such as a node being a candidate.
+    """Simulates faults that wait for a `while:` condition, such as a node taking a snapshot.
 
     It replaces `raftfleet.cluster.triggers.Triggers` in a dry run.
     """
