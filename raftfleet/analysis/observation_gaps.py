@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 from weakref import proxy
 
 from raftfleet.journal import events as ev
+from raftfleet.journal import phrases
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import WriteRequest, majority
 
@@ -38,7 +39,7 @@ _SAMPLES_LATE = 1.5
 """A host counts as silent if its process samples, due every second, are further apart."""
 _WRITE_LATE = 0.1
 """Seconds by which a write has to miss its slot to indicate that the controller was stalled."""
-_SUSPENDED = re.compile(r"controller was suspended for ([\d.]+) s")
+_SUSPENDED = re.compile(rf"{phrases.SUSPENDED_FOR} ([\d.]+) s")
 _NOTICED_WITHIN = 1.25
 """Seconds within which the observer's next tick notices that the controller was suspended."""
 

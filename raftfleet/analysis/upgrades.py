@@ -7,6 +7,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal import events as ev
+from raftfleet.journal import phrases
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 __all__ = ["Upgrade", "Upgrades", "upgrades"]
 
 _UPGRADE_MODULE: Final = "raft_upgrade"
-_LOG: Final = "\nits last lines:\n"
+_LOG: Final = f"\n{phrases.LAST_LINES}\n"
 
 
 class Upgrade(Record, frozen=True):

@@ -81,4 +81,9 @@ def _proven(window: DrillFacts, disagreement: Disagreement, settles: float) -> b
     )
 
 
-CONVERGES = Check(_NAME, _judge)
+CONVERGES = Check(
+    _NAME,
+    _judge,
+    hint="run `raftfleet status` to see whether the nodes still disagree, and read their logs in logs/ of the run directory",
+    gap_hint="check with `raftfleet status` that all nodes are up and respond, and run the drill again",
+)

@@ -20,11 +20,12 @@ from raftfleet.analysis.member_changes import replacements
 from raftfleet.analysis.observation_gaps import TICKS_LATE
 from raftfleet.analysis.spans import within
 from raftfleet.journal import events as ev
+from raftfleet.journal import phrases
 from raftfleet.journal.cluster_state import FREEZING
 
 from .damaged_journal import HINT_COPY
 from .finding import Finding, Severity
-from .missing_evidence import HINT_CONTROLLER, shortfall, silence_hint
+from .missing_evidence import HINT_CONTROLLER, HINT_STATUS, HINT_VERSION, shortfall, silence_hint
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -231,7 +232,8 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
         have = counts.get(name)
         if have is None:
             yield _gap(
-                f"the drill requires {name}: {wanted}, but this version of raftfleet cannot count {name}"
+                f"the drill requires {name}: {wanted}, but this version of raftfleet cannot count {name}",
+                HINT_VERSION,
             )
         elif have < wanted and name == "leader_returns" and (why := _why_no_leader_returns(window)):
             text = f"no leader could keep its leadership across a restart, because {why}"
@@ -247,7 +249,7 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
         elif have < wanted:
             yield _gap(*shortfall(window, name, have, wanted))
     if window.cluster is None:
-        yield _gap("the journal does not contain a description of the cluster")
+        yield _gap("the journal does not contain a description of the cluster", HINT_COPY)
     yield from _missing_parts(window)
     yield from _no_expected_range(window)
     if not counts["nodes_seen"]:
@@ -313,7 +315,10 @@ def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
         if cluster and (needing := [name for name in checks if NEEDS.get(name) == part]):
             text = f"the adapter of {cluster.system} does not support {part}, which is required by {', '.join(needing)}"
             why = cluster.why_lacking.get(part)
-            yield _gap(f"{text}: {why}" if why else text)
+            yield _gap(
+                f"{text}: {why}" if why else text,
+                "remove these checks from the drill, or extend the adapter as docs/adding-a-system.md explains",
+            )
     if window.after.leaderless and "failover" in window.drill.stated:
         yield _gap(
             "the failover limit cannot be checked, because the system has no leader",
@@ -366,19 +371,19 @@ def why_not_started(window: DrillFacts) -> list[Finding]:
 
 
 def _hint_aborted(why: str) -> str:
-    if "no node is up" in why:
+    if phrases.NO_NODE_UP in why:
         return "start the cluster with `raftfleet up -i INVENTORY`"
     if "the adapter of " in why:
         return "docs/adding-a-system.md explains how to add the missing part to the adapter"
-    if "no steady state" in why:
+    if phrases.NO_STEADY_STATE in why:
         return "run `raftfleet status` to see why the cluster is not healthy"
-    if "was skipped: " in why:
+    if phrases.SKIPPED in why:
         return "provide the missing tools or privileges on the hosts, and run the drill again"
-    if "was not seen" in why and "its effect" not in why:
-        return "find out why the condition did not occur, or raise the task's `within:` timeout"
-    if "its effect was not seen" in why:
+    if phrases.EFFECT_NOT_SEEN in why:
         return "find out on the host why the fault has no effect, and run the drill again"
-    if "lock is lost" in why:
+    if phrases.CONDITION_NOT_SEEN in why:
+        return "find out why the condition did not occur, or raise the task's `within:` timeout"
+    if phrases.LOCK_LOST in why:
         return "check the connection to the hosts, then run `raftfleet heal`"
     return "fix the cause that this message names, and run the drill again"
 
@@ -394,7 +399,8 @@ def _failed_tasks(window: DrillFacts) -> Iterator[Finding]:
         if failed and result.item is None and not (result.ignored or result.rescued):
             message = str(result.result.get("msg", "")).partition("\n")[0]
             name = names.get(result.task, f"number {result.task}")
-            yield _gap(f"the task {name!r} failed on {result.host}: {message}".rstrip(": "))
+            text = f"the task {name!r} failed on {result.host}: {message}".rstrip(": ")
+            yield _gap(text, "fix the cause of the task's error, and run the drill again")
 
 
 def _undone_early(window: DrillFacts) -> Iterator[Finding]:
@@ -414,11 +420,11 @@ def _undone_early(window: DrillFacts) -> Iterator[Finding]:
 def _unseen_groups(window: DrillFacts) -> Iterator[Finding]:
     seen = {view.group for view in (*window.opening, *window.turns)}
     if not seen:
-        yield _gap("no Raft group was observed")
+        yield _gap("no Raft group was observed", HINT_STATUS)
         return
     for group in window.after.groups:
         if group not in seen:
-            yield _gap(f"{group}: no node reported this Raft group", group=group)
+            yield _gap(f"{group}: no node reported this Raft group", HINT_STATUS, group=group)
 
 
 def _watch(window: DrillFacts) -> Iterator[Finding]:
@@ -442,7 +448,7 @@ def _watch(window: DrillFacts) -> Iterator[Finding]:
         )
 
 
-def _gap(text: str, hint: str = "", group: str | None = None) -> Finding:
+def _gap(text: str, hint: str, group: str | None = None) -> Finding:
     return Finding(_NAME, Severity.GAP, text, group=group, hint=hint)
 
 
@@ -603,4 +609,5 @@ def emptied_notes(window: DrillFacts) -> Iterator[Finding]:
     begun = {event.t for event in window.of(ev.ClusterGeneration)}
     for t in sorted({wipe.t for wipe in window.emptied if not wipe.by_raftfleet} & begun):
         text = "all nodes started with empty data, and raftfleet did not wipe them. It is unknown whether they lost the data or it was deleted"
-        yield Finding(_NAME, Severity.GAP, text, t=t)
+        hint = "find out whether the data directories were deleted or are on temporary storage"
+        yield Finding(_NAME, Severity.GAP, text, t=t, hint=hint)

@@ -59,9 +59,11 @@ class Check(Record, frozen=True):
         hint: The next action for findings that have no hint of their own.
         unexpected: The severity to which a violation is lowered in a drill that does not expect
             the check.
+        gap_hint: Replaces ``hint`` for missing evidence, if ``hint`` presumes a violation.
     """
 
     name: str
     judge: Callable[[DrillFacts], Iterable[Finding]]
-    hint: str = ""
+    hint: str
     unexpected: Severity = Severity.NOTE
+    gap_hint: str = ""

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from raftfleet.analysis.failovers import DCS_LEADERLESS
 
 from .finding import Check, Finding, Severity
+from .missing_evidence import HINT_STATUS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -50,4 +51,5 @@ LEADER_UNDISTURBED = Check(
     _NAME,
     _judge,
     hint="enable pre-vote if the system supports it; a longer `watch:` period reveals delayed elections",
+    gap_hint=HINT_STATUS,
 )

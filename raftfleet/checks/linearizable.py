@@ -137,4 +137,5 @@ READS_AND_WRITES_IN_ORDER = Check(
     _NAME,
     _judge,
     hint="locks and counters on this system are unsafe: report it to its maintainers with the client.key events of the journal",
+    gap_hint="check the outcomes of the client.key events in the journal, and run the drill again",
 )

@@ -104,4 +104,5 @@ LOCKS_HOLD = Check(
     _NAME,
     _judge,
     hint="the lock does not guarantee mutual exclusion: report it to the system's maintainers with the client.lock events of the journal",
+    gap_hint="check in the client.lock events of the journal why the requests failed",
 )

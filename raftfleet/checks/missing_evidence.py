@@ -9,15 +9,23 @@ from raftfleet.analysis.spans import overlapping, total, within
 if TYPE_CHECKING:
     from raftfleet.analysis.drill import DrillFacts
 
-__all__ = ["HINT_CONTROLLER", "HINT_GAP", "shortfall", "silence_hint"]
+__all__ = [
+    "HINT_CONTROLLER",
+    "HINT_GAP",
+    "HINT_STATUS",
+    "HINT_VERSION",
+    "shortfall",
+    "silence_hint",
+]
 
 HINT_CONTROLLER: Final = "raftfleet itself did not run: repeat the drill from a machine that is not overloaded or suspended"
 HINT_GAP: Final = "fix the cause of the observation gap and run the drill again"
+HINT_VERSION: Final = "judge the run with the version of raftfleet that recorded it, or a newer one"
 _ALSO_SILENT: Final = 1.0
 """Another node counts as affected too if it gave no response for longer than this, in seconds."""
 _HINT_WRITES: Final = "`raftfleet analyze` shows the outages; if there are none, raise write_rate or lengthen the drill"
 _HINT_TASKS: Final = "check in the task output why the drill's tasks were skipped or had no effect"
-_HINT_STATUS: Final = "`raftfleet status` shows why nodes do not respond"
+HINT_STATUS: Final = "`raftfleet status` shows why nodes do not respond"
 
 _SHORTFALLS: Final = {
     "acknowledged_writes": ("acknowledged writes", _HINT_WRITES),
@@ -34,8 +42,8 @@ _SHORTFALLS: Final = {
         "leaders that restarted before an election",
         "the restart must take less than the election timeout: check how long the node needs to start",
     ),
-    "groups_seen": ("Raft groups in status responses", _HINT_STATUS),
-    "nodes_seen": ("nodes that responded to status requests", _HINT_STATUS),
+    "groups_seen": ("Raft groups in status responses", HINT_STATUS),
+    "nodes_seen": ("nodes that responded to status requests", HINT_STATUS),
     "nodes_read": (
         "nodes whose data was read back",
         "`raftfleet analyze` shows why each node could not be read",

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["APPLIED_MONOTONIC", "APPLIED_WITHIN_LOG", "TERMS_MONOTONIC"]
 
+_HINT_GAP = "check with `raftfleet status` that every node reports its term and indices, and run the drill again"
 _Epoch = tuple[int, int, str]
 
 
@@ -184,6 +185,21 @@ def _within(window: DrillFacts) -> Iterator[Finding]:
         )
 
 
-TERMS_MONOTONIC = Check("terms-monotonic", _terms)
-APPLIED_MONOTONIC = Check("applied-monotonic", _applied)
-APPLIED_WITHIN_LOG = Check("applied-within-log", _within)
+TERMS_MONOTONIC = Check(
+    "terms-monotonic",
+    _terms,
+    hint="check that the node syncs its term to disk and that its data directory survives a restart",
+    gap_hint=_HINT_GAP,
+)
+APPLIED_MONOTONIC = Check(
+    "applied-monotonic",
+    _applied,
+    hint="look for lost data or a restored snapshot in the node's log in logs/ of the run directory",
+    gap_hint=_HINT_GAP,
+)
+APPLIED_WITHIN_LOG = Check(
+    "applied-within-log",
+    _within,
+    hint="look for a truncated Raft log in the node's log in logs/ of the run directory",
+    gap_hint=_HINT_GAP,
+)

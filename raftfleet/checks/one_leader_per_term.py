@@ -13,6 +13,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.values import Role
 
 from .finding import Check, Finding, Severity
+from .missing_evidence import HINT_STATUS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -91,4 +92,9 @@ def _leaders_of_several_terms(
         )
 
 
-ONE_LEADER_PER_TERM = Check(_NAME, _judge)
+ONE_LEADER_PER_TERM = Check(
+    _NAME,
+    _judge,
+    hint="two leaders in one term can lose writes: report it to the system's maintainers with the status.seen events of the journal",
+    gap_hint=HINT_STATUS,
+)

@@ -139,7 +139,8 @@ class Series(Record, frozen=True):
         check, what = _CHECKS[limit.what], f"p{limit.percent:g} of the {limit.what}s"
         if not durations:
             text = f"{what} is unknown, because no run measured any ({limit.source})"
-            return Finding(check, Severity.GAP, text)
+            hint = f"remove this limit, or run a drill that causes {limit.what}s"
+            return Finding(check, Severity.GAP, text, hint=hint)
         estimate = percentile(durations, limit.percent)
         sure = f"{what} is {_format_range(estimate.between)}"
         if estimate.within(limit.seconds):

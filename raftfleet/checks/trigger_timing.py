@@ -51,6 +51,7 @@ def trigger_findings(window: DrillFacts) -> Iterator[Finding]:
                 _NAME,
                 Severity.GAP,
                 f"{fault} was not injected: {reason or 'no target node was left'}",
+                hint="check in the task output why the fault was not injected, and run the drill again",
             )
 
 

@@ -42,6 +42,7 @@ from .explained_by_faults import explained_by_faults
 from .failover_in_interval import slowest_failover
 from .finding import Finding, Severity
 from .log_hints import log_hints
+from .missing_evidence import HINT_VERSION
 from .parallel import can_fork, in_parallel
 from .progress import longest_outage
 from .trigger_timing import trigger_findings
@@ -267,7 +268,7 @@ def _checked(window: DrillFacts) -> Iterator[Finding]:
     for name in drill.expects:
         if name not in CHECKS:
             text = f"this version of raftfleet has no check {name}"
-            yield Finding(name, Severity.GAP, text)
+            yield Finding(name, Severity.GAP, text, hint=HINT_VERSION)
     for check in CHECKS.values():
         if inapplicable(check.name, window.cluster):
             continue
@@ -276,7 +277,8 @@ def _checked(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _weighed(drill: DrillStarted, check: Check, finding: Finding) -> Iterator[Finding]:
-    finding = replace(finding, hint=finding.hint or check.hint)
+    gap_hint = check.gap_hint if finding.severity is Severity.GAP else ""
+    finding = replace(finding, hint=finding.hint or gap_hint or check.hint)
     expected = finding.stated or check.name in {*drill.expects, *drill.forbids}
     if check.name in drill.forbids and finding.severity is Severity.WARNING:
         yield replace(finding, severity=Severity.VIOLATION)

@@ -89,5 +89,8 @@ def _followed_up(history: WriteHistory, read: list[ReadRound]) -> Iterator[Findi
 
 
 WRITES_SURVIVE = Check(
-    _NAME, _judge, hint="copy the nodes' data directories before you wipe anything"
+    _NAME,
+    _judge,
+    hint="copy the nodes' data directories before you wipe anything",
+    gap_hint="check with `raftfleet status` that the node is up and responds, and run the drill again",
 )

@@ -7,7 +7,7 @@ from contextlib import contextmanager, nullcontext
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import TaskError, UnreachableError, UsageError
-from raftfleet.journal import no_failover, no_successor
+from raftfleet.journal import no_failover, no_successor, phrases
 from raftfleet.journal.values import reaction_of
 from raftfleet.transport import Command
 
@@ -191,7 +191,7 @@ class Control:
         """
         view = self.look()
         if not view.up:
-            return f"no node is up: {', '.join(view.down)} not running"
+            return f"{phrases.NO_NODE_UP}: {', '.join(view.down)} not running"
         if foresee and view.down:
             foresee(view)
         unsteady = self.waits.agreement()

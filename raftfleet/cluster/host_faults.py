@@ -17,6 +17,7 @@ from msgspec import field
 
 from raftfleet.errors import NodeError, RaftfleetError, try_all
 from raftfleet.journal import events as ev
+from raftfleet.journal import phrases
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
@@ -166,7 +167,7 @@ class HostFaults:
                 replies = self._on_each(plan, "inject", fault, moments)
                 holds = self._on_each(plan, "holds", fault)
                 held = all("holds" in reply for reply in holds.values())
-                failed = "" if held and plan.in_effect() else "its effect was not seen"
+                failed = "" if held and plan.in_effect() else phrases.EFFECT_NOT_SEEN
                 if plan.concurrently and not failed:
                     injected_at = {
                         node: self._injected_at(node, reply) for node, reply in replies.items()

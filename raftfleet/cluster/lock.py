@@ -29,6 +29,7 @@ from typing import TYPE_CHECKING
 from raftfleet.clock import Deadline
 from raftfleet.errors import LockHeldError, RaftfleetError, TaskError, UnreachableError
 from raftfleet.journal import events as ev
+from raftfleet.journal import phrases
 from raftfleet.journal.values import majority
 
 from .host_shell import number
@@ -288,7 +289,7 @@ class ClusterLock:
 
     def _record_loss(self, held: int, late: float) -> None:
         reason = (
-            f"the cluster lock is lost: {held} of {len(self._hosts)} hosts still hold it for this run, "
+            f"{phrases.LOCK_LOST}: {held} of {len(self._hosts)} hosts still hold it for this run, "
             f"{late:.1f} s after the last renewal"
         )
         self._fence.close(reason)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun, NodeError
+from raftfleet.journal import phrases
 from raftfleet.journal.agreement import awaits_quorum
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.events import NodeReady
@@ -104,7 +105,7 @@ class Readiness(Record):
     def explain(self) -> str:
         """Return the node's last output, and the other processes that use its ports."""
         status = look(self.process.shell, self._ports())
-        lines = ["its last lines:", self.process.last_output(status.process)]
+        lines = [phrases.LAST_LINES, self.process.last_output(status.process)]
         lines += holders(self.process.shell, status.foreign)
         return "\n".join(lines)
 

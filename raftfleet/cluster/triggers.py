@@ -9,6 +9,7 @@ from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import TaskError
+from raftfleet.journal import phrases
 from raftfleet.journal.conditions import IN_LOGS, Condition
 from raftfleet.journal.events import FaultAwaits, FaultDue, FaultStruck
 from raftfleet.journal.values import Interval
@@ -67,7 +68,9 @@ class Trigger:
             self._recorder.record(FaultDue(wait=self._awaits.wait, node=node, at=at))
         else:
             until = "before the tasks were over" if match else f"within {within:g} s"
-            self.missed = f"{self._awaits.who} was not seen {self._awaits.condition} {until}"
+            self.missed = (
+                f"{self._awaits.who} {phrases.CONDITION_NOT_SEEN} {self._awaits.condition} {until}"
+            )
             self.record_outcome((), self.missed)
         return node
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from raftfleet.cluster import check_access, using_api_servers
 from raftfleet.errors import InterruptedRun, RaftfleetError, try_all
 from raftfleet.faults import injected, undo, undo_first
+from raftfleet.journal import phrases
 from raftfleet.journal.events import DrillEnded, DrillStarted
 
 if TYPE_CHECKING:
@@ -51,7 +52,7 @@ def run_drill(
         control.cluster.sample()  # observation coverage is measured from this sample
         control.recorder.record(_started(declaration, control))
         if unsteady:
-            _end(control, declaration, f"no steady state to begin with: {unsteady}")
+            _end(control, declaration, f"{phrases.NO_STEADY_STATE}: {unsteady}")
             return
         if control.given_up:
             _end(control, declaration, control.given_up)

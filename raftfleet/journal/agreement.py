@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from raftfleet.record import Record
 
+from . import phrases
 from .cluster_state import SETTLES, Mark, ProcessState
 from .values import Role
 
@@ -87,7 +88,7 @@ def disagreements(
     wanted = sorted(nodes)
     now = cluster_state.t if now is None else now
     if not wanted:
-        return [Disagreement("no node is up", now)]
+        return [Disagreement(phrases.NO_NODE_UP, now)]
     process_state = {name: cluster_state.process_state(name, now) for name in wanted}
     live = [name for name in wanted if process_state[name] is ProcessState.ALIVE]
     problems = [

@@ -20,6 +20,7 @@ from raftfleet.cluster.watchdogs import refuse_host_reset
 from raftfleet.drills.extension import DrillExtension
 from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.faults import undo
+from raftfleet.journal import phrases
 from raftfleet.journal.cluster_state import ISOLATING
 from raftfleet.journal.values import MemberState, majority, reaction_of
 from raftfleet.playbook.module import Result, Status
@@ -558,7 +559,7 @@ class DryRunCluster:
 
     def give_up(self, reason: str) -> bool:
         """Record a reason why the drill would be inconclusive."""
-        what, skipped, _ = reason.partition(" was skipped: ")
+        what, skipped, _ = reason.partition(phrases.SKIPPED)
         self.given_up.append(reason)
         self.note("all", f"skip the {what}" if skipped else f"inconclusive: {reason}")
         return True

@@ -6,6 +6,7 @@ import shlex
 from typing import TYPE_CHECKING
 
 from raftfleet.checks import Outcome, Severity, Verdict
+from raftfleet.journal import phrases
 from raftfleet.journal.events import RunStarted
 
 from .summary_footer import show_closing
@@ -46,7 +47,6 @@ _HEADINGS = {
     Severity.NOTE: ("notes", "dim"),
 }
 _MOST = 8
-_NEVER_BEGAN = "no steady state to begin with"
 
 
 def show_judgement(
@@ -74,7 +74,9 @@ def _show_drill(out: Terminal, drill: DrillJudgement, answers: DrillSummary) -> 
     out.line()
     head = f"DRILL [{one_line(drill.drill)}] {drill.end - drill.start:.1f} s: "
     out.line(f"{head}{format_verdict(answers)}", _COLOURS[drill.verdict])
-    never_began = [finding for finding in drill.findings if _NEVER_BEGAN in finding.message]
+    never_began = [
+        finding for finding in drill.findings if phrases.NO_STEADY_STATE in finding.message
+    ]
     if never_began:  # all other missing evidence is a consequence of this
         _show_findings(out, never_began)
         return

@@ -13,6 +13,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Self
 
 from raftfleet.errors import RaftfleetError
+from raftfleet.journal import phrases
 from raftfleet.journal.events import CoverageSampled
 
 from .poller import Poller
@@ -188,7 +189,7 @@ class Observer:
             asleep += slept
             if slept > _SUSPENDED:
                 for poller in self._pollers.values():
-                    poller.interrupted(f"this controller was suspended for {slept:.1f} s")
+                    poller.interrupted(f"this {phrases.SUSPENDED_FOR} {slept:.1f} s")
             self.sample()
 
     def _asleep(self) -> float:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import PrerequisiteError
 from raftfleet.faults import inject
+from raftfleet.journal import phrases
 from raftfleet.playbook.module import Argument, Result, Status
 
 if TYPE_CHECKING:
@@ -46,11 +47,11 @@ def for_a_while(
         try:
             seen = inject(control, fault)
         except PrerequisiteError as error:
-            if not control.give_up(f"{what} was skipped: {error.message}"):
+            if not control.give_up(f"{what}{phrases.SKIPPED}{error.message}"):
                 raise
             return Result(Status.SKIPPED, error.message, values=values)
         if not seen:
-            why = f"{what}: its effect was not seen, so it was undone"
+            why = f"{what}: {phrases.EFFECT_NOT_SEEN}, so it was undone"
             in_drill = control.give_up(why)
             status = Status.OK if in_drill else Status.FAILED
             return Result(status, why, values=values, timed_out=in_drill)

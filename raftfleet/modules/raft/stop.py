@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 from raftfleet.cluster import select
 from raftfleet.errors import PrerequisiteError, UnreachableError
 from raftfleet.faults import Stop, inject
+from raftfleet.journal import phrases
 from raftfleet.playbook.module import Argument, Result, Status
 
 from .fault_module import FaultModule, fault_arguments
@@ -83,7 +84,7 @@ class RaftStop(FaultModule):
                 if not inject(control, Stop(node, signal, grace, with_all=with_all)):
                     alive.append(node)
             except PrerequisiteError as error:
-                if not control.give_up(f"stop of {node} was skipped: {error.message}"):
+                if not control.give_up(f"stop of {node}{phrases.SKIPPED}{error.message}"):
                     raise
                 wanted.remove(node)
                 if not wanted:
