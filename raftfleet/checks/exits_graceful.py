@@ -57,11 +57,14 @@ def _exit(exit_: Exit) -> Iterator[Finding]:
             text = f"{exit_.node} did not exit after SIG{exit_.signal}, and was {exit_.why}"
             yield Finding("exits-graceful", Severity.VIOLATION, text, exit_.node, t=t)
     else:
-        after = (
-            ""
-            if exit_.latency is None
-            else f" {exit_.latency.middle:.2f} s after SIG{exit_.signal}"
-        )
+        after = ""
+        if latency := exit_.latency:
+            took = (
+                f"{latency.lo:.2f}-{latency.hi:.2f}"
+                if latency.imprecise
+                else f"{latency.middle:.2f}"
+            )
+            after = f" {took} s after SIG{exit_.signal}"
         text = f"{exit_.node} {_TEXTS[exit_.kind]}{after}: {exit_.why}"
         # The crash of a node that has just been removed does not affect the cluster.
         removed = exit_.process.ended_by_removal

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 __all__ = [
+    "IMPRECISE",
     "Chooser",
     "GroupStatus",
     "Incarnation",
@@ -33,6 +34,9 @@ __all__ = [
     "reaction_of",
 ]
 
+IMPRECISE = 1.0
+"""An interval that is wider than this many seconds is not reported as its midpoint."""
+
 
 class Interval(msgspec.Struct, frozen=True, array_like=True):
     """A time or duration in seconds that is known to lie between ``lo`` and ``hi``, inclusive.
@@ -47,6 +51,11 @@ class Interval(msgspec.Struct, frozen=True, array_like=True):
     def width(self) -> float:
         """The length of the interval, which is the uncertainty of the value."""
         return self.hi - self.lo
+
+    @property
+    def imprecise(self) -> bool:
+        """Whether it is too wide to be reported as one value, as after an observation gap."""
+        return self.width > IMPRECISE
 
     @property
     def middle(self) -> float:

@@ -15,15 +15,15 @@ from raftfleet.journal.events import (
     WriterStarted,
     WriteSkipped,
 )
+from raftfleet.journal.values import IMPRECISE, Interval
 
 from .values import Sample
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
-    from raftfleet.checks import DrillJudgement, Failover, Timeline
+    from raftfleet.checks import DrillJudgement, Failover, Outage, Timeline
     from raftfleet.journal import Journal, Span
-    from raftfleet.journal.values import Interval
 
     from .values import Labels
 
@@ -48,7 +48,7 @@ def drill_samples(
         yield Sample("raftfleet_failovers_unobserved", labels, len(unobserved))
     for timeline in drill.timelines:
         if timeline.gone not in unobserved:
-            yield from _phases(timeline, labels)
+            yield from _phases(timeline, drill.outages, labels)
     yield from _exits(drill, labels, offset)
     yield from _rejoins(drill, labels, offset)
     yield from _outages(drill, labels, offset)
@@ -113,17 +113,19 @@ def _failover(failover: Failover, labels: Labels, offset: float) -> Iterator[Sam
     if outcome is not Outcome.ELECTED or failover.unobserved:
         return
     at = failover.t + offset if failover.t is not None else 0.0
-    for name, lasted in (("", failover.elected), ("agreed_", failover.agreed)):
-        if _known(lasted):
-            seconds = lasted.middle if lasted else 0.0
+    elected, agreed = failover.elected, failover.agreed
+    if elected and agreed and agreed.width - elected.width > IMPRECISE:
+        agreed = None  # an observation gap began after the election
+    for name, lasted in (("", elected), ("agreed_", agreed)):
+        if lasted is not None and math.isfinite(lasted.hi):
+            seconds = lasted.middle
             yield Sample(f"raftfleet_failover_{name}seconds", labels, seconds, at)
             yield Sample(f"raftfleet_failover_{name}last_seconds", labels, seconds, at)
 
 
-def _phases(timeline: Timeline, labels: Labels) -> Iterator[Sample]:
+def _phases(timeline: Timeline, outages: Sequence[Outage], labels: Labels) -> Iterator[Sample]:
     """Yield the duration of each failover phase whose start and end were both observed."""
-    firsts = [first for first in timeline.first_writes.values() if first is not None]
-    write = min(firsts, key=lambda first: first.hi, default=None)
+    write = _first_acknowledgement(timeline, outages)
     for moved in timeline.groups:
         if moved.new_leader is None:
             continue
@@ -135,14 +137,19 @@ def _phases(timeline: Timeline, labels: Labels) -> Iterator[Sample]:
             ("write", moved.agreed, write),
         )
         for phase, begin, end in stamps:
-            if begin is not None and end is not None and _known(begin) and _known(end):
+            if begin is not None and end is not None and not (begin.imprecise or end.imprecise):
                 seconds = max(0.0, end.middle - begin.middle)
                 series = (*labels, moved.group, timeline.cause, phase)
                 yield Sample("raftfleet_failover_phase_last_seconds", series, seconds)
 
 
-def _known(interval: Interval | None) -> bool:
-    return interval is not None and math.isfinite(interval.hi)
+def _first_acknowledgement(timeline: Timeline, outages: Sequence[Outage]) -> Interval | None:
+    """Return when writes resumed, or None if they did not or an observation gap may hide it."""
+    at = min((first.hi for first in timeline.first_writes.values() if first), default=None)
+    gaps = (gap for outage in outages if not outage.via for gap in outage.gaps)
+    if at is None or any(lo < at and hi > timeline.gone.lo for lo, hi in gaps):
+        return None
+    return Interval(at, at)
 
 
 # --- nodes -----------------------------------------------------------------------------------
@@ -153,7 +160,7 @@ def _exits(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[Sam
         count = sum(exit_.kind is kind for exit_ in drill.exits)
         yield Sample("raftfleet_exits", (*labels, str(kind)), count)
     for exit_ in drill.exits:
-        if exit_.latency is not None and exit_.kind is not ExitClass.NONE:
+        if exit_.latency and not exit_.latency.imprecise and exit_.kind is not ExitClass.NONE:
             series, seconds = (*labels, str(exit_.kind)), exit_.latency.middle
             at = exit_.at.hi + offset if exit_.at else 0.0
             yield Sample("raftfleet_exit_latency_seconds", series, seconds, at)
@@ -164,7 +171,7 @@ def _rejoins(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[S
     for rejoin in drill.rejoins:
         series, lasted = (*labels, rejoin.cause), rejoin.lasted
         yield Sample("raftfleet_rejoins_censored", series, lasted is None)
-        if lasted is not None and rejoin.caught_up is not None:
+        if lasted is not None and not lasted.imprecise and rejoin.caught_up is not None:
             at = rejoin.caught_up.hi + offset
             yield Sample("raftfleet_rejoin_seconds", series, lasted.middle, at)
             yield Sample("raftfleet_rejoin_last_seconds", series, lasted.middle, at)

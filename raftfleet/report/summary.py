@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from raftfleet.checks import Outcome, Severity, Verdict
 from raftfleet.journal import phrases
 from raftfleet.journal.events import RunStarted
+from raftfleet.journal.values import Interval
 
 from .summary_footer import show_closing
 from .terminal import Terminal
@@ -29,7 +30,6 @@ if TYPE_CHECKING:
         Timeline,
     )
     from raftfleet.journal import Journal
-    from raftfleet.journal.values import Interval
 
     from .verdict_summary import DrillSummary
 
@@ -133,19 +133,26 @@ def _show_timelines(out: Terminal, timelines: Sequence[Timeline]) -> None:
 
 
 def _timeline_row(timeline: Timeline) -> tuple[str, ...]:
-    zero = timeline.gone.middle
+    gone = timeline.gone
 
-    def since(*moments: Interval | float | None, last: bool = True) -> str:
-        known = [m if isinstance(m, float) else m.hi for m in moments if m is not None]
+    def since(*moments: Interval | None, last: bool = True) -> str:
+        known = [moment for moment in moments if moment is not None]
         if not known or (last and len(known) < len(moments)):
             return "?"
-        return f"{(max(known) if last else min(known)) - zero:+.2f}"
+        pick = max if last else min
+        at = Interval(pick(moment.lo for moment in known), pick(moment.hi for moment in known))
+        if at.imprecise or gone.imprecise:
+            return f"{at.lo - gone.hi:+.2f}..{at.hi - gone.lo:+.2f}"
+        return f"{at.hi - gone.middle:+.2f}"
 
-    firsts = list(timeline.first_writes.values())
+    def acknowledged(write: Interval | None) -> Interval | None:
+        return write and Interval(write.hi, write.hi)
+
+    firsts = [acknowledged(write) for write in timeline.first_writes.values()]
     return (
         f"{timeline.victim} ({timeline.cause})",
         since(timeline.signalled),
-        since(timeline.last_write),
+        since(acknowledged(timeline.last_write)),
         since(*(group.raised for group in timeline.groups), last=False),
         since(*(group.elected for group in timeline.groups)),
         since(*(group.agreed for group in timeline.groups)),

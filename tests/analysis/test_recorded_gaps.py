@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -15,6 +16,7 @@ from raftfleet.journal import read_journal
 from raftfleet.metrics.run_samples import run_metrics
 from raftfleet.report.junit import junit_xml
 from raftfleet.report.markdown import markdown
+from raftfleet.report.page.failover_rows import failover_rows
 from raftfleet.report.page.run_page import run_page
 from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
@@ -69,6 +71,11 @@ def test_an_election_while_the_link_was_down_is_a_wide_range() -> None:
     (drill,) = judgement.drills
     assert drill.of(Severity.WARNING) == ()
     assert not any("failed task" in finding.hint for finding in drill.findings)
+
+
+def test_the_report_shows_the_phases_of_an_unobserved_election_as_ranges() -> None:
+    (row,) = failover_rows(judged(STALLED)[0])
+    assert re.fullmatch(r"0\.\d+-5\.\d+ s", row.phases[0].duration)
 
 
 def test_a_limit_is_not_kept_while_the_controller_is_stalled() -> None:

@@ -1,12 +1,21 @@
-"""A drill's metrics do not include events of other drills in the same run."""
+"""A drill's metrics include only its own events, and only durations that were observed."""
 
 from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+from msgspec.structs import replace
 
 from raftfleet.checks import judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.log_rules import LineBurst
+from raftfleet.journal.values import Interval
 from raftfleet.metrics.drill_samples import drill_samples
-from raftfleet.testing.journal import Story
+from raftfleet.testing.journal import Story, with_changes
+
+if TYPE_CHECKING:
+    from raftfleet.journal import Journal
 
 
 def test_lines_of_logs_count_for_the_drill_after_which_they_were_collected() -> None:
@@ -25,3 +34,36 @@ def test_lines_of_logs_count_for_the_drill_after_which_they_were_collected() -> 
         if sample.metric == "raftfleet_log_lines" and "warn" in sample.labels
     ]
     assert counted == [2, 5]
+
+
+def durations(journal: Journal) -> set[str]:
+    """Return the exported duration metrics and failover phases."""
+    samples = drill_samples(judge(journal).drills[0], journal, journal.spans[0], ("c", "d"))
+    return {
+        sample.labels[-1] if "_phase_" in sample.metric else sample.metric
+        for sample in samples
+        if sample.metric.endswith("_seconds")
+    }
+
+
+@pytest.mark.parametrize(
+    ("kind", "left_out"),
+    [
+        (ev.NodeSignalled, {"exit"}),
+        (ev.NodeExited, {"raftfleet_exit_latency_seconds", "raftfleet_exit_latency_last_seconds"}),
+        (ev.NodeStarted, {"raftfleet_rejoin_seconds", "raftfleet_rejoin_last_seconds"}),
+    ],
+)
+def test_a_duration_with_a_wide_interval_is_not_exported(
+    kind: type[ev.NodeSignalled | ev.NodeExited | ev.NodeStarted], left_out: set[str]
+) -> None:
+    def widened(event: ev.Event) -> ev.Event:
+        if not isinstance(event, kind):
+            return event
+        if isinstance(event, ev.NodeExited):
+            return replace(event, latency=Interval(0.1, 3.1))
+        return replace(event, at=Interval(event.at.lo - 3, event.at.hi))
+
+    story = Story().running().drill("leader-moves").let(5).stop("n1").let(5)
+    journal = story.elect("n2", term=2).let(5).start("n1").let(1).end().journal()
+    assert durations(journal) - durations(with_changes(journal, widened)) == left_out

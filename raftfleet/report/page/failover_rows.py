@@ -6,7 +6,9 @@ import math
 from typing import TYPE_CHECKING
 
 from raftfleet.checks import Outcome
+from raftfleet.journal.values import Interval
 from raftfleet.record import Record
+from raftfleet.report.text import seconds
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -19,12 +21,16 @@ _MEASURED = {Outcome.ELECTED, Outcome.CENSORED}
 
 
 class Phase(Record, frozen=True):
-    """One phase of a failover, from ``start`` to ``end`` seconds after the leader was lost."""
+    """One phase of a failover, from ``start`` to ``end`` seconds after the leader was lost.
+
+    ``duration`` is its length as text, which is a range if the start or the end is imprecise.
+    """
 
     kind: str
     text: str
     start: float
     end: float
+    duration: str
 
 
 class FailoverRow(Record, frozen=True):
@@ -61,21 +67,23 @@ def _phases(failover: Failover, timelines: Sequence[Timeline]) -> Iterator[Phase
     for timeline in timelines:
         if (timeline.victim, timeline.gone) == (failover.victim, failover.counted_from):
             moved = next(group for group in timeline.groups if group.group == failover.group)
-            reached = 0.0
+            reached, begin = 0.0, timeline.gone
             for kind, text, end in _ends(timeline, moved):
-                if end is not None and end - timeline.gone.middle > reached:
-                    yield Phase(kind, text, reached, end - timeline.gone.middle)
-                    reached = end - timeline.gone.middle
+                if end is not None and (until := end.middle - timeline.gone.middle) > reached:
+                    imprecise = begin.imprecise or end.imprecise
+                    duration = (
+                        seconds(end.minus(begin)) if imprecise else f"{until - reached:.3f} s"
+                    )
+                    yield Phase(kind, text, reached, until, duration)
+                    reached, begin = until, end
             return
 
 
-def _ends(timeline: Timeline, moved: GroupMoved) -> Iterator[tuple[str, str, float | None]]:
+def _ends(timeline: Timeline, moved: GroupMoved) -> Iterator[tuple[str, str, Interval | None]]:
     """Yield each phase's CSS class, description and end time (None if it was not observed)."""
     writes = [first.hi for first in timeline.first_writes.values() if first is not None]
-    for kind, text, instant in (
-        ("wait", "until an election starts", moved.raised),
-        ("election", "election", moved.elected),
-        ("agree", "until a majority reports the new leader", moved.agreed),
-    ):
-        yield kind, text, instant.middle if instant else None
-    yield "write", "until the first write was acknowledged", min(writes, default=None)
+    yield "wait", "until an election starts", moved.raised
+    yield "election", "election", moved.elected
+    yield "agree", "until a majority reports the new leader", moved.agreed
+    if writes:
+        yield "write", "until the first write was acknowledged", Interval(min(writes), min(writes))
