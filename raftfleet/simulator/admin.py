@@ -268,7 +268,10 @@ def _health(check: str, *, ready: bool) -> Response:
 
 
 def _padded(status: Json) -> Json:
-    """Add the two fields that only the admin API has to a Raft group's metrics, in order."""
+    """Return a Raft group's metrics with the admin API's two extra fields.
+
+    ``last_quorum_acked`` and ``heartbeat`` are inserted where the real broker has them.
+    """
     result = {}
     for key, value in status.items():
         result[key] = value

@@ -20,10 +20,10 @@ class BodyError(Exception):
 
 
 def read_body(request: Request, *required: str, **kinds: type) -> Json:
-    """Parse a request's JSON object, or raise `BodyError`.
+    """Parse a request body as a JSON object and validate its fields, or raise `BodyError`.
 
-    The ``required`` fields must be present. Fields in ``kinds`` must have that type, but optional
-    fields can also be null.
+    The ``required`` fields must be present. ``kinds`` maps field names to their expected types. A
+    field that is not required can also be null.
     """
     content_type = request.headers.get("content-type", "").partition(";")[0].strip()
     if content_type != "application/json":

@@ -78,10 +78,11 @@ class Cache:
 
 
 class Pusher:
-    """Pushes cache updates to all brokers in parallel, in ordered batches.
+    """Sends cache updates to all brokers in parallel, in ordered batches.
 
-    A leader that has just restarted can commit a write before `start` is called. With ``refuses``
-    that write then fails. Otherwise its update is queued.
+    A leader that has just restarted can commit a write before `start` is called. Normally the
+    update is queued until then. With ``refuses``, the client gets an error instead, which imitates
+    a bug of the real broker.
     """
 
     def __init__(
@@ -109,7 +110,10 @@ class Pusher:
             task.cancel()
 
     def push(self, what: str, key: str | int, value: Json) -> None:
-        """Queue a change for every cached node, including this one. May raise `RefusedError`."""
+        """Queue a cache update for every known broker, including this one.
+
+        Before `start`, this raises `RefusedError` if ``refuses`` is set.
+        """
         change = [what, key, value]
         if self._started:
             self._dispatch(change)

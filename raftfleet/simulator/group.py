@@ -133,9 +133,10 @@ class Group:
         return not self._stopped and self.core.role == LEADER
 
     def answer(self, method: str, body: list[Json]) -> Json:
-        """Handle a Raft RPC from a peer. Just after a pause, return an awaitable of the reply.
+        """Handle a Raft RPC from a peer and return the reply.
 
-        Raises `RefusedError` if the Raft group has stopped.
+        Just after the process resumes from SIGSTOP, the reply is delayed, so an awaitable is
+        returned instead. Raises `RefusedError` if the Raft group has stopped.
         """
         self._run_due_tick()
         handler = getattr(self, f"_{method}_arrived")
@@ -296,13 +297,13 @@ class Group:
         self._end_step()
 
     def _run_due_tick(self) -> None:
-        """Run a tick that is due before handling anything else."""
+        """Run overdue election and heartbeat timers now, for example after SIGSTOP."""
         if not self._stopped and self._loop.time() >= self._due:
             self._timer.cancel()
             self._tick()
 
     def _end_step(self) -> None:
-        """End a step: flush storage, apply committed entries, send messages."""
+        """Finish handling an event: flush storage, apply committed entries, then send messages."""
         self._step_scheduled = False
         if self._stopped:
             return

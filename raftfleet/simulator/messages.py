@@ -28,8 +28,9 @@ class VoteRequest(NamedTuple):
 class VoteReply(NamedTuple):
     """A RequestVote reply: whether the vote was granted, and the voter's vote and last log ID.
 
-    ``vote`` can equal the requested vote although it was not granted. A deposed leader adopts the
-    higher vote that a follower reports, regardless of that candidate's log.
+    Only ``granted`` shows the decision. ``vote`` can name the candidate even in a refusal, because
+    a deposed leader adopts the higher vote that a follower reports without checking the candidate's
+    log.
     """
 
     granted: bool

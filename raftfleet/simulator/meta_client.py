@@ -68,9 +68,10 @@ class MetaClient:
         self.handler: Handler | None = None
 
     def connections_to(self, address: str, pool: str = "broker") -> PeerConnections:
-        """Return the connection pool for an address. Raft and the broker use separate pools.
+        """Return the connection pool named ``pool`` for a peer address, creating it on first use.
 
-        A node therefore has no Raft connection to a peer until it has been a candidate or leader.
+        Raft RPCs and other broker RPCs use separate pools. A node therefore has no Raft connection
+        to a peer until it has been a candidate or leader.
         """
         key = (address, pool)
         if key not in self._links:

@@ -93,17 +93,21 @@ class MetaService:
         return (self.store.keys if self._stale_data is None else self._stale_data).get(key, "")
 
     def serve_stale(self) -> None:
-        """Serve reads from a frozen copy of the data for `STALE` seconds (``stale-reads``)."""
+        """Simulate the ``stale-reads`` bug: serve reads from a frozen copy for `STALE` seconds."""
         if self._stale_data is None:
             self._stale_data = dict(self.store.keys)
             asyncio.get_running_loop().call_later(STALE, self._stop_serving_stale)
 
     def save_for_stale_reads(self) -> None:
-        """Save a copy of the data when leadership is lost, for the ``old-answers`` defect."""
+        """Save the data when leadership is lost, to simulate the ``old-answers`` bug later."""
         self._saved_data = asyncio.get_running_loop().time(), dict(self.store.keys)
 
     def serve_saved(self) -> None:
-        """Serve reads from the saved copy for `STALE` seconds if it is recent (``old-answers``)."""
+        """Simulate the ``old-answers`` bug: a re-elected leader serves outdated reads.
+
+        For `STALE` seconds, reads use the data that was saved when the node lost leadership. This
+        happens only if that was less than `RECENT` seconds ago.
+        """
         loop, (when, values) = asyncio.get_running_loop(), self._saved_data
         if self._stale_data is None and loop.time() - when < RECENT:
             self._stale_data = values

@@ -183,7 +183,10 @@ class Node:
         node_log.info(MANAGER, "Multi-Raft initialized")
 
     def _acks_early(self) -> float:
-        """Return for how many seconds after startup writes are acknowledged without a quorum."""
+        """Return for how many seconds after startup a leader acknowledges writes without a quorum.
+
+        This is 0 unless the simulated bug ``early-acks`` or ``hasty-restart`` is enabled.
+        """
         if EARLY_ACKS in self.defects:
             return float("inf")
         return RECENT if HASTY_RESTART in self.defects and not self.fresh else 0.0

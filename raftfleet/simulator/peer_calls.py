@@ -98,7 +98,7 @@ class PeerConnection:
         return wire
 
     def _check_keepalive(self, wire: PeerProtocol) -> None:
-        """Check a connection's keepalive timer: send a keepalive, close it, or reschedule."""
+        """Send a keepalive on an idle connection, or close it if a keepalive timed out."""
         if wire.transport is None:
             return
         loop, preset = asyncio.get_running_loop(), self._preset

@@ -76,7 +76,7 @@ class Preset(NamedTuple):
 
     @property
     def longer_log_wait(self) -> float:
-        """The time added to a node's next election timeout after it has seen a longer log."""
+        """The extra seconds before a node's next election if it saw a peer with a longer log."""
         return 2 * self.election[1]
 
 

@@ -262,7 +262,10 @@ class Core:
         return AppendReply()
 
     def needs(self, request: SnapshotRequest) -> bool:
-        """Return whether a snapshot would be installed, in which case it must be saved first."""
+        """Return whether this node will install the snapshot in an InstallSnapshot request.
+
+        If so, the caller must save the snapshot's contents before calling `snapshot_arrived`.
+        """
         return request.vote >= self.vote and request.end > self.committed
 
     def snapshot_arrived(self, request: SnapshotRequest, now: float) -> AppendReply:
@@ -286,7 +289,10 @@ class Core:
         return applied - covered >= self.preset.snapshot_every
 
     def snapshot_built(self, snapshot: Snapshot) -> None:
-        """Record a persisted snapshot, and purge the log except for the configured tail."""
+        """Record that a snapshot is on disk, and purge the log entries that it covers.
+
+        The last ``log_kept`` of those entries are retained.
+        """
         self.snapshot = snapshot
         self.storage.save_snapshot(snapshot)
         end = snapshot.last.index - int(self.preset.log_kept)
@@ -507,7 +513,7 @@ class Observer:
         """Called when the node rejects a request from an outdated leader."""
 
     def stale(self, vote: Vote, what: str) -> None:
-        """Called when a message is ignored because it belongs to an old vote."""
+        """Called when a message is ignored because it was sent under an outdated term or vote."""
 
     def log_lost(self, position: LogId) -> None:
         """Called when a follower has lost entries that it had acknowledged up to ``position``."""

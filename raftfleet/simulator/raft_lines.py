@@ -140,7 +140,7 @@ class RaftLines(Observer):
         self._log.info(VOTES, f"vote {vote} is rejected by local vote: {mine}")
 
     def stale(self, vote: Vote, what: str) -> None:
-        """Log that a message was ignored because it belongs to an old vote."""
+        """Log that a message was ignored because it was sent under an outdated term or vote."""
         self._log.warn(
             CORE,
             f"A message will be ignored because vote changed: msg sent by vote: {vote}; "

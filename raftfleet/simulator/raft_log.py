@@ -65,10 +65,10 @@ class Log:
         return entry.id if entry else None
 
     def holds(self, position: LogId | None) -> bool:
-        """Return whether the log contains an entry with this ID. None (the start) always matches.
+        """Return whether the log has an entry with this log ID, for Raft's consistency check.
 
-        Earlier purged entries also match, because they are committed and no leader can have
-        different ones.
+        None stands for the start of the log and always matches. So does an ID before the last
+        purged entry, because purged entries are committed and no leader can have different ones.
         """
         if position is None or position.index < self.first - 1:
             return True
@@ -80,10 +80,11 @@ class Log:
         return self.entries[low : max(low, end - self.first)]
 
     def needed_from(self, previous: LogId, committed: int) -> int:
-        """Return the index from which the leader must resend after ``previous`` did not match.
+        """Return the index from which the leader must resend after a failed consistency check.
 
-        This is the end of the log or the start of the conflicting term, but never a committed
-        index.
+        ``previous`` is the leader's log ID that did not match. The result is the end of this log if
+        it is too short, or else the first index of the conflicting term. It is always above
+        ``committed``.
         """
         index = min(previous.index, self.next)
         wrong = self.at(index)
@@ -120,7 +121,10 @@ class Log:
             del self.memberships[0]
 
     def install(self, snapshot: Snapshot) -> None:
-        """Replace the log up to a snapshot's last entry, keeping later entries if it matches."""
+        """Discard the log entries that a received snapshot covers.
+
+        Later entries are kept only if the log contains the snapshot's last entry.
+        """
         if self.position(snapshot.last.index) == snapshot.last:
             self.purge(snapshot.last.index)
             return

@@ -39,9 +39,10 @@ LIMIT_CODES = "<QIQQI"
 
 
 class Store:
-    """One node's local data. ``on_change`` is called for each changed tenant or node.
+    """One node's copy of the replicated data.
 
-    Its value argument is None for a deletion.
+    ``on_change(kind, key, value)`` is called when a tenant or a registered node changes. The value
+    is None for a deletion.
     """
 
     def __init__(self) -> None:

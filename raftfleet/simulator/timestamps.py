@@ -16,7 +16,7 @@ VARIABLE = "RAFTFLEET_SIMULATOR_STAMPS"
 
 
 class Timestamps:
-    """Records one Raft group's event times, after each step and before messages are sent."""
+    """Records when a node becomes leader of a Raft group, applies entries or stops, for tests."""
 
     def __init__(self, group: str) -> None:
         self._group = group
@@ -24,7 +24,10 @@ class Timestamps:
         self._applied = -1
 
     def after_step(self, led: int | None, applied: int) -> None:
-        """Record the term in which this node is leader and the applied index, if they changed."""
+        """Record a timestamp if this node has become leader or its applied index has changed.
+
+        ``led`` is the term in which the node is leader, or None if it is not the leader.
+        """
         if led is not None and led != self._led:
             self._write("leads", led)
         if applied != self._applied:
