@@ -38,8 +38,8 @@ def up(
     """Create hosts n1, n2, ... and return the sandbox once every host's sshd responds.
 
     ``disk_mb`` is the size of each host's in-memory disk. ``init`` selects the hosts' PID 1, and
-    systemd requires root. ``progress`` is called before each step. Any residue of an interrupted
-    ``up`` is removed first.
+    systemd requires root. ``progress`` is called before each step. Anything that an interrupted
+    ``up`` left behind is removed first.
 
     Raises SandboxError, leaving nothing behind, if the sandbox is already up or this machine cannot
     run it.
@@ -100,7 +100,7 @@ def running(
 
 
 def _remove_residue(name: str) -> None:
-    """Remove the residue of an earlier sandbox with this name, or raise if it is still up."""
+    """Remove what an earlier sandbox of this name left behind, or raise if it is still up."""
     if name not in state.registered():
         if network.links(name) or find_tagged(name):  # its state directory was deleted by hand
             down(name)

@@ -76,7 +76,7 @@ Subsystem sftp internal-sftp
 
 
 def host_directory(sandbox: Sandbox, host: SandboxHost) -> Path:
-    """Return the directory on the machine that holds a host's seed files and log."""
+    """Return the directory outside a sandbox host that holds its initial files and its log."""
     return sandbox.directory / host.name
 
 
@@ -95,7 +95,10 @@ def hide(directory: Path, init: Init) -> None:
 
 
 def write_seed(sandbox: Sandbox, host: SandboxHost) -> None:
-    """Create a host's directory with all of its seed files except the SSH keys."""
+    """Write the initial files of a sandbox host (the "seed"), except for its SSH keys.
+
+    They are laid over the machine's operating system files to form the host's root file system.
+    """
     directory = host_directory(sandbox, host)
     (directory / "disk").mkdir(parents=True)
     seed = directory / "seed"

@@ -82,7 +82,10 @@ def join(variables: Iterable[Mapping[str, object]]) -> None:
 
 
 def _is_alive(name: str, host: SandboxHost) -> bool:
-    """Return whether a host is running. Rootless hosts' PIDs belong to the keeper's namespace."""
+    """Return whether a sandbox host's init process is running.
+
+    In a rootless sandbox, the PID must be looked up in the sandbox's own PID namespace.
+    """
     if not owner.ROOTLESS:
         return host.alive
     keeper = rootless.find(name)

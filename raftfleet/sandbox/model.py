@@ -135,7 +135,10 @@ class Sandbox(msgspec.Struct, frozen=True):
 
     @property
     def join_variables(self) -> dict[str, str]:
-        """The host variables that `join` needs to reach this sandbox. Empty unless rootless."""
+        """The inventory variables that tell raftfleet to enter this sandbox's network namespace.
+
+        Only a rootless sandbox needs them. For a sandbox that root created, the result is empty.
+        """
         return {SANDBOX_VARIABLE: self.name} if self.rootless else {}
 
     @property

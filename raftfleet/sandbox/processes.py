@@ -72,7 +72,7 @@ def is_alive(process: Process, proc: Path = PROC) -> bool:
 
 
 def end(processes: Iterable[Process]) -> list[Process]:
-    """Kill processes, wait for them to exit, and return the processes that were still alive.
+    """Kill processes with SIGKILL, wait for them to exit, and return those that had been running.
 
     When the init process of a PID namespace has exited, all other processes in it have exited too
     (see pid_namespaces(7)). Raises SandboxError if a process survives SIGKILL for ten seconds.
@@ -110,7 +110,10 @@ def _kill(processes: Iterable[Process]) -> Iterator[tuple[Process, int]]:
 
 
 def find_tagged(sandbox: str, kind: str = TAG) -> dict[Process, str]:
-    """Return every process whose environment has a sandbox's tag, mapped to its host name."""
+    """Return the processes of a sandbox, each mapped to the name of its host.
+
+    They are recognised by the environment variable named ``kind``, whose value is ``SANDBOX/HOST``.
+    """
     tag = f"{kind}={sandbox}/".encode()
     uid = os.geteuid()
     tagged = {}
@@ -127,7 +130,10 @@ def find_tagged(sandbox: str, kind: str = TAG) -> dict[Process, str]:
 
 
 def kill_tagged(sandbox: str) -> set[str]:
-    """Kill all processes that have a sandbox's tag, and return the names of their hosts."""
+    """Kill all processes of a sandbox, and return the names of the hosts that they belonged to.
+
+    The processes are recognised by the ``RAFTFLEET_SANDBOX`` variable in their environment.
+    """
     hosts: set[str] = set()
 
     def check() -> str | None:

@@ -108,7 +108,10 @@ def _remove_resources(name: str, lock_fd: int, progress: Callable[[str], None]) 
 
 
 def _unregister(name: str, removed: Removed, progress: Callable[[str], None]) -> Removed:
-    """Free the sandbox's name and subnet. The caller must hold the registry lock."""
+    """Delete a sandbox's state directory, which frees its name and subnet for reuse.
+
+    The caller must hold `state.registry_lock`.
+    """
     progress("folder")
     swept = state.sweep()
     erased = [name] if state.erase(name) else []

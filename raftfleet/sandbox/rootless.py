@@ -66,7 +66,7 @@ def user_lock(*, seconds: float = 30.0) -> Iterator[int]:
 
 
 def start(name: str) -> Process:
-    """Create the namespaces of a rootless sandbox and return their PID 1 (the keeper)."""
+    """Create the namespaces of a rootless sandbox, and return the process that is their PID 1."""
     script = Path(__file__).with_name("keeper.sh").read_text(encoding="utf-8")
     unshare = ("unshare", *_NAMESPACES, "--mount-proc", "--fork", "--kill-child")
     argv = ("setsid", "--fork", "env", "--default-signal", *unshare, "sh", "-c", script, "keeper")
@@ -98,7 +98,7 @@ def start(name: str) -> Process:
 
 
 def find(name: str) -> Process | None:
-    """Return the keeper (PID 1) of a rootless sandbox, or None if it is not running."""
+    """Return the process that is PID 1 of a rootless sandbox, or None if it is not running."""
     return next(filter(_is_init, find_tagged(name, KEEPER_TAG)), None)
 
 
@@ -119,7 +119,11 @@ def stop(name: str) -> set[str]:
 
 
 def make_inside(name: str, hosts: int, disk_mb: int, keeper: Process, *, lock_fd: int) -> None:
-    """Run ``up`` inside the namespaces. It inherits the lock, in case this process is killed."""
+    """Create a rootless sandbox's hosts, using a child process inside the sandbox's namespaces.
+
+    ``keeper`` is PID 1 of those namespaces. The child inherits the lock ``lock_fd``, so the lock
+    stays held if this process is killed.
+    """
     argv = ["nsenter", "--target", str(keeper.pid), "--user", "--net", "--mount", "--pid"]
     argv += [sys.executable, "-m", "raftfleet.sandbox.inside", name, str(hosts), str(disk_mb)]
     environment = {**ENVIRONMENT, owner.HOME_VARIABLE: str(owner.HOME)}

@@ -1,4 +1,4 @@
-"""Create each host's namespaces, with an init process that waits for a signal to continue."""
+"""Start sandbox hosts in two stages: create their namespaces, then let them boot."""
 
 from __future__ import annotations
 
@@ -30,7 +30,10 @@ _NAMESPACES = ("--net", "--uts", "--mount", "--pid", "--ipc", "--cgroup", "--tim
 
 
 class StartingHost:
-    """A host whose init process is waiting for `go`. Closing it before `go` ends the host."""
+    """A sandbox host whose namespaces exist, but which does not boot until `go` is called.
+
+    Calling `close` before `go` terminates the host.
+    """
 
     def __init__(self, sandbox: Sandbox, host: SandboxHost) -> None:
         self._sandbox = sandbox
@@ -98,14 +101,14 @@ class StartingHost:
             os.write(self._input, b"go\n")
 
     def close(self) -> None:
-        """Close the pipes. A host that has not received `go` exits."""
+        """Close the pipes to the host's init process, which exits if `go` has not been called."""
         for descriptor in (self._output, self._input):
             os.close(descriptor)
 
 
 @contextmanager
 def starting_hosts(sandbox: Sandbox) -> Iterator[list[StartingHost]]:
-    """Create the namespaces of all hosts and yield the hosts, which are waiting for `go`."""
+    """Create all hosts' namespaces and yield the hosts. Each boots when its `go` is called."""
     tree = "copies.sh" if owner.INSIDE else "overlay.sh"
     scripts = {"build.sh": "build.sh", "tree.sh": tree}
     if sandbox.init is Init.SYSTEMD:

@@ -166,9 +166,10 @@ def erase(name: str) -> bool:
 
 
 def sweep() -> list[str]:
-    """Remove the temporary directories of interrupted operations. Requires the registry lock.
+    """Delete the temporary directories of interrupted ``up`` or ``down`` calls. Return their names.
 
-    A directory that still contains a mount is left for the ``down`` of its own sandbox.
+    The caller must hold `registry_lock`. A directory that still contains a mount is left for the
+    ``down`` of its own sandbox.
     """
     swept = []
     for entry in HOME.iterdir():

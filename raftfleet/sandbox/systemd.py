@@ -1,4 +1,4 @@
-"""Configure the systemd units of a sandbox host, without the units enabled on the machine.
+"""Configure systemd in a sandbox host, so that it does not start this machine's services.
 
 Vendor unit files stay visible, so that a playbook can start them. Everything that would start them
 at boot is hidden: the machine's /etc/systemd/system, the vendor's ``*.wants`` directories, init
@@ -69,7 +69,7 @@ def hidden() -> list[str]:
 
 
 def write_seed(seed: Path) -> None:
-    """Write a host's systemd units and journald settings into its seed directory."""
+    """Write systemd units and journald settings into ``seed``, a sandbox host's initial files."""
     units = seed / _ETC
     units.mkdir(parents=True)
     (units / "default.target").symlink_to("/lib/systemd/system/multi-user.target")
