@@ -44,12 +44,13 @@ def ask_all(
 ) -> Iterator[tuple[str, T | RaftfleetError]]:
     """Connect to all hosts and query them in parallel, yielding (host, result) as each finishes.
 
-    At most ``max_parallel`` hosts are queried concurrently. A `RaftfleetError` is yielded as the
-    host's result. Any other exception is raised.
+    ``reach`` connects to a host, and ``ask`` queries it. At most ``max_parallel`` hosts are handled
+    concurrently. A `RaftfleetError` is yielded as the host's result. Any other exception is raised.
 
-    Once one host is connected, a host that takes more than ``timeout`` seconds to connect is
-    abandoned. Its connection attempt continues in the background until its own deadline. There is
-    no time limit on the query of a connected host.
+    Once one host has connected, a host that is still connecting can be reported as unreachable.
+    This happens after ``timeout`` seconds, or after three times the slowest successful connection
+    if that is longer. The attempt continues in the background until its own deadline. There is no
+    time limit on the query of a connected host.
     """
     parallel_query = _ParallelQuery(reach, ask, clock, hosts)
     for _ in range(min(max_parallel, len(hosts))):

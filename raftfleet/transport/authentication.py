@@ -166,7 +166,7 @@ class Keyring:
     def _with_certificates(
         self, label: str, key: paramiko.PKey, path: Path | None
     ) -> Iterator[_Candidate]:
-        """Yield one candidate for each certificate of a key, followed by the plain key."""
+        """Yield the credentials to try for one key: its certificates, then the plain key."""
         for file, blob in find_certificates(path, self._options.certificates, key.asbytes()):
             certified = _copy(key, self._agent)
             certified.public_blob = blob

@@ -44,10 +44,11 @@ class CommandTransport(abc.ABC):
 
     @abc.abstractmethod
     def _begin(self, command: Command, feed: Feed | None, out: Sink, deadline: Deadline) -> Running:
-        """Start a command. If ``feed`` is None, its stdin stays open for `Running.send`.
+        """Start a command on the host, with ``feed`` as its stdin and ``out`` receiving its stdout.
 
-        After UnreachableError the command has not started. After TimeoutError or `Broken` it may or
-        may not have started.
+        If ``feed`` is None, stdin stays open for `Running.send`. If this raises UnreachableError,
+        the command has not started. If it raises TimeoutError or `Broken`, the command may have
+        started.
         """
 
     def run(self, command: Command, *, timeout: float, stdin: bytes = b"") -> Outcome:

@@ -99,7 +99,10 @@ def _connect_with_retries(
 
 
 def _route(options: SshOptions) -> str:
-    """Describe the route for the log. A ProxyCommand is not shown, as it can contain credentials."""
+    """Return " via ..." for the log if a jump host or proxy is used, otherwise an empty string.
+
+    The text of a ProxyCommand is not shown, because it can contain credentials.
+    """
     if options.jump is not None:
         return f" via {options.jump.name}"
     return "" if options.proxy_command is None else " via a ProxyCommand"

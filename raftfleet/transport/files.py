@@ -60,8 +60,9 @@ class _TransferJob(Record):
     def do(
         self, line: str, feed: Feed, out: Sink, action: Callable[[], str], label: str = ""
     ) -> int:
-        """Run one command of the transfer and return its exit status, 0 or `shell.PART_GONE`.
+        """Run one shell command of a file transfer on the host, and return its exit status.
 
+        The status is 0, or `shell.PART_GONE` if the partial file to resume from no longer exists.
         Any other outcome raises an exception. ``action`` describes the command in that error, and
         in the debug log unless ``label`` is given.
         """
@@ -75,7 +76,11 @@ class _TransferJob(Record):
         raise error
 
     def retry(self, once: Callable[[int], Transfer | None]) -> Transfer:
-        """Retry until an attempt returns a result. A host that was never reached is not retried."""
+        """Call ``once`` with the attempt number until it returns a result other than None.
+
+        An attempt is retried if its connection breaks. If the host is unreachable from the start,
+        the error is raised immediately.
+        """
         last_error: UnreachableError | None = None
         for attempt in attempts(self.deadline):
             try:
@@ -110,7 +115,11 @@ class _Upload(Record):
     sent: bool = False
 
     def attempt(self, number: int) -> Transfer | None:
-        """Send the bytes that the host is missing. Return None if its partial file vanished."""
+        """Make one upload attempt, sending only the bytes that the host does not have yet.
+
+        Returns None if the partial file of an earlier attempt has disappeared, so that a retry is
+        needed.
+        """
         size, digest = self.source.size, self.source.digest
         output = Capture()
         compare = shell.compare_script(

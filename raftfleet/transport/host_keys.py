@@ -93,7 +93,10 @@ class KnownHosts:
                 yield KnownHostsEntry(file, number, key, marker)
 
     def remember(self, name: str, key: paramiko.PKey) -> list[KnownHostsEntry]:
-        """Record a host key unless the host already has one. Return the existing entries."""
+        """Add a host's key to known_hosts, unless a key is already recorded for that host.
+
+        Returns the entries that were already recorded, or an empty list if there were none.
+        """
         if self.path is None:
             return []
         try:
@@ -230,13 +233,20 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
         return self._known_hosts.look_up(self._name)
 
     def _without_port(self) -> list[KnownHostsEntry]:
-        """Return the entries recorded without a port number, which ssh uses as a fallback."""
+        """Return the known_hosts entries for the host's bare address, without ``:port``.
+
+        ssh falls back to these for a host on a non-standard port.
+        """
         if self._address == self._name:
             return []
         return self._known_hosts.look_up(self._address)
 
     def missing_host_key(self, client: Any, hostname: str, key: paramiko.PKey) -> None:  # noqa: ARG002
-        """Accept a known key, a valid certificate or a new host's first key. Otherwise raise."""
+        """Verify the key that the host presented, and raise HostKeyError if it is not trusted.
+
+        paramiko calls this for every connection. A recorded key or a valid certificate is accepted.
+        So is the first key of a new host, unless checking is strict.
+        """
         if isinstance(key, paramiko.RSAKey) and key.get_bits() < self._rules.min_rsa_bits:
             raise HostKeyError(
                 f"{self._host} presented an RSA host key of {key.get_bits()} bits, but RequiredRSASize is "
@@ -289,7 +299,10 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
     def _problem(
         self, certificate: HostCertificate | None, known: list[KnownHostsEntry]
     ) -> str | None:
-        """Return why the certificate is rejected, None if it is valid, or "" if there is none."""
+        """Return None if the host's certificate is valid, otherwise why it is rejected.
+
+        The reason is an empty string if the host presented no certificate.
+        """
         if certificate is None:
             return ""
         authorities = {entry.key.blob for entry in known if entry.marker == "cert-authority"}

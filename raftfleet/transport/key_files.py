@@ -120,7 +120,11 @@ def read_public_key(path: Path) -> bytes | None:
 def find_certificates(
     path: Path | None, named: tuple[Path, ...], blob: bytes
 ) -> Iterator[tuple[Path, PublicBlob]]:
-    """Yield the certificates for a key that are in the ``named`` files or in FILE-cert.pub."""
+    """Yield (file, certificate) for each SSH certificate of the public key ``blob``.
+
+    The search covers the files in ``named``, and the ``-cert.pub`` file next to the key file
+    ``path``.
+    """
     stem = path and (path.with_suffix("") if path.suffix == ".pub" else path)
     beside = (stem.with_name(f"{stem.name}-cert.pub"),) if stem else ()
     for file in dict.fromkeys((*named, *beside)):

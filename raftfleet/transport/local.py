@@ -162,7 +162,10 @@ class _Process:
         return self._closed or (exited and (self._outputs == 0 or self._left))
 
     def drive(self, deadline: Deadline, enough: Callable[[], bool] = lambda: False) -> bool:
-        """Do I/O until the command finishes or ``enough()`` is true. Return False on timeout."""
+        """Send the command's input and read its output until it finishes or ``enough()`` is true.
+
+        Returns False if the deadline passes first.
+        """
         with self._driving:
             while not enough() and not self._finished:
                 leaving = self._may_leave and self._child.returncode is not None
@@ -188,7 +191,7 @@ class _Process:
                     data = data[os.write(self._stdin.fileno(), data) :]
 
     def fields(self, stdout: bytes, *, truncated: bool) -> OutcomeFields:
-        """Return the current values of the fields that all `Outcome` types share."""
+        """Return the command's output and timing so far, as keyword arguments for an `Outcome`."""
         return {
             "stdout": stdout,
             "stderr": self._err.value(),

@@ -66,8 +66,9 @@ class HostKeyRules(Record, frozen=True, kw_only=True):
 class SshOptions(Record, frozen=True, kw_only=True):
     """Options for connecting to a host over SSH.
 
-    If ``query`` is set, the other fields hold only the inventory's values, and `resolve` adds
-    the settings from ssh_config. Otherwise ssh_config is not read.
+    ``query`` holds the arguments with which ``ssh -G`` looks up the host in ssh_config. If it is
+    set, the other fields hold only the inventory's values until `ssh_config.resolve` adds the
+    ssh_config settings. If it is None, ssh_config is not read.
     """
 
     address: str

@@ -157,7 +157,10 @@ class Stream(Protocol):
     """A running command whose output is read incrementally. Leaving its context kills it."""
 
     def lines(self, *, timeout: float) -> Iterator[bytes]:
-        """Yield output lines without newlines until the command ends or a line times out."""
+        """Yield output lines, without newlines, until the command ends.
+
+        The iterator also stops if no line arrives within ``timeout`` seconds.
+        """
         ...
 
     def send(self, data: bytes, *, timeout: float) -> None:

@@ -102,7 +102,10 @@ _REASONS = {
 
 
 class ResumableRunner:
-    """Runs resumable commands on one host. Threads can share an instance."""
+    """Runs commands on one host at most once, and recovers their results after a reconnect.
+
+    Threads can share an instance.
+    """
 
     def __init__(self, run: Callable[[Command, float, bytes], Outcome]) -> None:
         self._run = run
@@ -144,12 +147,16 @@ class ResumableRunner:
 
 
 def _is_final(outcome: Lost) -> bool:
-    """Return whether the host reported that the result is lost, so that retrying is useless."""
+    """Return whether the host reported that a command's result is unrecoverable by retrying."""
     return outcome.reason in _REASONS.values()
 
 
 def _recorded(command: Command, token: str, size: int, since: float, forget: str) -> Command:
-    """Wrap a command in the script that records its result or waits for an earlier run."""
+    """Wrap a command in a script that stores its output and exit status on the host.
+
+    If a command with the same ``token`` was already started, the script waits for that result
+    instead of running the command again.
+    """
     variables = {
         "token": token,
         "size": size,
@@ -170,7 +177,7 @@ def _timed(outcome: Outcome, began: float, timeout: float) -> Outcome:
 
 
 def _read_result(outcome: Outcome, token: str) -> Outcome:
-    """Return the outcome, converted to `Lost` if the wrapper script reports it has no result."""
+    """Return a command's outcome, or `Lost` if the host reports that it has no stored result."""
     if isinstance(outcome, Exited) and outcome.status == 125:
         word, _, reason = outcome.err.strip().rpartition(" ")
         if word == f"rf-{token}":

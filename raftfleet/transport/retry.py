@@ -25,7 +25,7 @@ CLOSED = "the connection was closed by raftfleet"
 def attempts(deadline: Deadline, *, patient: bool = False) -> Iterator[int]:
     """Yield attempt numbers from 1 until the deadline, sleeping with backoff between them.
 
-    There are at most `ATTEMPTS` attempts, unless ``patient`` is set.
+    There are at most `ATTEMPTS` attempts. With ``patient``, only the deadline limits them.
     """
     for attempt in itertools.count(1) if patient else range(1, ATTEMPTS + 1):
         yield attempt
@@ -37,5 +37,8 @@ def attempts(deadline: Deadline, *, patient: bool = False) -> Iterator[int]:
 
 
 def interrupted(outcome: Outcome) -> bool:
-    """Return whether a command was lost to a broken connection rather than a deliberate close."""
+    """Return whether a command ended because its connection broke unexpectedly.
+
+    A connection that raftfleet closed on purpose does not count.
+    """
     return isinstance(outcome, Lost) and outcome.reason != CLOSED

@@ -61,7 +61,7 @@ class BytesFeed:
 
 
 class PrefixedFeed:
-    """Standard input that is preceded by the line with the command's environment."""
+    """A command's stdin: a line with its environment variables, then the data of ``feed``."""
 
     def __init__(self, environment_line: bytes, feed: Feed) -> None:
         self._first = BytesFeed(environment_line)
@@ -73,7 +73,7 @@ class PrefixedFeed:
 
 
 class OutcomeFields(TypedDict):
-    """The fields that all `Outcome` types share."""
+    """The output and timing of a command, as keyword arguments for any `Outcome` subclass."""
 
     stdout: bytes
     stderr: bytes
@@ -97,7 +97,10 @@ class Running(Protocol):
         ...
 
     def drive(self, deadline: Deadline, enough: Callable[[], bool] = ...) -> bool:
-        """Do I/O until the command finishes or ``enough()`` is true. Return False on timeout."""
+        """Send the command's input and read its output until it finishes or ``enough()`` is true.
+
+        Returns False if the deadline passes first.
+        """
         ...
 
     def send(self, data: bytes, deadline: Deadline) -> None:
@@ -105,7 +108,7 @@ class Running(Protocol):
         ...
 
     def fields(self, stdout: bytes, *, truncated: bool) -> OutcomeFields:
-        """Return the current values of the fields that all `Outcome` types share."""
+        """Return the command's output and timing so far, as keyword arguments for an `Outcome`."""
         ...
 
     def outcome(self, stdout: bytes = b"", *, truncated: bool = False) -> Outcome:

@@ -47,10 +47,11 @@ _QUOTED_RISKY = re.compile(r"[\\\n!']")
 
 
 def inner(command: Command, prelude: str = "") -> str:
-    """Return a script that sets the user, directory and environment, then runs the command in $1.
+    """Return a shell script that runs its argument $1 with the command's user and environment.
 
-    ``prelude`` runs first, as the become user. The script does not contain the environment, because
-    every user on the host can read sudo's arguments. `environment_line` supplies it on stdin.
+    The script switches to the become user, runs the shell code in ``prelude``, and changes to the
+    working directory. It reads the environment variables from stdin (see `environment_line`),
+    because every user on the host can read sudo's arguments.
     """
     _check(command)
     if len(command.line.encode("utf-8", "surrogateescape")) > MAX_COMMAND_BYTES:
@@ -94,7 +95,10 @@ _READ_ENVIRONMENT = (
 
 
 def environment_line(command: Command) -> bytes:
-    """Return the line that passes a command's environment on stdin, or empty bytes if none."""
+    """Encode a command's environment variables as a line to send first on its stdin.
+
+    Returns empty bytes if the command sets no variables.
+    """
     if not command.env:
         return b""
     return _octal("; ".join(_exports(command))).encode("utf-8", "surrogateescape") + b"\n"
@@ -121,11 +125,12 @@ def mark(token: str) -> bytes:
 
 
 def login_line(command: Command, token: str) -> bytes:
-    """Return the line for the login shell, which prints the start marker and runs the command.
+    """Return the command line to send over SSH, which prints a start marker and runs the command.
 
-    The marker is split in the source text, so that a login shell with ``set -x`` does not print it.
-    The process group ID is read from /proc because the login shell may have forked. The marker is
-    printed after sudo, so a command that sudo rejects counts as not started.
+    The marker separates the login shell's own output from the command's, and includes the process
+    group ID. That ID is read from /proc because the login shell may have forked. The marker is
+    split in the source text, so that a login shell with ``set -x`` does not print it. It is printed
+    after sudo, so a command that sudo rejects counts as not started.
     """
     print_marker = f'echo "rf""-{token} ${{4:-$$}}"'
     prelude = f'read -r s </proc/$$/stat; set -- "$1" ${{s#*) }}; {print_marker}; {print_marker} >&2; set -- "$1"; unset s'
@@ -144,10 +149,11 @@ def _too_long(line: str) -> UsageError:
 
 
 def _for_any_shell(script: str, line: str) -> str:
-    """Quote a script portably. Shells differ on backslash, newline and ! in single quotes.
+    """Return a command line that runs ``script`` in /bin/sh, quoted to suit any login shell.
 
-    Those characters are octal-encoded only where they occur, because decoding costs the host a
-    process.
+    ``line`` becomes the script's $1. Shells differ on backslash, newline and ! inside single
+    quotes, so those characters are octal-encoded. This is done only if they occur, because decoding
+    costs the host a process.
     """
     decode = 'set -- "$(printf %b "$1")"'
     if _RISKY.search(script):
@@ -200,10 +206,11 @@ echo alive
 def compare_script(
     target: PurePosixPath, *, size: int, digest: str, mode: int, name: str | None = None
 ) -> str:
-    """Return a script that compares a file on the host with a size and a digest.
+    """Return a shell script that checks whether ``target`` already has a given size and digest.
 
-    If they match, the script sets the mode, removes the partial files of the upload ``name`` and
-    prints ``same``. Otherwise it prints ``differs`` and the size of the largest partial file.
+    If it does, the script sets the file mode, removes partial files from earlier attempts and
+    prints ``same``. Otherwise it prints ``differs`` and the size of the largest partial file, from
+    which the upload can resume. ``name`` identifies this upload's partial files.
     """
     parts = f'"$t".part.{name}.*' if name else ""
     return f"""

@@ -106,7 +106,10 @@ class SshTransport(CommandTransport):
         return ssh_command
 
     def _session(self, command: Command, out: Sink, deadline: Deadline) -> SshCommand:
-        """Open a session, reconnecting if necessary. This is safe because nothing has run yet."""
+        """Open an SSH session for a command, reconnecting if the connection has broken.
+
+        Retrying is safe because the command has not started yet.
+        """
         lost = ""
         for _ in range(_SESSION_ATTEMPTS):
             link = self._connected(deadline)

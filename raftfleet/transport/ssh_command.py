@@ -122,7 +122,10 @@ class SshCommand:
         return bool(ended) and not channel.recv_ready() and not channel.recv_stderr_ready()
 
     def drive(self, deadline: Deadline, enough: Callable[[], bool] = lambda: False) -> bool:
-        """Do I/O until the command finishes or ``enough()`` is true. Return False on timeout."""
+        """Send the command's input and read its output until it finishes or ``enough()`` is true.
+
+        Returns False if the deadline passes first.
+        """
         with self._link.wire.limit(deadline.at + GRACE):
             while not enough() and not self.finished:
                 self._wakeup.reset()
@@ -136,7 +139,11 @@ class SshCommand:
             return True
 
     def _wait_for_activity(self, deadline: Deadline) -> None:
-        """Wait for channel activity, and detect when only background children keep it open."""
+        """Wait for activity on the SSH channel, at most until the deadline.
+
+        With ``may_leave_children``, a command that has exited and stays silent is marked as
+        finished, even though its background children keep the channel open.
+        """
         timeout = SILENCE if self._may_leave else math.inf
         woken = self._wakeup.wait(min(deadline.left, timeout))
         exited = self._may_leave and self._channel.status_event.is_set()
@@ -153,7 +160,10 @@ class SshCommand:
             err.feed(self._guarded(lambda: channel.recv_stderr(_READ_SIZE), b""))
 
     def _guarded(self, use: Callable[[], T], fallback: T) -> T:
-        """Call a channel operation. Return a fallback on error, and abort on a protocol error."""
+        """Return the result of the SSH channel operation ``use``, or ``fallback`` if it fails.
+
+        An SSH protocol error also aborts the connection.
+        """
         try:
             return use()
         except OSError:
@@ -199,7 +209,7 @@ class SshCommand:
                     time.sleep(_SEND_RETRY_DELAY)
 
     def fields(self, stdout: bytes, *, truncated: bool) -> OutcomeFields:
-        """Return the current values of the fields that all `Outcome` types share."""
+        """Return the command's output and timing so far, as keyword arguments for an `Outcome`."""
         return {
             "stdout": stdout,
             "stderr": self._err.value(),
@@ -254,7 +264,11 @@ class SshCommand:
         return output.value() == b"gone\n"
 
     def _run_ending(self, command: Command, output: Capture) -> None:
-        """Run the kill script. Raise TimeoutError early if the host does not respond at all."""
+        """Run the script that kills this command's process group, in a second SSH session.
+
+        Raises TimeoutError after `RESPONSE_TIMEOUT` if the host does not respond, and after
+        `END_TIMEOUT` if the script does not finish.
+        """
         deadline = Deadline.after(END_TIMEOUT, _CLOCK)
         response_deadline = Deadline.after(RESPONSE_TIMEOUT, _CLOCK)
         ending = SshCommand(self._link, command, output, response_deadline, spare=True)

@@ -197,10 +197,10 @@ class _Reader(Record, frozen=True):
         return expand(value) if value else None
 
     def _jump(self, expand: Callable[[str], str]) -> SshOptions | None:
-        """Return the options for the last jump host, which is reached through the earlier ones.
+        """Return the SSH options of the last host in ProxyJump, or None if ProxyJump is not set.
 
-        As in ssh, the target's options do not apply to the jump host. Only the configuration file
-        is passed on.
+        Any earlier hosts in the list become that host's own ProxyJump. As in ssh, the target's
+        options do not apply to the jump host. Only the configuration file is passed on.
         """
         value = self.setting("proxyjump")
         if value is None:

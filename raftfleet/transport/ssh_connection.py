@@ -91,7 +91,7 @@ class SshConnection:
 
     @property
     def alive(self) -> bool:
-        """Whether the connection is up and no request has gone unanswered for too long."""
+        """Whether the connection is open and no request has waited `SILENCE` seconds for data."""
         up = self._transport.is_active() and self.wire.reason is None
         return up and self.wire.silence < SILENCE
 

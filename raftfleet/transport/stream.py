@@ -43,10 +43,10 @@ class CommandStream:
         self._outcome: Outcome | None = None
 
     def lines(self, *, timeout: float) -> Iterator[bytes]:
-        """Yield output lines without newlines until the command ends or a line times out.
+        """Yield output lines, without newlines, until the command ends.
 
-        ``timeout`` is in seconds and applies to each line. A later call continues with the next
-        line.
+        The iterator also stops if no line arrives within ``timeout`` seconds. A later call
+        continues with the next line.
         """
         while (line := self._next(timeout)) is not None:
             yield line

@@ -44,7 +44,7 @@ class Source(Record, frozen=True):
 
     @contextlib.contextmanager
     def reading(self, progress: Progress | None, offset: int = 0) -> Iterator[FileFeed]:
-        """Open the source at byte ``offset`` as a feed that reports upload progress."""
+        """Open the data to upload at byte ``offset``, and yield a reader that reports progress."""
         with io.BytesIO(self.data) if self.path is None else self.path.open("rb") as file:
             file.seek(offset)
             yield FileFeed(file, self.size, progress, offset)

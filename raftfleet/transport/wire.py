@@ -75,7 +75,10 @@ class Wire:
 
     @property
     def silence(self) -> float:
-        """Seconds since the peer last sent data after an unanswered request, otherwise 0."""
+        """For how many seconds the peer has been silent since a request went unanswered.
+
+        This is 0 if no request has gone unanswered.
+        """
         since = self._silent_since
         return 0.0 if since is None else time.monotonic() - since
 

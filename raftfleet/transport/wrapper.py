@@ -25,7 +25,11 @@ __all__ = ["TransportCall", "WrappedTransport"]
 
 
 class TransportCall(Record, frozen=True):
-    """A description of a transport call: method name, subject, timeout in seconds and user."""
+    """A summary of one call to a transport, for wrappers that intercept calls.
+
+    ``what`` is the method name, and ``about`` is its subject, such as a command line or a path.
+    ``timeout`` is in seconds, and ``become`` is the sudo target user.
+    """
 
     what: str
     about: str
