@@ -74,13 +74,14 @@ class DrillResult(Record, frozen=True):
 
 
 class Runner(Protocol):
-    """Runs the drills of a schedule on the calling thread."""
+    """A callback that runs the drills of one schedule on the calling thread."""
 
     def __call__(self, schedule: Schedule, daemon: Daemon) -> DrillResult:
-        """Pass the run's recorder to `Daemon.show`, run the drills and return their result.
+        """Run the schedule's drills and return their result.
 
-        The runner handles signals while it runs. It must check `Daemon.stopping` for a signal that
-        arrived earlier, and call `Daemon.stop` if a signal arrives during the run.
+        An implementation must pass the run's event recorder to `Daemon.show`, which exports its
+        live metrics. It also handles signals while it runs. It must check `Daemon.stopping` for a
+        signal that arrived earlier, and call `Daemon.stop` if a signal arrives during the run.
         """
         ...
 
@@ -88,8 +89,9 @@ class Runner(Protocol):
 class Daemon:
     """Runs scheduled drills until a signal stops it. Call `run` on the main thread.
 
-    ``reload`` rereads all files and returns the new schedules and a `Watch` for the new inventory.
-    If it raises an exception, the old schedules and watch stay in use.
+    ``watch`` monitors the cluster between drills. ``reload`` is called after SIGHUP to reread the
+    configuration, and returns new schedules and a new `Watch`. If it raises an exception, the old
+    configuration stays in use.
     """
 
     def __init__(
@@ -115,7 +117,10 @@ class Daemon:
         self._use(schedules, watch, clock.wall())
 
     def _use(self, schedules: Sequence[Schedule], watch: Watch, wall: float) -> None:
-        """Switch to a watch and to new schedules, whose due times start after ``wall``."""
+        """Replace the schedules and the cluster monitor, at startup or after a reload.
+
+        The next due times are computed from the Unix time ``wall``.
+        """
         self._scheduled = {schedule.name: schedule for schedule in schedules}
         self._watch = watch
         self._queue = deque(name for name in self._queue if name in self._scheduled)
@@ -128,10 +133,10 @@ class Daemon:
     # --- metrics ------------------------------------------------------------
 
     def metric_values(self) -> MetricValues:
-        """Return the cluster's live metrics, with earlier drills marked as inactive.
+        """Return the current metrics of the monitored cluster, for `/metrics`.
 
-        Once a running drill has polled the nodes, its metrics replace those of the background
-        watch, because the drill polls more often.
+        While a drill is polling the nodes, its values replace those of the background monitoring,
+        because the drill polls more often. Drills that have ended are reported as inactive (0).
         """
         metric_values = MetricValues()
         if self._ended_drills:
@@ -144,7 +149,7 @@ class Daemon:
         return metric_values
 
     def show(self, recorder: Recorder) -> None:
-        """Export live metrics from a drill's recorder until the drill ends."""
+        """Export a running drill's live metrics on `/metrics`, using the events in ``recorder``."""
         self._live = Live(recorder, self._clock)
 
     # --- main loop and signals ------------------------------------------------------------
@@ -204,7 +209,7 @@ class Daemon:
             self._wakeup.notify_all()
 
     def _try_reload(self, wall: float) -> None:
-        """Reload all files. If any is invalid, keep the current configuration."""
+        """Reload the configuration files. If any is invalid, keep the current configuration."""
         self._reload_wanted = False
         try:
             schedules, watch = self._reload()
@@ -231,7 +236,7 @@ class Daemon:
     # --- due drills --------------------------------------------------------------------------
 
     def _queue_due(self, wall: float) -> None:
-        """Queue the schedules that are due, and skip those that are overdue."""
+        """Queue the schedules that are due at Unix time ``wall``, unless long overdue."""
         for due in self.timetable.take(wall):
             if due.missed:
                 self._skip(due.name, "late", f"it was due {due.late:.0f} s ago")
@@ -264,7 +269,7 @@ class Daemon:
         return code
 
     def _obstacle(self) -> tuple[str, str]:
-        """Return the reason and details for skipping a drill, or two empty strings if it can start."""
+        """Return (reason, details) if the next drill must be skipped, otherwise ("", "")."""
         problem = self._watch.unsteady()
         if problem is not None:
             return "unsteady", problem

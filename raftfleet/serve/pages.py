@@ -48,11 +48,14 @@ raftfleet serve
 
 
 class Pages:
-    """Routes HTTP requests to the endpoints. It can handle requests concurrently.
+    """Routes HTTP requests to `/metrics`, `/probe` and the health endpoints. It is thread-safe.
 
-    ``groups`` lists the inventory groups. ``targets`` returns the probe target for one of them, or
-    raises `UsageError` if the group is not a cluster. A reload can replace both, and ``users``, at
-    any time. ``healthy`` and ``ready`` return a description of the problem, or None.
+    ``groups`` lists the inventory groups that `/probe` accepts. ``targets`` returns the nodes to
+    probe for a group, or raises `UsageError` if the group is not a cluster. A configuration reload
+    can replace ``groups``, ``targets`` and ``users`` at any time.
+
+    ``healthy`` and ``ready`` implement `/-/healthy` and `/-/ready`. Each returns an error message,
+    or None on success.
     """
 
     def __init__(
@@ -181,7 +184,10 @@ def _health(problem: str | None) -> Reply:
 
 
 def _probe_timeout(header: str | None) -> float | None:
-    """Return a probe's timeout in seconds, or None if the scrape timeout header is invalid."""
+    """Derive a probe's timeout in seconds from the X-Prometheus-Scrape-Timeout-Seconds header.
+
+    Returns the default if the header is missing, and None if it is invalid.
+    """
     if header is None:
         return _TIMEOUT
     try:

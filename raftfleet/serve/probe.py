@@ -53,7 +53,10 @@ _IDENTIFY_TIMEOUT = 1.0
 
 
 class Target(Record, frozen=True):
-    """A cluster to probe, with API access to its nodes. ``wanted`` names the nodes to check."""
+    """The cluster that a `/probe` request checks, with a connection to each node's API.
+
+    All ``nodes`` are queried, but only the nodes named in ``wanted`` must be healthy.
+    """
 
     cluster: str
     system: System
@@ -72,10 +75,10 @@ class ProbeResult(Record, frozen=True):
 
 
 def probe(target: Target, clock: Clock, *, timeout: float) -> ProbeResult:
-    """Query all nodes in parallel and evaluate the target, within ``timeout`` seconds.
+    """Check within ``timeout`` seconds that the target's nodes respond and agree with each other.
 
-    If a node lags, the query is repeated. Entries take a moment to replicate, so a single sample
-    cannot distinguish normal lag from a stalled Raft group.
+    All nodes are queried in parallel. If a node lags, the query is repeated. Entries take a moment
+    to replicate, so a single sample cannot distinguish normal lag from a stalled Raft group.
     """
     time_limit = max(_SHORTEST, timeout - _MARGIN)
     deadline, wakeup = Deadline.after(time_limit, clock), threading.Condition()
@@ -102,7 +105,10 @@ def probe(target: Target, clock: Clock, *, timeout: float) -> ProbeResult:
 
 
 def _query_nodes(target: Target, recorder: Recorder, clock: Clock, timeout: float) -> str:
-    """Query every node once, and return the errors of the target's nodes as one string."""
+    """Query every node's status once, and write the responses to ``recorder``.
+
+    Returns the errors of the nodes in ``target.wanted`` as one string, which is empty on success.
+    """
     names = {node.identity.id: node.name for node in target.nodes}
     began = clock.monotonic()
 
@@ -135,7 +141,7 @@ def _query_nodes(target: Target, recorder: Recorder, clock: Clock, timeout: floa
 
 
 def unconnected_transports(session: Session, connections: Connections) -> dict[str, Transport]:
-    """Return a transport to the host of each of a session's nodes, without connecting."""
+    """Return a transport for each node's host, which connects only when it is first used."""
     hosts = session.inventory.hosts
     return {
         node.name: connections.unconnected(replace(hosts[node.name], variables=node.variables))
@@ -144,10 +150,10 @@ def unconnected_transports(session: Session, connections: Connections) -> dict[s
 
 
 class Targets:
-    """Resolves inventory group names to probe targets. It is thread-safe.
+    """Resolves the inventory group in `/probe?target=GROUP` to a cluster. It is thread-safe.
 
-    If all hosts of a group belong to the monitored cluster, the target is that part of the cluster.
-    Otherwise the group is treated as a separate cluster, as if ``raft_group`` named it.
+    If all hosts of the group belong to the cluster that `serve` monitors, the probe checks those
+    nodes of that cluster. Otherwise the group is treated as a separate cluster.
     """
 
     def __init__(self, session: Session, watch: Watch, connections: Connections) -> None:

@@ -1,4 +1,4 @@
-"""Reconnects to hosts with exponential backoff, so that long-term monitoring does no harm.
+"""Reconnects to hosts with exponential backoff during continuous monitoring.
 
 A host that is down is retried after seconds. A host that rejected the login is retried after
 minutes, because repeated attempts could lock the account or get the controller blocked.
@@ -46,7 +46,7 @@ _KINDS: dict[type[UnreachableError], str] = {
 
 
 def reason_of(error: UnreachableError) -> str:
-    """Classify a connection error as one of `REASONS`."""
+    """Return the `reason` metric label for a connection error, such as ``authentication``."""
     return next((word for kind, word in _KINDS.items() if isinstance(error, kind)), "unreachable")
 
 

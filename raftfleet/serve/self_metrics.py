@@ -65,7 +65,7 @@ class SelfMetrics:
             self._skips[schedule, reason] += 1
 
     def reloaded(self, wall: float | None) -> None:
-        """Record a reload. ``wall`` is its time, or None if it failed."""
+        """Record a configuration reload. ``wall`` is its Unix time, or None if it failed."""
         with self._lock:
             self._reload_succeeded = wall is not None
             self._last_reload = self._last_reload if wall is None else wall

@@ -101,7 +101,7 @@ def _scheduled(item: Any, zone: ZoneInfo, mark: Mark | None) -> Schedule:
 
 
 class _Reader:
-    """Reads and validates one mapping of the file, and reports errors with their position."""
+    """Reads and validates one YAML mapping of `serve.yml`. Its errors include the file position."""
 
     def __init__(
         self, given: Any, known: Collection[str], what: str, mark: Mark | None = None
@@ -163,7 +163,7 @@ class _Reader:
         return str(name)
 
     def when(self, zone: ZoneInfo) -> When:
-        """Return the rule for due times, from exactly one of `cron:` and `every:`."""
+        """Parse a schedule's `cron:` or `every:` key. Exactly one of them must be set."""
         if ("cron" in self.given) == ("every" in self.given):
             raise SourceError(
                 "a schedule needs either cron: or every:",

@@ -63,7 +63,7 @@ class ServeOptions(Record, frozen=True, kw_only=True):
 
 
 def check_files(options: ServeOptions) -> Iterator[str]:
-    """Validate all files without starting anything, and yield a summary for `--check`."""
+    """Validate the configuration for `serve --check`, and yield lines on what `serve` would do."""
     address = _address(options)
     files = _read_files(options, _read_web_config(options))
     fleet = files.session.fleet
@@ -77,7 +77,10 @@ def check_files(options: ServeOptions) -> Iterator[str]:
 
 
 def serve(options: ServeOptions) -> ExitCode:
-    """Validate all files, then monitor, serve HTTP and run drills until a signal arrives."""
+    """Run `raftfleet serve`: monitor the cluster, serve HTTP and run drills until stopped.
+
+    The configuration is validated first.
+    """
     address = _address(options)
     web = _read_web_config(options)
     log_to(sys.stderr)
@@ -133,7 +136,7 @@ def _read_files(options: ServeOptions, web: WebConfig) -> _Files:
 
 
 def _read_web_config(options: ServeOptions) -> WebConfig:
-    """Load `--web-config`, and check that it adequately protects the `--listen` address."""
+    """Load `--web-config`. Require TLS and credentials unless `--listen` is a loopback address."""
     web = read_web_config(options.web_config) if options.web_config else WebConfig()
     require_protection(Address.of(options.listen), web)
     return web
@@ -149,7 +152,10 @@ def _read_settings(path: Path | None) -> Settings:
 
 
 def _steps_of(session: Session, schedule: Schedule) -> list[Step]:
-    """Return the steps of a schedule. Raise `SourceError` at the schedule if one is invalid."""
+    """Return the playbooks that a schedule runs, after validating them and their variables.
+
+    An error without a file position is reported at the schedule's line in `serve.yml`.
+    """
     try:
         steps = steps_of(schedule.drills, schedule.rounds, clean=False, given=schedule.variables)
         session.check_variables(schedule.variables, [session.load(step.path) for step in steps])
@@ -164,7 +170,7 @@ def _steps_of(session: Session, schedule: Schedule) -> list[Step]:
 
 
 class _Monitor:
-    """The cluster watch and the probe targets for one version of the inventory."""
+    """A cluster's background monitoring and `/probe` targets, replaced on each reload."""
 
     def __init__(self, files: _Files, options: RunOptions) -> None:
         session, fleet = files.session, files.session.fleet
@@ -197,7 +203,7 @@ class _Monitor:
 
 
 class _Server:
-    """Connects the monitor, the daemon, the endpoints and the HTTP server."""
+    """The running `serve` process: cluster monitoring, the drill scheduler and the HTTP server."""
 
     def __init__(self, options: ServeOptions, files: _Files, listener: socket.socket) -> None:
         self._options = options
@@ -253,7 +259,7 @@ class _Server:
         return code
 
     def _reload(self) -> tuple[Sequence[Schedule], Watch]:
-        """Reload all files. Nothing changes unless all of them are valid."""
+        """Reload the configuration files. Nothing changes unless all of them are valid."""
         web = _read_web_config(self._options)
         files = _read_files(self._options, web)
         previous, monitor = self._monitor, _Monitor(files, self._options.run)
@@ -269,7 +275,10 @@ class _Server:
     # --- metrics of past drills ------------------------------------------------------------
 
     def _read_state(self) -> None:
-        """Open the cluster's metrics state file, and prepare zero counters for scheduled drills."""
+        """Open the file that stores the cluster's cumulative drill metrics.
+
+        This also prepares counters with the value 0 for scheduled drills that have never run.
+        """
         cluster = self._monitor.watch.cluster
         self._state = MetricsState(state_path(PROJECT, cluster.display_name))
         self._zeros = zeros(cluster.display_name, cluster.system.groups, self._files.drills())

@@ -94,7 +94,7 @@ class Due(Record, frozen=True):
 
     @property
     def missed(self) -> bool:
-        """Whether the schedule is too far overdue to run."""
+        """Whether the due time passed more than `LATE` seconds ago, so that the run is skipped."""
         return self.late > LATE
 
 

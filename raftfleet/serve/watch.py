@@ -1,9 +1,9 @@
-"""Monitors one cluster for the lifetime of the daemon, through node and host failures.
+"""Monitors one cluster for as long as `raftfleet serve` runs, even while nodes or hosts are down.
 
-It uses the same observer as a drill, with a longer poll interval. The journal is kept in memory and
-holds only recent events, because Prometheus stores the history and drills have their own run
-directories. Monitoring is read-only: it reads the cluster lock but never takes it, and hosts reject
-changes from a controller that does not hold the lock.
+Nodes are polled in the same way as during a drill, but less often. Only recent events are kept, in
+memory, because Prometheus stores the history and drills have their own run directories. Monitoring
+is read-only: it reads the cluster lock but never takes it, and hosts reject changes from a
+controller that does not hold the lock.
 """
 
 from __future__ import annotations
@@ -111,17 +111,20 @@ class Watch:
 
     @property
     def ready(self) -> bool:
-        """Whether every host has been checked once, which also gives all nodes time to respond."""
+        """Whether the first check of all hosts has finished, which `/-/ready` waits for.
+
+        By then every node has also had time to respond to a status query.
+        """
         return self._hosts_checked
 
     @property
     def age(self) -> float:
-        """The seconds since the observer's last event. A working observer records one every second."""
+        """Seconds since monitoring last recorded an event. It normally records one every second."""
         return max(0.0, self._clock.monotonic() - self.cluster_state.t)
 
     @property
     def alive(self) -> bool:
-        """Whether the host checks and the observer are still running."""
+        """Whether the background threads that check hosts and poll nodes are still working."""
         return self._thread.is_alive() and self.age < _OLDEST
 
     # --- preconditions for a drill ------------------------------------------------------------

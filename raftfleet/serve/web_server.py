@@ -141,9 +141,10 @@ class WebServer:
             self.unanswered[reason] += 1
 
     def admit(self, connection: _Connection) -> bool:
-        """Register a new connection. Return False if all slots are busy with requests.
+        """Register a new client connection, and return whether there was room for it.
 
-        At the limit, the oldest connection that has not sent a request is dropped to make room.
+        At the connection limit, the oldest connection that has not sent a request is dropped to
+        make room. If every connection has sent a request, the new connection is refused.
         """
         with self._changed:
             if len(self._open) >= self._most:
