@@ -110,9 +110,11 @@ def _connection(value: _Value) -> str:
 
 
 class _Setting(Record, frozen=True):
-    """A setting's keys in the file (`section key`), environment variables and parser.
+    """The definition of one Ansible setting: where to look for its value and how to parse it.
 
-    Environment variables take precedence over the file. Within each tuple, the last entry wins.
+    ``keys`` are its names in ansible.cfg, written as `section key`. ``variables`` are its
+    environment variables, which take precedence over the file. If several entries of one tuple are
+    set, the last entry wins.
     """
 
     keys: tuple[str, ...]
@@ -306,7 +308,10 @@ class AnsibleSettings(Record, frozen=True, kw_only=True):
     notices: tuple[str, ...] = ()
 
     def complete(self, given: Options) -> Options:
-        """Merge these settings into the options of `raftfleet play`. Tag lists are concatenated."""
+        """Return the `raftfleet play` options ``given``, combined with these Ansible settings.
+
+        Command-line values take precedence. The tags from both sources are concatenated.
+        """
         configured = Options.named(self.play)
         return replace(
             given,
@@ -354,7 +359,11 @@ def ansible_settings(environment: Mapping[str, str] = os.environ) -> AnsibleSett
 
 
 def _find_config_file(environment: Mapping[str, str], notices: list[str]) -> Path | None:
-    """Return the first readable file of `ANSIBLE_CONFIG`, ./ansible.cfg, ~/.ansible.cfg and /etc's."""
+    """Return the ansible.cfg that Ansible would use, or None if there is none.
+
+    This is the first readable file among `ANSIBLE_CONFIG`, ./ansible.cfg, ~/.ansible.cfg and
+    /etc/ansible/ansible.cfg. A warning about a skipped file is appended to ``notices``.
+    """
     here, usual = Path.cwd() / _FILE, Path("~/.ansible.cfg").expanduser()
     paths = [here, usual, Path("/etc/ansible") / _FILE]
     if environment.get("ANSIBLE_CONFIG"):
@@ -391,7 +400,7 @@ def _ssh_arguments(name: str, connection: dict[str, Any]) -> Iterator[str]:
 
 
 class _Source:
-    """Reads settings from the file and the environment."""
+    """Reads Ansible settings from a parsed ansible.cfg and from environment variables."""
 
     def __init__(self, path: Path | None, environment: Mapping[str, str]) -> None:
         self._environment = environment
@@ -400,13 +409,16 @@ class _Source:
         self._parser = _parsed(self._text, str(path))
 
     def all(self, settings: Mapping[str, _Setting]) -> Iterator[tuple[str, Any]]:
-        """Yield the name and parsed value of each of these settings that is set."""
+        """Yield (name, parsed value) for each setting that ansible.cfg or the environment sets."""
         for name, setting in settings.items():
             if value := self._find(setting.keys, setting.variables):
                 yield name, setting.read(value)
 
     def notices(self) -> Iterator[str]:
-        """Yield warnings about unsupported settings, and about comments that became part of a value."""
+        """Yield warnings about unsupported settings and about inline `#` comments in ansible.cfg.
+
+        Ansible treats such a comment as part of the setting's value.
+        """
         for setting, variable, usual, instead in _NOT_FOLLOWED:
             value = self._find((setting,), (variable,))
             if value and _text(value).lower() not in {usual, f"ansible.builtin.{usual}"}:

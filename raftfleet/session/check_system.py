@@ -1,4 +1,4 @@
-"""Tests each section of a system description against a running cluster."""
+"""Tests a YAML system description (`systems/NAME.yml`) against a running cluster."""
 
 from __future__ import annotations
 
@@ -30,10 +30,11 @@ __all__ = ["check_system"]
 
 
 def check_system(session: Session, name: str) -> Iterator[Tried]:
-    """Test each section of a system description, and yield the results. Test keys are deleted.
+    """Try each section of `systems/NAME.yml` on the running cluster, and yield its result.
 
-    Raises `UsageError` if the inventory uses another system, or a system without a description.
-    Errors in the description itself are raised too.
+    That file describes how raftfleet operates a product. Keys that the test writes are deleted
+    again. Raises `UsageError` if the inventory's `raft_system` is not ``name``, or if the product
+    has a Python adapter instead of such a file. Errors in the file itself are raised too.
     """
     control = session.control()
     system = control.system

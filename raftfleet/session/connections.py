@@ -48,10 +48,10 @@ class _Attempts(Record, eq=False):
 
 
 class Connections:
-    """The transports of a run, cached by host name and connection options.
+    """A run's connections to hosts (transports), cached by host name and connection options.
 
-    ``defaults`` are connection variables for hosts that do not set them. ``given`` provides
-    existing transports by host name.
+    ``defaults`` are connection variables for hosts that do not set them. ``given`` maps host names
+    to existing transports, which are used instead of new connections.
     """
 
     def __init__(
@@ -116,11 +116,14 @@ class Connections:
     def connect_all(
         self, hosts: Sequence[Host], silent_timeout: float | None = None
     ) -> dict[str, Transport]:
-        """Connect to hosts in parallel and return their transports, also for unreachable hosts.
+        """Connect to hosts in parallel, and return a transport for every host, even if unreachable.
 
-        A failed connection is recorded in the journal and retried on the next use. With
-        ``silent_timeout`` (in seconds, see `ask_all`) it is not retried, and every use fails
-        immediately.
+        A failed connection is recorded in the run's journal. By default it is retried when the
+        transport is next used.
+
+        If ``silent_timeout`` is set, there is no retry, and every use of the transport fails
+        immediately. Its value is the minimum number of seconds to wait for a slow host once another
+        host has connected.
         """
         named = {host.name: host for host in hosts}
         transports = {name: self._get(host)[0] for name, host in named.items()}

@@ -25,7 +25,10 @@ _SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 @contextmanager
 def signals_as_ctrl_c() -> Iterator[None]:
-    """Make SIGINT, SIGTERM and SIGHUP raise `KeyboardInterrupt` between the runs of a series."""
+    """Make SIGINT, SIGTERM and SIGHUP raise `KeyboardInterrupt` inside the ``with`` block.
+
+    This covers the time between repeated runs, when no run has its own handlers installed.
+    """
     before = {number: signal.signal(number, signal.default_int_handler) for number in _SIGNALS}
     try:
         yield
@@ -35,11 +38,12 @@ def signals_as_ctrl_c() -> Iterator[None]:
 
 
 class SignalHandler:
-    """Sets the ``stop`` event on SIGINT, SIGTERM or SIGHUP. Every wait checks that event.
+    """Stops a run cleanly on SIGINT, SIGTERM or SIGHUP by setting the ``stop`` event.
 
-    To handle fewer signals, set ``handled`` before calling `arm`. With ``immediately``, the first
-    signal raises `KeyboardInterrupt`, which is safe for read-only runs. Python supports signal
-    handlers only on the main thread, so none are installed from other threads.
+    Code that waits during a run checks that event. To handle fewer signals, set ``handled`` before
+    calling `arm`. With ``immediately``, the first signal raises `KeyboardInterrupt`, which is safe
+    for read-only runs. Python supports signal handlers only on the main thread, so none are
+    installed from other threads.
     """
 
     def __init__(self, recorder: Recorder, *, immediately: bool = False) -> None:

@@ -9,12 +9,15 @@ __all__ = ["all_errors", "as_event"]
 
 
 def all_errors(error: RaftfleetError) -> tuple[RaftfleetError, ...]:
-    """Return an error together with any further errors that were collected with it."""
+    """Return the error, followed by any other errors found while validating the same input."""
     return (error, *error.more) if isinstance(error, SourceError) else (error,)
 
 
 def as_event(error: Exception) -> RunError:
-    """Convert an exception to a `RunError` event, without quoting the lines of an invalid file."""
+    """Convert an exception to a `RunError` event for the run's journal.
+
+    For an invalid file, the event has the error's position but no excerpt of the file.
+    """
     if not isinstance(error, RaftfleetError):
         return RunError(message=f"{type(error).__name__}: {error}", exit_code=ExitCode.DEFECT)
     mark = error.mark if isinstance(error, SourceError) else None

@@ -43,11 +43,11 @@ T = TypeVar("T")
 
 
 class Exports:
-    """Exports the metrics of one run.
+    """Exports the metrics of one run to files, a Pushgateway, Grafana and an HTTP endpoint.
 
-    The constructor validates the options and opens the metrics port, and raises `UsageError` if
+    The constructor validates the options and opens the `--metrics-port`, and raises `UsageError` if
     that fails. A failure after the run only causes a warning and never changes the verdict.
-    ``project`` is the directory that stores the cumulative metrics.
+    ``project`` is the directory that stores the counters which accumulate over all runs.
     """
 
     def __init__(self, options: ExportOptions, project: Path) -> None:
@@ -64,7 +64,10 @@ class Exports:
             self._listener = MetricsServer(options.metrics_port, self._now)
 
     def watch(self, recorder: Recorder, clock: Clock) -> None:
-        """Start serving live metrics, and initialise each drill's counters to 0 when it starts."""
+        """Subscribe to a run's events, and serve live metrics if `--metrics-port` is set.
+
+        When a drill of a stored run starts, its Prometheus counters are created with the value 0.
+        """
         if recorder.folder is not None:
             recorder.subscribe(lambda event: self._on_event(event, recorder))
         if self._listener is not None:
@@ -96,7 +99,11 @@ class Exports:
             self._listener.close()
 
     def deliver(self, judgement: Judgement, journal: Journal, folder: Path) -> None:
-        """Add the run to the counters and export to all destinations. Failures only cause warnings."""
+        """Add a finished run to the cluster's cumulative metrics, and export them.
+
+        The metrics go to the run directory and to every configured destination. A failure only
+        causes a warning.
+        """
         from raftfleet.metrics import run_metrics, write_textfile  # noqa: PLC0415 - slow
         from raftfleet.metrics.backfill import write_openmetrics  # noqa: PLC0415
         from raftfleet.metrics.run_samples import cluster_of  # noqa: PLC0415
@@ -115,7 +122,10 @@ class Exports:
             _attempt(push)
 
     def count(self, judgement: Judgement, journal: Journal) -> MetricValues:
-        """Add a run to the counters unless it was already counted, and return the cluster's metrics."""
+        """Add a run to its cluster's cumulative metrics, and return the updated metrics.
+
+        A run that was already added is not counted again.
+        """
         from raftfleet.metrics.run_samples import cluster_of  # noqa: PLC0415 - slow
 
         return self.state(cluster_of(journal)).absorb(judgement, journal)
@@ -127,7 +137,10 @@ class Exports:
         return MetricsState(state_path(self._project, cluster))
 
     def pushes(self, metric_values: MetricValues, cluster: str) -> Iterator[Callable[[], str]]:
-        """Yield one function per destination, which sends the metrics and returns its path or URL."""
+        """Yield one export function each for the textfile directory and the Pushgateway, if set.
+
+        Calling a function sends the metrics and returns the path or URL that received them.
+        """
         from raftfleet.metrics.textfile import write_shared  # noqa: PLC0415 - slow
 
         directory, gateway = self._directory, self._gateway

@@ -84,10 +84,11 @@ class Fleet:
 
     @property
     def group(self) -> str:
-        """The inventory group that contains the cluster's nodes.
+        """The name of the inventory group that contains the cluster's nodes.
 
-        This is the value of ``raft_group``, or else ``raft``. If neither exists, it is the group
-        that contains exactly the hosts which set ``raft_system``.
+        This is the value of `-e raft_group`, or ``raft`` by default. If the variable is not set and
+        there is no group ``raft``, it is the group whose members are exactly the hosts that set
+        ``raft_system``.
         """
         given, groups = self._options.extra_vars.get("raft_group"), self.inventory.groups
         if given is not None or "raft" in groups:
@@ -115,7 +116,11 @@ class Fleet:
         return self.find_system(self.variables(first).get(_SYSTEM, DEFAULT))
 
     def find_system(self, value: object) -> System:
-        """Return the adapter for a value of ``raft_system``: a name or an inline description."""
+        """Return the product adapter that a value of the ``raft_system`` variable selects.
+
+        The value is a product name, or a mapping with the same content as a `systems/NAME.yml`
+        file.
+        """
         from raftfleet.systems import system_described, system_named  # noqa: PLC0415 - as above
 
         if isinstance(value, dict):
@@ -124,7 +129,10 @@ class Fleet:
 
     @property
     def system_folders(self) -> tuple[Path, ...]:
-        """The directories to search for ``systems/NAME.yml``: the inventories' and the current one."""
+        """The directories to search for ``systems/NAME.yml``, which describes a product.
+
+        These are the directory of each inventory, followed by the current directory.
+        """
         given = [path if path.is_dir() else path.parent for path in self._options.inventories]
         return tuple(dict.fromkeys([*given, Path()]))
 
@@ -157,17 +165,17 @@ class Fleet:
 
     @property
     def set_up_by_role(self) -> bool:
-        """Whether the inventory sets `raft_role` to a role that sets up externally managed nodes."""
+        """Whether an externally managed node names an Ansible setup role in `raft_role`."""
         from raftfleet.cluster import is_externally_managed  # noqa: PLC0415 - as above
 
         every = [self.variables(host) for host in self.hosts.values()]
         return any("raft_role" in values and is_externally_managed(values) for values in every)
 
     def variables(self, host: Host) -> dict[str, Any]:
-        """Return a host's templated variables from the inventory and from `-e`.
+        """Return a host's variables from the inventory and from `-e`, with templates evaluated.
 
-        Values keep their source positions where possible. The run's connection options supply
-        defaults.
+        Where possible, a value keeps its file position for error messages. Connection options from
+        the command line are added unless the host sets the equivalent variable.
         """
         scope = self._scope(host)
         values = {
@@ -188,9 +196,10 @@ class Fleet:
         return Scope((known, combine(host.variables, self._extra_vars)))
 
     def _check_connections(self) -> None:
-        """Reject invalid connection variables before the run starts, and warn about ineffective ones.
+        """Reject invalid connection variables, and warn about those that have no effect.
 
-        A template that needs more than the inventory's variables is validated when it is used.
+        A value whose template cannot be evaluated before the run starts is validated when it is
+        used.
         """
         warnings: dict[str, None] = {}
         for host in self.inventory.hosts.values():

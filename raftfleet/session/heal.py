@@ -28,9 +28,10 @@ __all__ = ["heal"]
 
 
 def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
-    """Release a killed run's lock, undo its faults and delete its test keys.
+    """Clean up after killed runs, for `raftfleet heal`, and return the exit code.
 
-    Calls ``report`` with a description of each action, and returns the exit code.
+    This releases the cluster lock, undoes injected faults and deletes the test keys that the runs
+    wrote. ``report`` is called with a line of text for each action.
     """
     control = session.control()
     control.cluster.describe()
@@ -67,7 +68,10 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
 
 
 def _remove_keys(control: Control, run: ResidualKeys, report: Callable[[str], None]) -> ExitCode:
-    """Delete the keys that a killed run wrote, unless the run might have meant to keep them."""
+    """Delete the test keys that a killed run wrote to the cluster, and return an exit code.
+
+    The keys are kept if the run's journal does not show whether `keep_data` was set.
+    """
     if run.unclear:
         report(
             f"not removed: the keys of run {run.run} with the prefix {run.prefix}, because its "

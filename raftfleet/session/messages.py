@@ -1,4 +1,8 @@
-"""Prints messages that are not journal events to standard error, escaping control characters in text from hosts."""
+"""Prints warnings and other messages for the user to standard error.
+
+These messages are not recorded in the run's journal. Control characters are escaped, because the
+text can come from hosts.
+"""
 
 from __future__ import annotations
 

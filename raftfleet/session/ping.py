@@ -47,9 +47,10 @@ def hosts_of(session: Session, pattern: str) -> Sequence[Host]:
 def ping_hosts(
     session: Session, hosts: Sequence[Host]
 ) -> Iterator[tuple[str, Health | UnreachableError]]:
-    """Probe hosts, ``forks`` at a time, and yield each host's result as soon as it is available.
+    """Check hosts for `raftfleet ping`, and yield (host name, result) as each check finishes.
 
-    A host that still does not respond after other hosts have responded is reported as unreachable.
+    At most `--forks` hosts are checked in parallel. A host that takes much longer to connect than
+    the other hosts is reported as unreachable.
     """
     named = {
         host.name: dataclasses.replace(host, variables=session.fleet.variables(host))
@@ -86,7 +87,10 @@ def ping_hosts(
 
 
 def _with_privileges(session: Session, host: Host, health: Health, transport: Transport) -> Health:
-    """Add the privileges that are missing for an externally managed node to its host's result."""
+    """Return a host's ping result, extended with the privileges that the login user is missing.
+
+    These are the privileges to start, stop, kill and query a node that raftfleet did not deploy.
+    """
     system, group = session.fleet.system, session.fleet.group
     try:
         variables = find_setup(system, group, host.name, dict(host.variables), transport)

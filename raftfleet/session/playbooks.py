@@ -47,17 +47,22 @@ __all__ = [
 
 
 def task_modules(control: Callable[[], Control]) -> Mapping[str, Module]:
-    """Return all task modules by name. Raises `UsageError` if a custom module is invalid."""
+    """Return the modules that playbook tasks can use, by name.
+
+    These are the project's custom modules, the `raft_*` modules and raftfleet's implementations of
+    Ansible modules. Raises `UsageError` if a custom module is invalid.
+    """
     return chain(project_modules(), raft_modules(control), ansible_modules())
 
 
 def libraries(
     known: Collection[str], connection: Mapping[str, object], plugins: PluginFolders
 ) -> Libraries:
-    """Return the loader for Ansible modules in the project's library directories.
+    """Return the loader for Ansible modules in the project's `library/` directories.
 
-    ``known`` contains the names of all other modules. A library can override only the reimplemented
-    Ansible modules among them. ``connection`` holds the default connection variables.
+    ``known`` lists the modules that are already available. A library module can replace raftfleet's
+    implementation of an Ansible module, but not a `raft_*` or custom module. ``connection`` holds
+    the default connection variables.
     """
     return Libraries(
         ansible_connection(PROJECT / "known_hosts", connection),
@@ -83,7 +88,11 @@ def project_modules() -> dict[str, Module]:
 
 
 def role_folders(playbook: Path, named: Sequence[Path]) -> list[Path]:
-    """Return the role search path. Built-in roles come first only for built-in playbooks."""
+    """Return the directories to search for a playbook's roles, in order.
+
+    The user's directories (``named``) come before raftfleet's built-in roles, unless the playbook
+    itself is built in.
+    """
     ships = playbook.resolve().is_relative_to(shipped("playbooks").resolve())
     return [shipped("roles"), *named] if ships else [*named, shipped("roles")]
 
@@ -106,7 +115,11 @@ def check_syntax(paths: Sequence[Path], ansible: AnsibleSettings = _NO_SETTINGS)
 
 
 def explain(paths: Sequence[Path], ansible: AnsibleSettings) -> Iterator[tuple[str, str]]:
-    """Yield a pair for each task: how it runs, and its module name or the reason it cannot run."""
+    """Yield (how, detail) for each task of the playbooks, for `raftfleet play --explain`.
+
+    ``how`` is "by raftfleet", "through Ansible" or "cannot run". ``detail`` is the task's module
+    name, or the reason why the task cannot run.
+    """
 
     def no_cluster() -> Control:
         raise UsageError("there is no cluster with --explain")
@@ -189,7 +202,8 @@ def read_stubbed_playbook(
 ) -> Playbook:
     """Load a playbook for a dry run, without printing its warnings.
 
-    ``stub`` replaces all modules except the `raft_*` modules, which act only through ``control``.
+    ``stub`` takes task modules and returns replacements that do not touch hosts. The `raft_*`
+    modules are not replaced, because they reach the cluster only through ``control``.
     """
     modules = {**stub({**ansible_modules(), **project_modules()}), **raft_modules(control)}
     plugins = PluginFolders(path.absolute().parent, ansible.plugin_folders)

@@ -72,10 +72,11 @@ def all_missing_privileges(
 def unsupported_faults(
     control: Callable[[], Control], playbooks: Sequence[Playbook]
 ) -> dict[tuple[str, str], str]:
-    """Return the reasons why the drills' faults cannot be injected, keyed by fault kind and node.
+    """Check whether each node supports the faults that the playbooks' drills inject.
 
-    An unreachable host gets an entry with an empty kind. ``control`` is called only if the drills
-    inject such faults.
+    Returns a mapping from (fault kind, node name) to the reason why that fault is unsupported. An
+    unreachable host gets an entry whose fault kind is empty. ``control`` is a factory that connects
+    to the cluster, and is called only if there is a fault to check.
     """
     drills = [book for book in playbooks if any(play.extensions for play in book.plays)]
     if not drills:
@@ -104,7 +105,10 @@ def unsupported_faults(
 
 
 def find_watchdogs(control: Control) -> dict[str, Watchdog]:
-    """Return the watchdog devices of the nodes, by node; unreachable hosts are skipped."""
+    """Return each node's watchdog device (such as /dev/watchdog), keyed by node name.
+
+    Nodes without a watchdog and unreachable hosts are omitted.
+    """
 
     def query(node: Node) -> Watchdog | None:
         with suppress(UnreachableError):
@@ -116,7 +120,7 @@ def find_watchdogs(control: Control) -> dict[str, Watchdog]:
 
 
 def by_reason(unsupported: Mapping[tuple[str, str], str]) -> list[str]:
-    """Return one line per reason why a fault is unsupported, with the nodes that it applies to."""
+    """Group unsupported faults by reason, and return lines of the form "n1, n2: reason"."""
     nodes: dict[str, dict[str, None]] = {}
     for (_, node), why in unsupported.items():
         nodes.setdefault(why.removeprefix(f"{node}: "), {})[node] = None
@@ -133,7 +137,10 @@ def _wipes_nodes(playbook: Playbook) -> bool:
 
 
 def _refuse_wipe(control: Control) -> list[MissingPrivilege]:
-    """Refuse to wipe externally managed nodes. `raft_wipe` would refuse only after stopping them."""
+    """Return a refusal for each externally managed node, whose data must never be wiped.
+
+    This is checked in advance, because `raft_wipe` would refuse only after the nodes were stopped.
+    """
     from raftfleet.cluster import MissingPrivilege, external_supervisor  # noqa: PLC0415 - as above
 
     supervisors = [(node, external_supervisor(control.system, node, "")) for node in control.nodes]

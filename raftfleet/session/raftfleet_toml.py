@@ -45,7 +45,7 @@ class Settings(Record, frozen=True, kw_only=True):
 
     @property
     def limits(self) -> dict[str, TimeLimit]:
-        """The limits that are set, by name."""
+        """The values of `max_failover` and `max_outage` by name, if they are set."""
         limits = {name: getattr(self, name) for name in LIMITS.values()}
         return {name: value for name, value in limits.items() if value is not None}
 

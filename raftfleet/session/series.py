@@ -1,8 +1,8 @@
 """Runs a series: the same drills repeated as separate runs, with one overall verdict.
 
-A series directory contains the run directories, `series.json` with the request, and the overall
-`summary.json` and `report.html`. The results are derived from the runs' journals, so a series can
-be resumed after raftfleet was killed.
+A series directory contains the run directories, the parameters of the series in `series.json`, and
+the overall `summary.json` and `report.html`. The results are derived from the runs' journals, so a
+series can be resumed after raftfleet was killed.
 """
 
 from __future__ import annotations
@@ -62,9 +62,10 @@ _UNPACKED = 20
 
 
 class Request(msgspec.Struct, frozen=True, kw_only=True):
-    """The request that started a series, as stored in `series.json`: run ``drills`` ``times`` times.
+    """The parameters of a series of repeated runs (`drill --repeat`), stored in `series.json`.
 
-    ``words`` maps option names to the values that must be the same for all runs of the series.
+    ``drills`` names the drills of each run, and ``times`` is the number of runs. ``words`` holds
+    the command-line options that `--continue` must repeat unchanged, by option name.
     """
 
     drills: str
@@ -81,11 +82,13 @@ def begin_series(runs: Path, request: Request, clock: Clock) -> Path:
 
 
 def continue_series(runs: Path, request: Request, begin: str = "--repeat 50") -> Path:
-    """Find the latest series of these drills, update its request, and return its directory.
+    """Return the directory of the latest series of the requested drills, for `--continue`.
 
-    The series takes the limits of ``request``, and its number of runs unless that is 0. Raises
-    `UsageError` if the series used other options, or if there is no series. In that case the hint
-    suggests the options in ``begin``.
+    Its `series.json` is updated with the percentile limits and the number of runs in ``request``.
+    If that number is 0, the stored number is kept.
+
+    Raises `UsageError` if the series was started with different options, or if there is no such
+    series. ``begin`` is the option that the hint suggests for starting a new series.
     """
     for folder in reversed(list_runs(runs)):
         before = _request(folder) if is_series(folder) else None
@@ -112,10 +115,9 @@ def _request(folder: Path) -> Request:
 
 
 def read_series(folder: Path, *, brief: bool = False) -> Series:
-    """Evaluate the runs of a series from their journals.
+    """Load a series of repeated runs from its directory, evaluating each run's journal.
 
-    With ``brief``, only a summary of each run is kept in memory, also for runs that are added
-    later.
+    ``brief`` saves memory by keeping only a summary of each run, including runs added later.
     """
     request = _request(folder)
     runs = list_runs(folder)
@@ -127,10 +129,11 @@ def read_series(folder: Path, *, brief: bool = False) -> Series:
 
 
 def make_runs(folder: Path, series: Series, run: Callable[[Series], RunResult]) -> Iterator[Series]:
-    """Call ``run`` until the series has the requested number of runs, yielding it after each run.
+    """Call ``run`` repeatedly until the series has the requested number of runs.
 
-    ``run`` receives the series so far. The series stops early and records the reason if a run was
-    interrupted, or if it failed before injecting any fault, because the next run would fail too.
+    ``run`` receives the series so far and performs one run. The updated series is yielded after
+    each run. The series stops early and records the reason if a run was interrupted. It also stops
+    if a run failed before injecting any fault, because the next run would fail too.
     """
     _write(series, folder)
     while len(series.runs) < series.wanted:
@@ -147,7 +150,10 @@ def make_runs(folder: Path, series: Series, run: Callable[[Series], RunResult]) 
 
 
 def make_one_more(folder: Path, series: Series, run: Callable[[Series], RunResult]) -> Series:
-    """Extend a series by one run beyond the requested number, and return the updated series."""
+    """Perform one more run, add it to the series, and return the updated series.
+
+    The number of runs in `series.json` is updated to match.
+    """
     request = replace(_request(folder), times=len(series.runs) + 1)
     write_file(folder / SERIES, msgspec.json.encode(request))
     (series,) = make_runs(folder, replace(series, wanted=request.times), run)
@@ -161,7 +167,11 @@ def _write(series: Series, folder: Path) -> None:
 
 
 def _pack_previous_run(series: Series, folder: Path) -> None:
-    """Compress the previous run to save space, unless it is among the first that did not pass."""
+    """Compress the files of the second-to-last run of a series to save disk space.
+
+    The first `_UNPACKED` runs that did not pass stay uncompressed, so that they are easy to
+    inspect.
+    """
     earlier = [run.judgement for run in series.runs[:-1]]
     not_passed = sum(judgement.verdict is not Verdict.PASS for judgement in earlier)
     if earlier and (earlier[-1].verdict is Verdict.PASS or not_passed > _UNPACKED):
@@ -193,7 +203,10 @@ def _read_run(folder: Path) -> SeriesRun | str:
 
 
 def _run_or_why_not(journal: Journal, judgement: Judgement) -> SeriesRun | str:
-    """Return the run as an entry of a series, or the reason why it does not count."""
+    """Return a finished run as a `SeriesRun`, or a message if it cannot count towards the series.
+
+    A run does not count if it was killed or interrupted, or if it failed before its first fault.
+    """
     if journal.cut_short:
         return "the last run was cut short"
     if journal.of(RunEnded)[-1].exit_code == ExitCode.INTERRUPTED:

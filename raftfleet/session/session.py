@@ -205,10 +205,11 @@ class Session:
     def prepare(
         self, steps: Sequence[Step], *, installs: bool = False
     ) -> list[tuple[Step, Playbook]]:
-        """Load and validate the playbooks of all steps, so that errors appear before anything runs.
+        """Load and validate all playbooks before any runs, and return (step, playbook) pairs.
 
-        If a playbook acts on the cluster, the nodes' settings are validated too. With ``installs``,
-        and for the `upgrade` drill, so is the binary that will be installed.
+        If a playbook acts on the cluster, the nodes' settings are validated too. Set ``installs``
+        if the steps deploy the product, so that its binary is also checked. The `upgrade` drill
+        implies this.
         """
         playbooks = self.load_all([step.path for step in steps])
         raise_together([error for playbook in playbooks for error in playbook.blocking_errors])
@@ -260,17 +261,24 @@ class Session:
         return self._finish()
 
     def privileges_missing_for(self, playbooks: Sequence[Playbook]) -> list[MissingPrivilege]:
-        """Return the privileges that the playbooks need on externally managed nodes but do not have."""
+        """Return the privileges that the playbooks need but the login user is missing.
+
+        The result is empty unless the cluster has nodes that raftfleet did not deploy.
+        """
         if any(map(_acts_on_cluster, playbooks)) and self.fleet.foreign:
             return privileges_missing_for(self.control(), playbooks)
         return []
 
     def unsupported_faults(self, playbooks: Sequence[Playbook]) -> Mapping[tuple[str, str], str]:
-        """Return the reasons why the drills' faults cannot be injected, keyed by fault kind and node."""
+        """Map (fault kind, node name) to why that node does not support a playbook's fault."""
         return unsupported_faults(self.control, playbooks)
 
     def check_watchdogs(self, playbooks: Sequence[Playbook]) -> list[str]:
-        """Look up ``watchdogs`` before these playbooks inject faults, and return warnings about them."""
+        """Return a warning for each host whose watchdog device could reboot it during these drills.
+
+        A watchdog can fire when a drill kills or stalls its node. Only clusters that raftfleet did
+        not deploy are checked. The devices are also stored in ``self.watchdogs``.
+        """
         if not (any(map(_is_drill, playbooks)) and self.fleet.foreign):
             return []
         from raftfleet.faults import stalls_nodes  # noqa: PLC0415 - only for drills
@@ -284,9 +292,10 @@ class Session:
         ]
 
     def check_failover(self, playbooks: Sequence[Playbook]) -> ClusterState | None:
-        """Raise `TaskError` if the drills inject faults and the cluster reports that it cannot fail over.
+        """Raise `TaskError` before a drill if the cluster reports that it cannot fail over.
 
-        Returns the observed cluster state, or None if the check does not apply.
+        Returns the observed cluster state. Returns None without checking if the playbooks inject no
+        faults, or if the product does not report this condition.
         """
         drills = list(filter(_is_drill, playbooks))
         if not (drills and self.fleet.system.says_when_stuck):
@@ -302,7 +311,10 @@ class Session:
         return self.recorder.cluster_state
 
     def refusals(self) -> list[RaftfleetError]:
-        """Return the errors with which the nodes would reject a drill's requests, such as a failed login."""
+        """Test access to the nodes' APIs, and return errors that would block a drill's requests.
+
+        A failed login is an example.
+        """
         from raftfleet.cluster import refusals  # noqa: PLC0415 - only for a cluster
 
         control = self.control()
@@ -452,13 +464,19 @@ class Session:
     # --- the cluster ---------------------------------------------------------------------------
 
     def control(self) -> Control:
-        """Return the `Control` for the inventory's cluster. Raises `UsageError` if it has no nodes."""
+        """Return the `Control` object through which tasks observe and change the cluster.
+
+        The first call connects to the hosts. Raises `UsageError` if the inventory has no nodes.
+        """
         with self._cluster_lock:
             return self._control
 
     @property
     def nodes_as_started(self) -> tuple[Node, ...]:
-        """The nodes with their running configuration if it was queried, or else as in the inventory."""
+        """The cluster's nodes, with the settings that their processes are running with.
+
+        Settings that have not been read from the hosts come from the inventory.
+        """
         asked = "_control" in self.__dict__
         return self._control.cluster.settings.nodes if asked else self.fleet.nodes
 
@@ -485,7 +503,7 @@ class Session:
         )
 
     def _cluster_of(self, fleet: Fleet, recorder: Recorder, period: float = 0.0) -> Cluster:
-        """Connect to a fleet's hosts and return its cluster, which writes events to ``recorder``.
+        """Connect to the nodes' hosts, and return a `Cluster` that records to ``recorder``.
 
         ``period`` overrides the default polling interval, in seconds.
         """
@@ -509,9 +527,10 @@ class Session:
 
     @cached_property
     def _store(self) -> Control:
-        """The `Control` for the cluster's DCS, the inventory group named by `store_group` or `store`.
+        """The `Control` object for the DCS (the store that holds the leader lock, such as etcd).
 
-        The DCS is a separate cluster, so its events are not part of this run's journal or verdict.
+        Its hosts are the inventory group that `store_group` names, which defaults to `store`. The
+        DCS is a separate cluster, so its events are not part of this run's journal or verdict.
         """
         group = self._store_group
         if group not in self.inventory.groups:
@@ -527,7 +546,11 @@ class Session:
 
     @cached_property
     def _neighbour(self) -> Control | None:
-        """The `Control` for the cluster's DCS or, in a drill of the DCS, for the cluster that uses it."""
+        """The `Control` object for the related cluster in the inventory, or None if there is none.
+
+        For a cluster such as Patroni, this is its DCS (configuration store, such as etcd). If the
+        DCS itself is under test, this is the cluster that depends on it.
+        """
         if self.fleet.group == self._store_group:
             return self._related_cluster("raft") if "raft" in self.inventory.groups else None
         return self._store if self._store_group in self.inventory.groups else None
@@ -561,9 +584,10 @@ class Session:
             return dict(zip(variables, pool.map(ask, variables), strict=True))
 
     def silent_host_timeout(self, hosts: Sequence[Host]) -> float | None:
-        """Return how many seconds to wait for an unresponsive host after other hosts have responded.
+        """Return the seconds to wait for a slow host once another host has connected.
 
-        Returns None if this session retries an unreachable host on every use.
+        Only read-only commands have such a limit. Other runs get infinity, or None if an
+        unreachable host is to be retried on every use.
         """
         if not self.options.read_only:
             return None if self.options.retry else math.inf
@@ -611,7 +635,10 @@ class Session:
         )
 
     def dry_run_options(self, extra_vars: Mapping[str, Any], raft: Callable[[], object]) -> Options:
-        """Return the engine options for a dry run. ``raft`` provides the template variable `raft`."""
+        """Return the playbook engine's options for a dry run.
+
+        ``raft`` is a function that supplies the cluster state which templates see as `raft`.
+        """
         options = self.options
         return Options(
             extra_vars={**options.extra_vars, **extra_vars},
@@ -649,10 +676,10 @@ class Session:
         return {"drill": DrillExtension(self.control, *self.limits, self._fail_early)}
 
     def _fail_early(self, view: RaftView) -> None:
-        """Dry-run the current drill before its first write, to fail early.
+        """Dry-run the drill that is starting, to detect problems before it changes the cluster.
 
-        Raises the error if a safety check would refuse one of its faults. Marks the drill
-        inconclusive if all of its faults would be skipped.
+        If a safety check would refuse one of the drill's faults, that error is raised now. If all
+        of its faults would be skipped, the drill is marked as inconclusive.
         """
         from raftfleet.cluster.watchdogs import HostResetError  # noqa: PLC0415 - only for drills
         from raftfleet.plan.dry_run import dry_run  # noqa: PLC0415 - as above
@@ -680,7 +707,11 @@ class Session:
 
     @cached_property
     def limits(self) -> tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]]:
-        """The time limits from the command line, and the fallback limits from raftfleet.toml."""
+        """The `max_failover` and `max_outage` limits, as a pair of mappings by name.
+
+        The first mapping comes from the command line. The second holds the defaults from
+        raftfleet.toml.
+        """
         extra_vars = self.options.extra_vars
         stated = {
             n: limit(extra_vars[n], f"-e {n}={extra_vars[n]}")
@@ -701,7 +732,7 @@ def _is_drill(playbook: Playbook) -> bool:
 def _acts_on_cluster(playbook: Playbook) -> bool:
     """Return whether a playbook is a drill or uses a `raft_*` module.
 
-    An inventory group named `raft` does not prove that, because unrelated playbooks can use it.
+    Targeting the inventory group `raft` is not enough, because ordinary playbooks can do that too.
     """
     return _is_drill(playbook) or any(name.startswith("raft_") for name in playbook.modules)
 

@@ -66,9 +66,11 @@ def playbook_of(name: str) -> Path:
 
 
 def full_run(rounds: int | None = None) -> list[Step]:
-    """Return the steps of `drill full`: the drills A, B, D, E, C and F.
+    """Return the playbooks that `raftfleet drill full` runs, in order.
 
-    Drill C leaves the cluster down, so the nodes are started again before F.
+    These are a-remove (for a follower, then for the leader), b-rejoin, d-rolling, e-stress,
+    c-shutdown and f-state-machine. c-shutdown leaves the cluster down, so the nodes are started
+    again before the last drill.
     """
     more = {} if rounds is None else {"rounds": rounds}
     return [
@@ -90,10 +92,11 @@ def steps_of(
     clean: bool,
     given: Mapping[str, Any] = MappingProxyType({}),
 ) -> list[Step]:
-    """Return the steps for a list of drill names. With ``clean``, the nodes' data is wiped first.
+    """Return the playbooks to run for a list of drill names.
 
-    ``given`` holds the `-e` variables. If ``then`` names a drill, the `upgrade` drill runs it
-    halfway through, while the cluster has mixed versions.
+    With ``clean``, the nodes' data is wiped first. ``given`` holds the `-e` variables. With `-e
+    then=DRILL`, the `upgrade` drill runs DRILL halfway through, while the cluster has mixed
+    versions.
     """
     more = {} if rounds is None else {"rounds": rounds}
     steps: list[Step] = []

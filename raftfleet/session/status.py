@@ -1,4 +1,7 @@
-"""Collects a cluster's status: each node's state, the lock holder and the residue of killed runs."""
+"""Collects the information that `raftfleet status` shows.
+
+This is each node's state, the holder of the cluster lock, and faults that killed runs left behind.
+"""
 
 from __future__ import annotations
 
@@ -71,7 +74,10 @@ def look_at_cluster(session: Session) -> ClusterStatus:
 def advice_for_stuck_nodes(
     control: Control, before: ClusterState, options: RunOptions
 ) -> Iterator[str]:
-    """Yield restart advice for each replica that lags and has stopped applying entries."""
+    """Yield a restart suggestion for each lagging replica that has stopped applying entries.
+
+    ``before`` is an earlier cluster state, which is compared with the current state.
+    """
     for name in stalled_replicas(before, control.recorder.cluster_state, control.cluster.names):
         restart = " && ".join(
             _command(action, options, "--limit", name) for action in ("down", "up")
@@ -86,7 +92,7 @@ def _command(name: str, options: RunOptions, *more: str) -> str:
 
 
 def _lock_and_residue(control: Control) -> Iterator[str]:
-    """Yield the holder of the cluster lock, and the changes that killed runs did not undo."""
+    """Yield status lines about the cluster lock and changes that killed runs left behind."""
     lock = control.cluster.lock
     seen = lock.look().values() if lock else ()
     holders = {

@@ -11,10 +11,11 @@ __all__ = ["current_view"]
 
 
 def current_view(control: Control) -> RaftView:
-    """Return the current cluster state, with its leaders if they can be expected.
+    """Return the current cluster state, which templates see as the variable `raft`.
 
-    Only drills observe the nodes continuously, so other plays query them first. If there is no
-    leader although this run has no active fault, it waits for one election.
+    Outside a drill the nodes are not polled continuously, so they are queried first. If a Raft
+    group has no leader although a majority is up and this run has no active fault, this waits for
+    an election to finish.
     """
     if control.recorder.cluster_state.drill is None:
         control.look_at_reachable()
