@@ -1,4 +1,4 @@
-"""Passes the extra arguments of `raftfleet.cli.run` to the command that it runs."""
+"""Gives commands access to the output stream and host connections that `cli.run` supplies."""
 
 from __future__ import annotations
 
@@ -19,7 +19,10 @@ __all__ = ["Caller"]
 
 
 class Caller(Record, frozen=True):
-    """The output stream and transports that the caller of `raftfleet.cli.run` supplies."""
+    """The context that `raftfleet.cli.run` passes to a command.
+
+    It holds the writer for `--output jsonl`, and existing host connections to reuse.
+    """
 
     lines: JsonLines | None = None
     """The JSON Lines writer for events, if `--output jsonl` was given."""

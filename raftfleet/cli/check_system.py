@@ -1,4 +1,4 @@
-"""`raftfleet check-system`: tests a system description against a running cluster."""
+"""`raftfleet check-system`: tests a product's `systems/NAME.yml` against a running cluster."""
 
 from __future__ import annotations
 

@@ -63,7 +63,7 @@ def command(old: str, new: str, runs: Path) -> int:
 
 
 def _show_changes(old: ClusterDescribed, new: ClusterDescribed) -> None:
-    """Print the differences between the clusters, which may explain those between the runs."""
+    """Print how two runs' clusters differ in product, node count and election timing."""
     if old.product != new.product:
         click.echo(f"from {old.product} to {new.product}")
     if len(old.nodes) != len(new.nodes):
@@ -80,7 +80,10 @@ def _show(title: str, rows: list[str]) -> None:
 
 
 def _read(folder: Path) -> tuple[Judgement, ClusterDescribed | None]:
-    """Evaluate a run or a series, and return the result with its last cluster description."""
+    """Evaluate a stored run or series of runs. Return the result and the cluster's metadata.
+
+    The metadata is the last `ClusterDescribed` event, or None if there is none.
+    """
     from raftfleet.checks import judge
     from raftfleet.journal import is_series, read_journal
     from raftfleet.journal.events import ClusterDescribed

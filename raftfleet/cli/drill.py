@@ -147,7 +147,10 @@ def command(
 
 
 def series_options(options: RunOptions) -> dict[str, str]:
-    """Return the options that must be the same for all runs of a series, with secrets masked."""
+    """Return the command-line options that `--continue` must repeat unchanged, by option name.
+
+    Secrets in `-e` values are masked.
+    """
     from raftfleet.session.session import without_secrets
 
     variables = [f"{name}={value}" for name, value in sorted(options.extra_vars.items())]
@@ -212,7 +215,7 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
 def _report_privileges(
     session: Session, playbooks: Sequence[Playbook], say: Callable[[str], None]
 ) -> Iterator[ExitCode]:
-    """Report each privilege that is missing on the hosts, and yield an exit code for it."""
+    """Print each missing privilege as a blocker or a warning, and yield its exit code."""
     missing = session.privileges_missing_for(playbooks)
     for privilege in missing:
         reading = privilege.use == "read"
@@ -223,7 +226,7 @@ def _report_privileges(
 
 
 def _disk_full(runs: Path, say: Callable[[str], None]) -> Iterator[ExitCode]:
-    """Report insufficient disk space for the run directory, and yield the exit code for it."""
+    """If the disk for run directories is nearly full, print a blocker and yield its exit code."""
     from raftfleet.session.disk_space import check_free_space
 
     try:
@@ -234,7 +237,10 @@ def _disk_full(runs: Path, say: Callable[[str], None]) -> Iterator[ExitCode]:
 
 
 def _initial_state(session: Session, view: RaftView | None) -> str:
-    """Describe the cluster state that a plan starts from: as observed, or assumed healthy."""
+    """Return a line that states which cluster state the printed plan starts from.
+
+    This is the observed state in ``view``. If ``view`` is None, every node is assumed to be up.
+    """
     if view is None:
         system, first = session.fleet.system, session.fleet.nodes[0].name
         leads = (

@@ -59,7 +59,10 @@ def _checks(_: click.Context, option: click.Parameter, value: str | None) -> tup
 
 
 def _named(text: str | None, known: Collection[str], refusal: str) -> tuple[str, ...]:
-    """Parse a comma-separated list of names. Raise `UsageError` for an unknown name."""
+    """Parse a comma-separated list of names, all of which must be in ``known``.
+
+    An unknown name raises a `UsageError` whose message starts with ``refusal``.
+    """
     names = tuple(dict.fromkeys(name.strip() for name in text.split(","))) if text else ()
     for name in names:
         if name not in known:
@@ -191,7 +194,7 @@ def _begin(options: RunOptions, request: Request, seed: int | None) -> Path:
 def _explore(
     options: RunOptions, folder: Path, output: OutputOptions, seconds: float, drill_args: str
 ) -> int:
-    """Explore for ``seconds``, print the result and return the exit code.
+    """Run random fault sequences for ``seconds``, print the result and return the exit code.
 
     ``drill_args`` are the ``-i`` and ``-e`` options to print in the command that reproduces a
     failure.
@@ -244,7 +247,7 @@ def _explore(
 
 
 class _Progress:
-    """Prints a line for each completed sequence, and for each step of shrinking a failure."""
+    """Prints a line for each fault sequence that was run, also while a failing one is shrunk."""
 
     def __init__(self, terminal: Terminal | None, left: Callable[[], float]) -> None:
         self._terminal = terminal

@@ -75,7 +75,11 @@ def _write(text: str, path: Path) -> None:
 
 
 def _default_output(inventories: Sequence[Path]) -> Path:
-    """Return the default path: inside an inventory directory, or next to an inventory file."""
+    """Return the file to write if `-o` is not given.
+
+    This is `hosts.yml` without an inventory. Otherwise it is `raftfleet.yml`, inside the last
+    inventory directory or next to the last inventory file.
+    """
     if not inventories:
         return Path("hosts.yml")
     last = inventories[-1]

@@ -144,10 +144,10 @@ class SharedOptions(Record, frozen=True, kw_only=True):
     runs: Path
 
     def for_session(self, name: str, *, localhost: bool = False, **more: Any) -> RunOptions:
-        """Convert these values to `RunOptions`. ``name`` becomes part of the run directory's name.
+        """Convert the shared command-line options to the `RunOptions` of a `Session`.
 
-        With ``localhost``, the inventory is optional, and this machine is the only host if there is
-        none.
+        ``name`` becomes part of the run directory's name. With ``localhost``, a missing inventory
+        is not an error, and this machine is then the only host.
         """
         from raftfleet.session import RunOptions
         from raftfleet.session.ansible_cfg import ansible_settings
@@ -264,7 +264,8 @@ _LIMITED = {
 def limit_options(function: Callable[..., int], *, series: bool = False) -> Callable[..., int]:
     """Add `--max-failover` and `--max-outage` to a command, which receives them as ``limits``.
 
-    With ``series``, limits such as "p95 10s" are accepted too, and are passed as ``percentiles``.
+    Set ``series`` for a command that supports `--repeat`. It then also accepts percentile limits
+    such as "p95 10s", and receives those as ``percentiles``.
     """
 
     @functools.wraps(function)

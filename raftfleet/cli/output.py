@@ -133,7 +133,7 @@ def _remove_old(path: Path) -> None:
 
 
 def _json_lines() -> JsonLines:
-    """Return the JSON Lines writer that `raftfleet.cli.run` opened and will finish."""
+    """Return the writer for `--output jsonl`. `raftfleet.cli.run` writes its final line."""
     from raftfleet.report import JsonLines
 
     return Caller.current().lines or JsonLines()

@@ -22,9 +22,10 @@ _NODES = 30
 
 
 def summary_lines(plans: Sequence[DryRun], above: Sequence[str] = ()) -> Iterator[str]:
-    """Yield a one-screen summary: the affected nodes, the duration and the worst expected outage.
+    """Yield a summary of the planned drills: affected nodes, duration and worst expected outage.
 
-    ``above`` contains the lines that were already printed, which reduce the available height.
+    The summary is shortened to fit on one screen together with the lines in ``above``, which were
+    already printed.
     """
     impacts = [impact_of(plan.actions) for plan in plans]
     rows = [list(_impact_rows(impact.harms)) for impact in impacts]
@@ -73,7 +74,10 @@ def _time(seconds: float) -> str:
 
 
 def _impact_rows(harms: Sequence[PlannedFault]) -> Iterator[tuple[str, str, str, str]]:
-    """Yield rows of time, nodes, fault and undo. Consecutive identical faults share a row."""
+    """Yield a table row (time, nodes, fault, how it is undone) for each planned fault.
+
+    Consecutive identical faults share a row.
+    """
     for what, several in groupby(harms, key=lambda harm: harm.what.partition(" from ")[0]):
         same = list(several)
         first = same[0]
@@ -92,7 +96,7 @@ def _undo(same: Sequence[PlannedFault]) -> str:
 
 
 def step_table(plans: Sequence[DryRun], nodes: int) -> Iterator[str]:
-    """Yield a table of all steps with their host, action, worst-case duration and undo."""
+    """Yield a table of all planned steps: host, action, worst-case duration and undo action."""
     for plan in plans:
         yield ""
         yield _title(plan)
@@ -117,7 +121,10 @@ def step_table(plans: Sequence[DryRun], nodes: int) -> Iterator[str]:
 
 
 def _caveats(plan: DryRun) -> Iterator[str]:
-    """Yield side effects, irreversible steps, and the tasks that would be skipped or fail."""
+    """Yield warning lines about a drill's plan.
+
+    They cover side effects, irreversible steps, and tasks that would be skipped or would fail.
+    """
     for effect in plan.side_effects:
         yield f"  {one_line(effect)}"
     if plan.one_way:

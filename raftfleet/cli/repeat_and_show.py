@@ -42,10 +42,10 @@ def repeat_and_show(
     *,
     resume: bool,
 ) -> int:
-    """Run a series, print one line per run and the overall result, and return the exit code.
+    """Run drills repeatedly, print per-run and overall results, and return the exit code.
 
-    With ``resume``, the latest series of these drills is completed instead of starting a new
-    series.
+    With ``resume`` (`--continue`), the runs are added to the latest series of the same drills
+    instead of a new series.
     """
     show_notices(options)
     clock, terminal = SystemClock(), output.terminal()

@@ -31,8 +31,9 @@ def run_and_show(
 ) -> int:
     """Run playbooks as a single run, display its progress and result, and return the exit code.
 
-    ``steps`` can be a function that chooses the steps for a session. ``installs`` is passed to
-    `Session.prepare`, and ``remember`` to `Session.run`.
+    ``steps`` lists the playbooks, or is a function that takes the `Session` and returns that list.
+    With ``installs``, the product binary to deploy is validated first. With ``remember``, facts
+    carry over from one playbook to the next.
     """
     show_notices(options)
     result = run_live(options, steps, output, installs=installs, remember=remember)

@@ -91,7 +91,7 @@ def prune(runs: Path, keep: int | None, older_than: float | None, *, dry_run: bo
 
 
 def _needed(runs: Path, folders: Sequence[Path]) -> Iterator[tuple[str, str]]:
-    """Yield the name of each directory that must be kept, with the reason."""
+    """Yield (name, reason) for each directory that `raftfleet runs prune` must not delete."""
     from raftfleet.journal import runs_of
     from raftfleet.journal.run_folder import LATEST
     from raftfleet.workload.residual_keys import find_residual_keys
