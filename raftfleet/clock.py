@@ -125,7 +125,10 @@ class FakeClock:
 
 
 class Deadline(Record, frozen=True):
-    """The monotonic time ``at`` which a timeout of ``seconds`` expires."""
+    """A point in time at which a timeout expires.
+
+    ``at`` is that time on the monotonic clock, and ``seconds`` is the length of the timeout.
+    """
 
     clock: Clock
     at: float

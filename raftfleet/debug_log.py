@@ -84,14 +84,14 @@ class _Formatter(logging.Formatter):
 
 
 class _Repeats(Record):
-    """The latest record of a message, and how often the message occurred in this period."""
+    """A repeated message's latest log record, and its count in this rate-limit period."""
 
     record: logging.LogRecord
     count: int = 0
 
 
 class _Handler(logging.Handler):
-    """A handler that limits repeated messages and never raises.
+    """A log handler that rate-limits repeated messages and never raises an exception.
 
     Two records count as the same message if they differ only in float arguments, such as durations.
     """
@@ -170,11 +170,11 @@ class _FileHandler(_Handler):
 
 
 class _Capture(logging.Handler):
-    """Passes all of raftfleet's records, and uncaught exceptions of threads, to our handlers.
+    """Routes raftfleet's log records and uncaught thread exceptions to the debug log's handlers.
 
-    This requires the level DEBUG on the `raftfleet` logger. A program that uses raftfleet as a
-    library must still receive only the levels that it configured, so its handlers are served from
-    here until the last of our handlers is removed.
+    This sets the `raftfleet` logger to DEBUG while the debug log is active. An application that
+    imports raftfleet must not start receiving DEBUG records as a result. This class therefore
+    forwards to the application's handlers only the levels that the application configured.
     """
 
     def __init__(self) -> None:
@@ -278,6 +278,9 @@ def debug_handler() -> logging.Handler | None:
 
 
 def internal_error_text(message: str) -> str:
-    """Return the message of an internal error, masked, with a hint if `--debug` is not in effect."""
+    """Prepare the message of an unexpected exception for display, with secrets masked.
+
+    A hint to use `--debug` is appended, unless that option is already in effect.
+    """
     hint = "" if debug_handler() else f"\nhint: {TRACEBACK_HINT}"
     return escape_controls(redact(message)) + hint

@@ -92,7 +92,7 @@ _PRECEDENCE = (
 
 
 def worst(codes: Iterable[ExitCode]) -> ExitCode:
-    """Return the exit code with the highest precedence, or PASSED if there are none."""
+    """Combine several exit codes into the most severe one. Return PASSED if there are none."""
     return min(codes, key=_PRECEDENCE.index, default=ExitCode.PASSED)
 
 

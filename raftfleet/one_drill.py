@@ -17,16 +17,17 @@ __all__ = ["Drilled", "drill"]
 
 
 class Drilled(DrillSummary, frozen=True):
-    """The results of a drill, and its run directory (``folder``).
+    """The result of `raftfleet.drill()`. ``folder`` is the directory in which the run is stored.
 
-    `str()` returns the verdict screen of `raftfleet drill`, for use as the message of an `assert`.
+    `str()` returns the summary that `raftfleet drill` prints at the end, for use as the message of
+    an `assert`.
     """
 
     folder: Path
     glance: VerdictSummary
 
     def __str__(self) -> str:
-        """Return the verdict screen without colours."""
+        """Return the summary that `raftfleet drill` prints at the end, without colours."""
         from raftfleet.report.terminal import Terminal  # noqa: PLC0415 - as above
         from raftfleet.report.verdict_screen import show_verdict_screen  # noqa: PLC0415 - only for who reads
 

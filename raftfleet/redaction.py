@@ -89,10 +89,11 @@ def _is_secret_in_log(name: str) -> bool:
 
 
 def secrets_in(value: Any, *, secret: bool, for_log: bool = False) -> Iterator[str]:
-    """Yield the parts of a value whose key suggests a secret, or all parts if ``secret`` is set.
+    """Yield the secrets in nested data: values under a key such as `password`, as strings.
 
-    Very short values are omitted, because masking them would corrupt unrelated text. ``for_log``
-    recognises more names, and skips lazy mappings, whose evaluation can query the cluster.
+    With ``secret``, all values count as secrets. Very short values are omitted, because masking
+    them would corrupt unrelated text. With ``for_log``, more key names count as secret, and
+    mappings that are not plain dicts are skipped, because reading them can query the cluster.
     """
     if isinstance(value, dict if for_log else Mapping):
         is_secret = _is_secret_in_log if for_log else is_secret_name
@@ -169,7 +170,7 @@ def _mask_after_label(line: str) -> str:
 
 
 def escape_controls(text: str) -> str:
-    r"""Return text that cannot act on a terminal: control characters are shown as ``\x1b``."""
+    r"""Make text safe for a terminal by escaping control characters, such as ESC to ``\x1b``."""
     return _CONTROL.sub(_escaped, text.replace("\r\n", "\n"))
 
 
