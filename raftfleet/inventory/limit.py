@@ -37,7 +37,7 @@ def check_limit(inventory: HostsAndGroups, limit: str) -> None:
         raise UsageError(f"--limit: no host or group matches {', '.join(unknown)}", hint=hint)
     all_hosts = evaluate(inventory, ["all"])
     if not apply_limit(inventory, all_hosts, limit) and not evaluate(inventory, split(limit)):
-        raise UsageError(f"--limit {limit} leaves no host")
+        raise UsageError(f"--limit {limit} leaves no host to run on")
 
 
 def split_limit(limit: str) -> list[str]:

@@ -261,7 +261,7 @@ class _Reader:
     def _check_depth(self, depth: int, mark: Mark) -> None:
         self._deepest = max(self._deepest, depth)
         if depth > _DEEPEST:
-            raise SourceError(f"nested deeper than {_DEEPEST} levels", mark)
+            raise SourceError(f"the YAML is nested deeper than {_DEEPEST} levels", mark)
 
     def _leave(self, anchor: str | None) -> None:
         self._depth -= 1

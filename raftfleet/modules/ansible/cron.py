@@ -118,7 +118,7 @@ def _check(arguments: Mapping[str, Any]) -> None:
     if arguments["state"] == "absent":
         return
     if arguments["job"] is None:
-        raise TaskError("job is missing")
+        raise TaskError("job is missing", hint="set `job` to the command that cron should run")
     if "\n" in arguments["job"].strip("\r\n"):
         raise TaskError("job must be a single line", hint="move the commands into a script")
     if arguments["cron_file"] is not None and arguments["user"] is None and not arguments["env"]:

@@ -95,7 +95,10 @@ class Git(TaskModule):
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Clone or update the repository, and check out the requested version."""
         if arguments["dest"] is None and arguments["clone"]:
-            raise TaskError("dest is missing", hint="clone: false only returns the newest commit")
+            raise TaskError(
+                "dest is missing",
+                hint="set `dest` to the checkout directory, or set clone: false to only look up the commit",
+            )
         host = OnHost(context)
         dest = host.path(arguments["dest"]).rstrip("/") if arguments["dest"] else "/"
         return _Repository(host, arguments, dest).update()

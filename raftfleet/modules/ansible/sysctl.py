@@ -61,7 +61,9 @@ class Sysctl(TaskModule):
         """Update the sysctl file and the running kernel where they differ."""
         name, wanted, state = (arguments[key] for key in ("name", "value", "state"))
         if state == "present" and (wanted is None or not str(wanted).strip()):
-            raise TaskError("value is missing")
+            raise TaskError(
+                "value is missing", hint="set `value`, or use state: absent to remove the parameter"
+            )
         host = OnHost(context)
         file = host.path(arguments["sysctl_file"])
         text = host.ask(f"cat -- {quote(file)} 2>/dev/null || true", f"read {file}").decode()

@@ -57,7 +57,10 @@ class RaftWrite(RaftModule):
         view = control.view
         wanted = view.up if arguments["node"] is None else select(view, arguments["node"])
         if not wanted:
-            raise TaskError("there is no node to write through")
+            raise TaskError(
+                "there is no node to write through",
+                hint="start a node first, or set `node` to a node that is up",
+            )
         if context.check_mode:
             return Result(Status.CHANGED, values={"acknowledged": 0})
         traffic = control.writes.traffic
@@ -67,7 +70,9 @@ class RaftWrite(RaftModule):
                 raise TaskError(
                     f"{count} writes while {', '.join(view.down)} is down would exceed the entry "
                     f"budget, of which {room} are left",
-                    hint="start the node first, or set exceed_budget: true to allow log compaction",
+                    hint="the budget (write_budget) is the number of Raft log entries that a node can miss "
+                    "without needing a snapshot. To continue, start the node first, or set "
+                    "exceed_budget: true to allow log compaction",
                 )
         context.progress(f"writing {count} times through {', '.join(wanted)}")
         kind = arguments["kind"] or min(writes.kinds)

@@ -212,6 +212,8 @@ def _defect(error: Exception, action: str, *, secret: bool) -> Outcome:
         _log.error("internal error in %s\n%s%s: %s", action, stack, type(error).__name__, detail)
     else:
         _log.error("internal error in %s", action, exc_info=error)
-    outcome = Outcome.failed(f"defect in {action}: {type(error).__name__}: {detail} ({where})")
+    outcome = Outcome.failed(
+        f"internal error in {action}: {type(error).__name__}: {detail} ({where})"
+    )
     outcome.defect = RuntimeError(outcome.values["msg"]) if secret else error
     return outcome

@@ -234,7 +234,9 @@ def test_a_bug_in_a_module_fails_one_host_and_exits_with_250(stage: Stage) -> No
     assert ran.trace == ["e2 left"]
     assert ran.exit_code == 250
     assert isinstance(ran.result.defects[0], ZeroDivisionError)
-    assert ran.failures()[0].startswith("defect in boom: ZeroDivisionError: the module is broken")
+    assert ran.failures()[0].startswith(
+        "internal error in boom: ZeroDivisionError: the module is broken"
+    )
 
 
 def test_a_changed_host_key_stops_the_run_after_it_was_recorded(stage: Stage) -> None:
