@@ -39,7 +39,11 @@ def check_access(control: Control, *, writes: bool) -> None:
 def refusals(
     system: System, accesses: Mapping[str, tuple[Access, Transport]], *, writes: bool
 ) -> list[RaftfleetError]:
-    """Check access to all nodes in parallel, and return each distinct error once."""
+    """Send test requests to all nodes in parallel, and return the distinct access errors.
+
+    With ``writes``, permission to write is checked too. A node that does not respond yields no
+    error.
+    """
 
     def ask(connection: tuple[Access, Transport]) -> RaftfleetError | None:
         return _refusal(system, *connection, writes=writes)

@@ -1,7 +1,8 @@
 """Runs a workload against the API servers of a Kubernetes control plane, like `kubectl apply`.
 
 The hosts send the requests as root, so the certificate in `kubernetes_config` never leaves them.
-Each host queries its local API server. The hosts also query the clients' endpoint round-robin.
+Each host queries its local API server. The hosts also take turns querying `kubernetes_server`, the
+shared endpoint (usually a load balancer) that ordinary clients use.
 """
 
 from __future__ import annotations
@@ -56,7 +57,10 @@ class _Server(Record, frozen=True):
 
 @contextmanager
 def using_api_servers(control: Control) -> Iterator[None]:
-    """Apply changes through each API server during the block, if `kubernetes_config` is set."""
+    """Keep updating a ConfigMap through each Kubernetes API server during the `with` block.
+
+    The result of every update is recorded. Nothing happens unless `kubernetes_config` is set.
+    """
     configs = {
         node.name: str(path)
         for node in control.nodes
@@ -85,7 +89,10 @@ def using_api_servers(control: Control) -> Iterator[None]:
 
 
 def _servers(nodes: Sequence[Node]) -> Iterator[_Server]:
-    """Yield each host's local API server, and the clients' endpoint unless it is loopback."""
+    """Yield each host's local API server, then the shared endpoint `kubernetes_server`.
+
+    The shared endpoint is omitted if it is not set or is a loopback address.
+    """
     for node in nodes:
         port = int(str(node.variables.get("kubernetes_port") or _PORT))
         yield _Server(node.name, ("127.0.0.1", port), _NAME, (node.name,))
@@ -150,7 +157,7 @@ class _Clients:
         return f"HTTP status {answer['status']}{message}"[:_LONGEST_REASON]
 
     def _dialogue(self, host: str) -> Dialogue:
-        """Return the helper session on a host, restarting it if it has ended."""
+        """Return the session with the process that sends requests from a host; start it if needed."""
         with self._lock:
             known = self._dialogues.get(host)
             if known is None or known.over:

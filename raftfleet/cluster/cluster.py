@@ -1,4 +1,4 @@
-"""`Cluster` combines the nodes' processes, APIs and logs with the observer and the cluster lock."""
+"""`Cluster` gives access to the processes, APIs, statuses and logs of all nodes of a cluster."""
 
 from __future__ import annotations
 
@@ -72,9 +72,10 @@ def describe_cluster(
     build: str,
     simulated: Sequence[str] = (),
 ) -> ClusterDescribed:
-    """Return the journal event that describes a cluster, with the longest exit times of any node.
+    """Return the journal event with a cluster's nodes, ports, election timing and log rules.
 
-    ``name`` is the nodes' inventory group.
+    ``name`` is the nodes' inventory group. If the nodes differ in how long they are allowed to take
+    to shut down, the longest time is used.
     """
     timing, logs = system.timing, system.logs
     exits = [timing.exits(node) for node in nodes] if timing else [_DEFAULT_EXITS]
@@ -112,7 +113,7 @@ def describe_cluster(
 
 
 def simulated_nodes(system: System, accesses: Mapping[str, Access], *, timeout: float) -> list[str]:
-    """Return the names of the nodes that run a simulator, querying all nodes in parallel."""
+    """Return the nodes that run raftfleet's simulator instead of the real product."""
     simulated: set[str] = set()
 
     def query(name: str) -> None:
@@ -130,15 +131,15 @@ _VERSION = 1.0
 
 
 def _user_of_scripts(node: Node) -> str | None:
-    """Return the user that runs host scripts, or None for the login user.
+    """Return the user that runs raftfleet's scripts on a node's host; None is the login user.
 
-    On externally managed nodes, only individual commands run as root.
+    For externally managed nodes it is always the login user, and only individual commands use sudo.
     """
     return None if is_externally_managed(node.variables) else user_to_become(node.variables)
 
 
 class _DependentNodes(Protocol):
-    """The part of `DependentNodes` that is used here."""
+    """The methods of `DependentNodes` that `Cluster` calls when it stops and starts nodes."""
 
     def before_stop(self, name: str, signal: str, *, heals: bool) -> None: ...
     def after_start(self, names: Sequence[str]) -> None: ...
@@ -150,8 +151,7 @@ class Cluster:
     ``name`` is the inventory group. ``transports`` holds the connection to each node's host.
     ``period`` and ``timeout`` (seconds) apply to status polls. ``root`` overrides the directory in
     which hosts keep their process records. If ``holder`` identifies this controller, the cluster
-    has
-    a lock, and hosts reject all changes until ``lock`` is acquired.
+    has a lock, and hosts reject all changes until ``lock`` is acquired.
 
     The attribute ``settings`` holds the settings that the nodes run with. ``led`` maps each node to
     the Raft groups, with their terms, that it led just before its latest fault.
@@ -253,7 +253,7 @@ class Cluster:
         return self._accesses[name]
 
     def describe(self) -> None:
-        """Record the description of the cluster that the checks need."""
+        """Write the cluster's nodes, versions and timing to the journal, for later evaluation."""
         versions = self.read_versions(self.names)
         self.recorder.record(
             describe_cluster(
@@ -296,7 +296,10 @@ class Cluster:
         self.recorder.record(ev.NodeDeployed(node=name, path=path, digest=digest))
 
     def find_residue(self) -> tuple[list[Residue], dict[str, RaftfleetError]]:
-        """Return the residue of interrupted runs, and the errors of nodes with unreachable hosts."""
+        """Return the faults that interrupted runs left on the hosts, and the errors by node.
+
+        A node has an error if its host could not be queried.
+        """
         by_node: dict[str, list[Residue]] = {}
 
         def look(name: str) -> None:
@@ -308,7 +311,7 @@ class Cluster:
     # --- processes -------------------------------------------------------------------------
 
     def find(self) -> dict[str, RaftfleetError]:
-        """Check the node processes and read the clocks of all hosts in parallel.
+        """Record which node processes are running, and read the hosts' clocks, all in parallel.
 
         Returns the errors of nodes whose hosts did not respond.
         """
@@ -324,7 +327,10 @@ class Cluster:
         return failed
 
     def supervision(self, *, fresh: bool = False) -> dict[str, Supervision]:
-        """Return the settings of the nodes' supervisors, except for hosts that do not respond."""
+        """Return, by node, how systemd or the kubelet would react if the node stopped or hung.
+
+        Nodes whose hosts do not respond are omitted. ``fresh`` bypasses the cached settings.
+        """
         settings: dict[str, Supervision] = {}
 
         def read(name: str) -> None:
@@ -335,9 +341,10 @@ class Cluster:
         return {name: settings[name] for name in self.names if name in settings}
 
     def restore_dependents(self, names: Sequence[str] = ()) -> None:
-        """Start the units and nodes that stopped with these nodes, and wait for them.
+        """Restart the systemd units and other nodes that went down when these nodes were stopped.
 
-        The default is all nodes. Raises `NodeError` if a dependent does not start.
+        ``names`` defaults to all nodes. Raises `NodeError` if a dependent unit or node does not
+        start.
         """
         if self.dependent_nodes:
             down = self.recorder.cluster_state.stopped_by_us
@@ -348,26 +355,29 @@ class Cluster:
 
     @contextmanager
     def observing(self) -> Iterator[Callable[[], None]]:
-        """Observe every node during the block (see `ClusterWatch.observing`)."""
+        """Poll every node's status during the `with` block (see `ClusterWatch.observing`)."""
         with self._watching.observing() as check:
             yield check
 
     @contextmanager
     def sampling(self) -> Iterator[None]:
-        """Also sample CPU time and node lists during the block."""
+        """Sample each node's CPU time and its list of peers during the `with` block."""
         with self._watching.sampling():
             yield
 
     def follow_logs(self) -> None:
-        """Follow the nodes' logs to detect activities such as snapshots (see `ClusterWatch`)."""
+        """Start tailing the nodes' logs, to detect operations such as a snapshot as they happen."""
         self._watching.follow_logs()
 
     def look_again(self) -> None:
-        """Wait for newer statuses of all nodes; see `Observer.look_again`."""
+        """Wait until every responsive node has reported a status that is newer than this call."""
         self._watching.observer.look_again()
 
     def sample(self) -> None:
-        """Record the observation coverage now instead of at the next full second."""
+        """Record each node's counts of status polls and failed polls now.
+
+        Otherwise they are recorded once per second.
+        """
         self._watching.observer.sample()
 
     def close(self) -> None:
@@ -386,10 +396,8 @@ class Cluster:
         """Start nodes one at a time, each after the previous one is up. Return the nodes started.
 
         A node that cannot come up without a quorum is left pending, and the next start also waits
-        for
-        it. ``timeout`` (seconds) applies to each node. Raises `NodeError` if a node exits or times
-        out,
-        and `InterruptedRun` if ``stop`` is set.
+        for it. ``timeout`` (seconds) applies to each node. Raises `NodeError` if a node exits or
+        times out, and `InterruptedRun` if ``stop`` is set.
         """
         with self.observing():
             processes = [self.process(name) for name in names]
@@ -406,7 +414,11 @@ class Cluster:
             return started
 
     def _restore_dependents_of_ready_nodes(self) -> None:
-        """Skip nodes that wait for a quorum: a dependent's start job may wait for them."""
+        """Restart the dependent units of all nodes that are up.
+
+        Nodes that still wait for a quorum are skipped, because a dependent unit's start could
+        block.
+        """
         waiting = {*self._starter.pending, *self.recorder.cluster_state.stopped_by_us}
         if ready := [name for name in self.names if name not in waiting]:
             self.restore_dependents(ready)
@@ -452,11 +464,10 @@ class Cluster:
         heals: bool = False,
         with_all: bool = False,
     ) -> Stopped:
-        """Send a signal to a node and wait for it to exit (see `stop.stop`).
+        """Send a signal to a node and wait up to ``grace`` seconds for it to exit.
 
-        With ``heals``, the host records that the node has to be restarted. ``with_all`` also kills
-        the
-        rest of the Kubernetes control plane on the host.
+        With ``heals``, the host restarts the node by itself if this run dies. ``with_all`` also
+        kills the rest of the Kubernetes control plane on the host.
         """
         process = self.process(name)
         timing = self.system.timing
@@ -479,11 +490,11 @@ class Cluster:
         self.led |= {name: self.recorder.cluster_state.leads(name) for name in names}
 
     def wipe(self, names: Sequence[str]) -> dict[str, tuple[str, ...]]:
-        """Empty the data directories of stopped nodes, and return those that had content.
+        """Empty the data directories of stopped nodes. Return the non-empty directories by node.
 
-        Once all nodes are empty, whether wiped together or one by one, a new cluster generation
-        begins.
-        If a node cannot be wiped, `NodeError` is raised before any of its data is removed.
+        Once all nodes are empty, whether wiped together or one by one, the journal records that a
+        new cluster begins. If a node cannot be wiped, `NodeError` is raised before any of its data
+        is removed.
         """
         wiped = {name: self.process(name).wipe() for name in names}
         cluster_state = self.recorder.cluster_state
@@ -520,9 +531,10 @@ class Cluster:
         return self._logs[name].latest()
 
     def remember_logs(self, names: Sequence[str] = ()) -> list[str]:
-        """Mark the current end of these nodes' logs, and return the nodes whose disks are full.
+        """Save the current size of these nodes' logs, so that only later lines are collected.
 
-        The default is all nodes. Unreachable hosts are recorded in the journal.
+        ``names`` defaults to all nodes. Returns the nodes whose disks are full. Unreachable hosts
+        are recorded in the journal.
         """
         full: list[str] = []
 

@@ -16,7 +16,7 @@ _FORKS: Final = 20
 
 
 def on_each(names: Collection[str], act: Callable[[str], object]) -> dict[str, RaftfleetError]:
-    """Call ``act`` for each node in parallel, and return the errors by node."""
+    """Call ``act(name)`` for all nodes in parallel. Return each `RaftfleetError` raised, by node."""
     failed: dict[str, RaftfleetError] = {}
     with ThreadPoolExecutor(min(_FORKS, len(names) or 1), "cluster") as pool:
         for name, future in {name: pool.submit(act, name) for name in names}.items():

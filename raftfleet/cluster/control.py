@@ -1,4 +1,7 @@
-"""`Control` exposes cluster operations to tasks and drills, behind the lock and the quorum guard."""
+"""`Control` is the interface through which tasks and drills inspect and change a cluster.
+
+Changes require the cluster lock. In a drill, faults that would break the quorum can be refused.
+"""
 
 from __future__ import annotations
 
@@ -50,8 +53,9 @@ class Control:
     ``limit`` lists the nodes that tasks are allowed to change (None for all nodes). Undoing faults
     ignores it. Once ``stop`` is set, waits raise `InterruptedRun`, but faults are still undone.
 
-    The callbacks connect the cluster to its DCS. ``stop_store`` and ``watch_store`` implement the
-    methods of the same names. For ``neighbour``, see `DependentNodes`.
+    Three callbacks connect the cluster to its DCS (the configuration store of Patroni, such as
+    etcd). ``stop_store`` stops DCS members, ``watch_store`` records the DCS leader, and
+    ``neighbour`` returns the `Control` of the DCS, or of the cluster that uses this one as its DCS.
 
     The attribute ``given_up`` holds the reasons why tasks made the current drill inconclusive.
     """
@@ -90,17 +94,24 @@ class Control:
 
     @property
     def guarded(self) -> bool:
-        """Whether the quorum guard checks each fault before it is injected."""
+        """Whether faults that would break the quorum or leave no eligible leader are refused."""
         return self._guarded
 
     @property
     def heals(self) -> bool:
-        """Whether faults are undone at the end of the drill. If so, the hosts record each fault."""
+        """Whether faults must be undone when the drill ends.
+
+        If so, the hosts keep a record of each fault, so that it can be undone even if this run
+        dies.
+        """
         return self._heals
 
     @contextmanager
     def drill_safety(self, *, guarded: bool, heals: bool) -> Iterator[None]:
-        """Set `guarded` and `heals` during the block. Both are false outside a drill."""
+        """Switch on a drill's safety measures during the `with` block. Both are off otherwise.
+
+        ``guarded`` refuses faults that would break the quorum. ``heals`` marks faults to be undone.
+        """
         self._guarded, self._heals = guarded, heals
         try:
             yield
@@ -108,13 +119,19 @@ class Control:
             self._guarded = self._heals = False
 
     def stop_store(self, members: int | None, seconds: float) -> tuple[str, ...]:
-        """Stop this many DCS members for ``seconds``, restart them and return their names."""
+        """Stop this many members of the DCS (Patroni's configuration store) for ``seconds``.
+
+        None stops enough members to break its quorum. Restarts them and returns their names.
+        """
         if self._stop_store is None:
             raise UsageError(f"no DCS is configured for the cluster {self.cluster.name}")
         return self._stop_store(self, members, seconds)
 
     def watch_store(self) -> AbstractContextManager[None]:
-        """Return a context manager that records the leader changes of the DCS, if there is one."""
+        """Return a context manager that records leader changes in the DCS (Patroni's store).
+
+        It does nothing if the cluster has no DCS.
+        """
         return self._watch_store(self) if self._watch_store else nullcontext()
 
     @property
@@ -124,7 +141,7 @@ class Control:
 
     @property
     def system(self) -> System:
-        """The adapter of the product under drill."""
+        """The adapter for the product under test, such as etcd or Patroni."""
         return self.cluster.system
 
     @property
@@ -177,17 +194,20 @@ class Control:
         return self.view
 
     def look_at_reachable(self) -> dict[str, RaftfleetError]:
-        """Like `look`, but skip unreachable hosts and return their errors."""
+        """Refresh the process state and status of every node whose host is reachable.
+
+        Returns the errors of the other nodes, by node.
+        """
         failed = self.cluster.find()
         self.waits.first_statuses(without=failed)
         return failed
 
     def await_steady(self, foresee: Callable[[RaftView], None] | None = None) -> str | None:
-        """Wait until the running nodes agree. Return None on success, otherwise the reason.
+        """Wait until the running nodes agree on the cluster's state, such as its leader.
 
-        ``foresee`` receives the cluster state and raises an error if the drill cannot run on it. It
-        is
-        called after the wait, and also before the wait if some nodes are down.
+        Returns None on success, otherwise the reason. ``foresee`` receives the cluster state and
+        raises an error if the drill cannot run on it. It is called after the wait, and also before
+        the wait if some nodes are down.
         """
         view = self.look()
         if not view.up:
@@ -247,8 +267,7 @@ class Control:
         """Acquire the cluster lock, which every change requires, unless it is already held.
 
         The lock is kept until the run ends. Raises `LockHeldError` if another controller holds it,
-        and
-        `InterruptedRun` if the run was interrupted.
+        and `InterruptedRun` if the run was interrupted.
         """
         self.waits.raise_if_interrupted()
         if self.cluster.lock is not None:
@@ -277,7 +296,10 @@ class Control:
         return any(self.cluster.wipe(names).values())
 
     def keep_down(self, names: Collection[str]) -> bool:
-        """Cancel the pending restart of nodes that a dead run stopped. Return whether there were any."""
+        """Keep nodes down that an interrupted run stopped and that their hosts would restart.
+
+        Only the nodes in ``names`` are considered. Returns whether any restart was cancelled.
+        """
         chosen = [name for name in names if self.limit is None or name in self.limit]
         left = self.cluster.find_residue()[0] if chosen else ()
         stopped = [residue.node for residue in left if residue.node in chosen and residue.is_stop]
@@ -288,17 +310,20 @@ class Control:
         return bool(stopped)
 
     def check_quorum(self, nodes: Sequence[str]) -> None:
-        """Raise `TaskError` if a guarded drill would lose its quorum or leader without these nodes.
+        """Raise `TaskError` if losing these nodes would leave no quorum or no eligible leader.
 
-        If enough other nodes are running but still electing or catching up, it waits for them
-        first.
+        Nothing is checked outside a drill, or if the drill allows quorum loss. If enough other
+        nodes are running but still electing or catching up, it waits for them first.
         """
         self.waits.raise_if_interrupted()
         if self.guarded:
             self.require_quorum(nodes)
 
     def require_quorum(self, nodes: Sequence[str]) -> None:
-        """Like `check_quorum`, but also outside a guarded drill."""
+        """Raise `TaskError` if losing these nodes would leave no quorum or no eligible leader.
+
+        Unlike `check_quorum`, it also checks outside a drill and if the drill allows quorum loss.
+        """
         if is_too_soon(self.recorder.cluster_state, nodes):
             what = f"a quorum and a leader without {', '.join(nodes)}"
             self.waits.until(

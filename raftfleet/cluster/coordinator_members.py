@@ -1,4 +1,4 @@
-"""Temporarily stops members of a cluster's DCS, which is handled as a separate cluster."""
+"""Temporarily stops members of a cluster's DCS (Patroni's configuration store, such as etcd)."""
 
 from __future__ import annotations
 
@@ -23,11 +23,13 @@ _GRACE: Final = 30.0
 def stop_store_members(
     control: Control, find_store: Callable[[], Control], count: int | None, seconds: float
 ) -> tuple[str, ...]:
-    """Stop ``count`` DCS members, leader first, restart them after ``seconds`` and return their names.
+    """Stop ``count`` members of the DCS (Patroni's configuration store) for ``seconds``.
 
-    By default it stops enough members to break the quorum of the DCS. The journal then records a
-    fault on all nodes of the cluster. If this run dies, the hosts restart the members themselves.
-    ``find_store`` returns the `Control` of the DCS.
+    The DCS leader is stopped first. Returns the members' names after restarting them. If this run
+    dies, their hosts restart them. ``find_store`` returns the `Control` of the DCS.
+
+    By default it stops enough members to break the quorum of the DCS. The journal records such an
+    outage as a fault on all nodes of the cluster that uses the DCS.
     """
     store, record = find_store(), control.recorder.record
     members = store.look().leaders_last[::-1]

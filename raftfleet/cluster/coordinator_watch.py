@@ -1,4 +1,7 @@
-"""Records the leader of a cluster's DCS. A DCS without a leader cannot perform a failover."""
+"""Records the leader of a cluster's DCS (Patroni's configuration store, such as etcd).
+
+While the DCS has no leader, the cluster that uses it cannot fail over.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +31,7 @@ _EVERY: Final = 0.1
 
 @contextmanager
 def watching_dcs(control: Control, find_store: Callable[[], Control]) -> Iterator[None]:
-    """Record the leader changes of the DCS during the block.
+    """Record leader changes in the DCS (Patroni's configuration store) during the `with` block.
 
     ``find_store`` returns the `Control` of the DCS. Nothing is recorded if the inventory does not
     list the DCS hosts.
@@ -63,9 +66,10 @@ def _follow(control: Control, store: Control, ended: threading.Event) -> None:
 
 
 def dcs_leader(cluster_state: ClusterState, members: tuple[str, ...], now: float) -> str | None:
-    """Return the leader that a majority of DCS members report, or "" if there certainly is none.
+    """Return the leader of the DCS (Patroni's configuration store) as a majority reports it.
 
-    Returns None if the result depends on members that did not respond.
+    Returns "" if there certainly is no leader, and None if the result depends on members that did
+    not respond.
     """
     down = cluster_state.nodes_in_state(ProcessState.DOWN, now=now)
     for group in cluster_state.groups:

@@ -1,7 +1,7 @@
-"""Handles dependent units that are nodes themselves, of this cluster or of its DCS.
+"""Handles nodes that systemd stops because their unit depends on another node's unit.
 
-For example, a database's unit often has `Requires=` on the unit of its DCS, so stopping a DCS member
-also stops the database on that host.
+For example, Patroni's unit often has `Requires=` on the unit of its DCS (configuration store), such
+as etcd. Stopping an etcd member then also stops the database on that host.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _GRACE: Final = 30.0
 
 
 class _Control(Protocol):
-    """The part of `Control` that is used here."""
+    """The members of `Control` that `DependentNodes` needs."""
 
     cluster: Cluster
     dependent_nodes: DependentNodes
@@ -40,7 +40,7 @@ class _Control(Protocol):
 def nodes_stopped_with(
     target: Supervision, signal: str, nodes: Mapping[str, Supervision]
 ) -> list[str]:
-    """Return the nodes whose units stop when the target node is ended with this signal."""
+    """Return the nodes whose systemd units also stop if the target node receives this signal."""
     units = target.stopped_by(signal)
     return [
         name
@@ -50,16 +50,17 @@ def nodes_stopped_with(
 
 
 def with_cause(error: TaskError, targets: Iterable[str], dependents: Iterable[str]) -> TaskError:
-    """Return a refusal of the quorum guard, preceded by the dependency that caused it."""
+    """Return a quorum error with a prefix that names the nodes that systemd would also stop."""
     cause = f"systemd would stop {', '.join(dependents)} together with {', '.join(targets)}"
     return TaskError(f"{cause}, and {error.message}", hint=error.hint)
 
 
 class DependentNodes:
-    """Applies the quorum guard to the nodes that a stop takes with it.
+    """Includes in the quorum check the nodes that systemd stops together with a target node.
 
-    ``neighbour`` returns the controls of the related cluster: the DCS of this cluster, or the cluster
-    that uses this one as its DCS. It returns None if the inventory has neither.
+    These nodes can belong to a related cluster: this cluster's DCS (Patroni's configuration store),
+    or the cluster that uses this one as its DCS. ``neighbour`` returns the `Control` of that
+    cluster, or None if the inventory has none.
     """
 
     def __init__(self, control: _Control, neighbour: Callable[[], _Control | None]) -> None:
@@ -70,7 +71,11 @@ class DependentNodes:
         self._lock = threading.Lock()
 
     def check(self, targets: Mapping[str, str]) -> None:
-        """Raise `TaskError` if ending these nodes with these signals would cost either quorum."""
+        """Raise `TaskError` if the nodes that systemd would also stop are needed for a quorum.
+
+        ``targets`` maps the nodes to be stopped to their signals. The quorum of a related cluster,
+        such as Patroni on top of this etcd cluster, is checked too.
+        """
         affected = self._affected(targets)
         if not affected or not any(control.guarded for control in self._controls()):
             return
@@ -84,10 +89,10 @@ class DependentNodes:
                 raise with_cause(error, targets, names) from None
 
     def before_stop(self, name: str, signal: str, *, heals: bool) -> None:
-        """Check the quorums, and stop the dependent nodes of the drilled cluster.
+        """Prepare to stop a node: check the quorums, then stop the nodes that depend on its unit.
 
-        systemd would stop them anyway. An explicit stop is in the journal, so the verdict does not
-        take it for a crash.
+        Only nodes of a cluster with a running drill are stopped. systemd would stop them anyway,
+        but an explicit stop is recorded in the journal and so is not mistaken for a crash.
         """
         affected = self._affected({name: signal})
         if not affected:
@@ -104,7 +109,7 @@ class DependentNodes:
                     control.cluster.stop(dependent, "TERM", _GRACE, heals=heals)
 
     def after_start(self, names: Sequence[str]) -> None:
-        """Start the nodes that `before_stop` stopped together with these."""
+        """Restart the dependent nodes that were stopped together with the nodes in ``names``."""
         for name in names:
             self._signals.pop(name, None)
             for control, dependent in self._stopped_first.pop(name, ()):
@@ -114,7 +119,7 @@ class DependentNodes:
         return [self._control, *filter(None, [self.neighbour()])]
 
     def _affected(self, targets: Mapping[str, str]) -> list[tuple[_Control, list[str]]]:
-        """Return each cluster that loses further nodes, with those nodes."""
+        """Return each cluster in which systemd would also stop nodes, with those nodes' names."""
         cluster = self._control.cluster
         stops = [(cluster.process(name).supervision, signal) for name, signal in targets.items()]
         if not any(target.stopped_by(signal) for target, signal in stops):

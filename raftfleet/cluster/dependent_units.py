@@ -28,7 +28,7 @@ _MARGIN: Final = 15.0
 
 
 class DependentUnits:
-    """The dependents of one node that are not yet confirmed to be active again."""
+    """Tracks the systemd units that stopped with a node until they are active again."""
 
     def __init__(self, shell: HostShell, recorder: Recorder) -> None:
         self._shell = shell
@@ -40,7 +40,7 @@ class DependentUnits:
         self._unconfirmed.update(map(plain, units))
 
     def restore(self) -> None:
-        """Start the units that are down, wait for them, and record the result.
+        """Start the units that stopped with the node, wait for them, and record the result.
 
         Nothing is started while the node is down. Raises `NodeError` if a unit does not start.
         """

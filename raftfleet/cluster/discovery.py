@@ -93,9 +93,10 @@ def find_setup(
 def _with_certificates(
     discovered: Mapping[str, object], variables: Mapping[str, object], shell: HostShell
 ) -> dict[str, Any]:
-    """Replace discovered certificate paths with settings that the controller can use.
+    """Return the discovered settings, with TLS file paths adapted for use by the controller.
 
-    Either the host keeps its client certificate and sends the requests, or the CA's text is copied.
+    If the node's host has a client certificate and the inventory sets none, the paths are kept and
+    requests are sent from that host. Otherwise the CA file's content is copied into ``api_ca``.
     """
     path = discovered.get("api_ca_file")
     usable = {

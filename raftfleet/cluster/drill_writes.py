@@ -1,4 +1,4 @@
-"""Manages the workload of each drill: starting it, waiting on it, read-back and clean-up."""
+"""Starts and stops each drill's write workload, reads the written keys back and deletes them."""
 
 from __future__ import annotations
 
@@ -60,9 +60,9 @@ class DrillWrites:
         return self.traffic.await_acknowledged(_BEFORE, _FIRST_WRITES)
 
     def observe_for(self, seconds: float) -> None:
-        """Wait out the observation period, in which delayed effects of a fault can appear.
+        """Wait ``seconds`` after the faults, so that their delayed effects can appear.
 
-        Then wait until every live node has acknowledged writes since the period began.
+        Then wait briefly until every live node has acknowledged writes since the call began.
         """
         before = self.traffic.acknowledged() if self.traffic else {}
         self._waits.let_pass(seconds, "delayed effects of the faults")
@@ -74,8 +74,8 @@ class DrillWrites:
         """Wait until writes succeed through nodes other than ``victim``. Return a message on timeout.
 
         In a leader-based system, one acknowledged write shows that the leader no longer waits for
-        the
-        missing follower. In a leaderless system, every remaining node has to acknowledge writes.
+        the missing follower. In a leaderless system, every remaining node has to acknowledge
+        writes.
         """
         traffic, cluster_state = self.traffic, self._cluster.recorder.cluster_state
         others = [
@@ -108,17 +108,17 @@ class DrillWrites:
             self.traffic.end()
 
     def forget(self, *, keep_data: bool) -> None:
-        """Finish the current workload, and delete its keys unless ``keep_data`` is set."""
+        """Discard the finished workload, and delete its keys unless ``keep_data`` is set."""
         traffic, self.traffic = self.traffic, None
         if traffic is not None and not keep_data:
             traffic.remove()
 
     def recovery(self, node: str, timeout: float | None) -> str | None:
-        """Wait until a node serves new writes and has converged. Return a message on timeout.
+        """Wait until a node serves new writes and has caught up with the leader.
 
-        A node with failed storage can keep reporting its old status, and so appears up to date
-        until
-        the other nodes elect a new leader. Only new writes reveal the failure.
+        Returns None on success, or a message on timeout. A node with failed storage can keep
+        reporting its old status, and so appears up to date until the other nodes elect a new
+        leader. Only new writes reveal the failure.
         """
         wanted = self._cluster.settings.wait_timeout if timeout is None else timeout
         deadline = Deadline.after(wanted, self._cluster.clock)
@@ -151,9 +151,9 @@ class DrillWrites:
     def read_back(self, timeout: float | None) -> tuple[dict[str, int], str | None]:
         """Pause the writers and read the workload's keys from every live node's local data.
 
-        Returns the number of missing acknowledged writes per node, and the reason if the nodes did
-        not
-        converge first. Without a quorum they cannot converge, so it does not wait.
+        It first waits for the nodes to catch up with the leader, unless there is no quorum. Returns
+        the number of missing acknowledged writes per node, and why the nodes had not caught up (or
+        None).
         """
         traffic = self._writing()
         with traffic.paused():

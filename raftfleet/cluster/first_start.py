@@ -28,8 +28,7 @@ def bootstrap_node(system: System, accesses: Mapping[str, Access], wanted: Seque
     """Return the node with the latest data that can bootstrap the cluster, or "" if there is none.
 
     Raises `NodeError` if that node is not in ``wanted``. It also raises if a node cannot be
-    queried,
-    because that node could have newer data.
+    queried, because that node could have newer data.
     """
     positions: dict[str, int] = {}
     for name, at in accesses.items():

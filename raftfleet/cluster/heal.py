@@ -1,6 +1,6 @@
-"""Finds the residue of interrupted runs in the hosts' records, and takes over their lock.
+"""Finds faults that interrupted runs left on the hosts, and takes over their cluster lock.
 
-No journal is needed.
+It reads only the undo records on the hosts, so the interrupted run's journal is not needed.
 """
 
 from __future__ import annotations
@@ -63,7 +63,10 @@ class Residue(Record, frozen=True):
 
 
 def find_residue(shell: HostShell) -> list[Residue]:
-    """Return the residue on a node's host. Raise `RaftfleetError` if the host does not respond."""
+    """Return the faults that interrupted runs left on a node, from its host's undo records.
+
+    Raises `RaftfleetError` if the host does not respond.
+    """
     reply = shell.ask("residue.sh", timeout=_TIMEOUT, home=str(shell.node.home))
     node = shell.node.name
     faults = [
@@ -82,11 +85,11 @@ def _holder(reply: Reply, record: str) -> Holder:
 
 
 def take_over(lock: ClusterLock, clock: Clock, *, stop: threading.Event | None = None) -> str:
-    """Acquire the cluster lock from a dead run, and return a description of its holder.
+    """Take over the cluster lock from a run that has died, and return a description of that run.
 
-    Returns "" if the lock was free or had expired. A holder whose process cannot be checked counts
-    as dead if it lets the lock expire. If it renews the lock, it is alive: `LockHeldError` is then
-    raised immediately and nothing is changed.
+    Returns "" if the lock was free or had expired. If the holder's process is on another machine,
+    this waits for the lock to expire. If the holder renews the lock meanwhile, it is alive:
+    `LockHeldError` is then raised immediately and nothing is changed.
     """
     deadline = Deadline.after(lock.ttl + _LONGER, clock)
     first = _expiries(lock)
@@ -107,9 +110,10 @@ def take_over(lock: ClusterLock, clock: Clock, *, stop: threading.Event | None =
 
 
 def _expiries(lock: ClusterLock) -> dict[tuple[str, str], float]:
-    """Return the lock's expiry time on the host's boot clock, by host and token.
+    """Return when the cluster lock expires on each host's boot clock, by host and lock token.
 
-    The remaining time is not suitable: sampled at the renewal interval, it would appear constant.
+    A later expiry shows that the lock was renewed. The remaining time would not show that: sampled
+    at the renewal interval, it appears constant.
     """
     return {
         (host, seen.token): seen.now / 100 + seen.left

@@ -56,10 +56,11 @@ _TIMEOUT = 10.0
 
 
 def bounds(reply: Reply) -> list[HostClock]:
-    """Return the clock samples in a reply's timestamps ``began``, ``ended`` and ``up``.
+    """Return the bounds on a host's clock offset that follow from the timestamps in its reply.
 
-    ``up`` is the uptime, read with 10 ms resolution before an interpreter was started. Its bound
-    improves with more requests, because they fall at different points within those 10 ms.
+    ``began`` and ``ended`` give one sample. ``up`` gives a second: it is the uptime, read with 10
+    ms resolution before an interpreter was started. That bound improves with more requests, because
+    they fall at different points within those 10 ms.
     """
     if "began" not in reply or "ended" not in reply:
         return []
@@ -72,7 +73,10 @@ def bounds(reply: Reply) -> list[HostClock]:
 
 
 def _bound(reply: Reply, first: float, last: float, tick: float) -> HostClock:
-    """Return the sample for host times ``first`` and ``last``, both read during the request."""
+    """Return the bounds on the controller's clock of the host's time ``first``.
+
+    The host read ``first`` and ``last`` while it handled the request, with the resolution ``tick``.
+    """
     return HostClock(
         sent=reply.sent - tick,
         received=max(reply.received - (last - first), reply.sent),
@@ -81,9 +85,11 @@ def _bound(reply: Reply, first: float, last: float, tick: float) -> HostClock:
 
 
 def combined(samples: Iterable[HostClock], theirs: float) -> HostClock | None:
-    """Convert the host time ``theirs`` using all samples. Return None if they contradict each other.
+    """Convert the host's time ``theirs`` to bounds on the controller's clock.
 
-    Each sample's bounds are widened by the possible clock drift between the sample and that time.
+    The result is the intersection of the bounds from all clock samples, or None if they contradict
+    each other. Each sample's bounds are widened by the possible drift between the sample and that
+    time.
     """
     lows, highs = [], []
     for sample in samples:
@@ -110,7 +116,10 @@ class HostClocks:
         self._readings: dict[str, list[tuple[HostClock, float]]] = {}
 
     def read(self, shell: HostShell) -> HostClock:
-        """Read a host's clocks, retrying a few times for tighter bounds, and record the result."""
+        """Measure the offset between a host's clocks and the controller's, and record it.
+
+        The measurement is repeated a few times if it is imprecise.
+        """
         for _ in range(_ATTEMPTS):
             reply = shell.ask("clock.sh", timeout=_TIMEOUT, methods=self._methods)
             self.learn(shell, reply)
@@ -146,7 +155,10 @@ class HostClocks:
             samples.extend(new_samples)
 
     def _at(self, host: str, theirs: float) -> HostClock:
-        """Convert a host time. If the samples contradict each other, use only the nearest."""
+        """Convert a host's time to the controller's clock, using that host's clock samples.
+
+        If the samples contradict each other, only the one nearest in time is used.
+        """
         with self._lock:
             samples = list(self._samples[host])
         nearest = min(samples, key=lambda sample: abs(sample.theirs - theirs))
@@ -169,7 +181,7 @@ class HostClocks:
         )
 
     def theirs(self, shell: HostShell, ours: float) -> float:
-        """Return the best estimate of a controller time on the host's boot clock."""
+        """Convert the controller's time ``ours`` to the best estimate on a host's boot clock."""
         self.fresh(shell)
         with self._lock:
             latest = self._readings[shell.host][-1][0]
@@ -178,23 +190,22 @@ class HostClocks:
         return guess + ours - (mapped.sent + mapped.received) / 2
 
     def of_exit(self, shell: HostShell, ended: ExitRecord) -> Interval:
-        """Convert the time of a recorded process exit to the controller's clock.
+        """Convert the time of a process's exit, as its host recorded it, to the controller's clock.
 
-        The record's wall-clock time, read just afterwards, refines the boot clock's 10 ms
-        resolution.
+        The host's uptime has only 10 ms resolution. The wall-clock time in the same record narrows
+        the result.
         """
         at = self.ours(shell, ended.at)
         by_wall = self.of_wall(shell.host, ended.wall) if ended.wall else None
         return meet(at, Interval(at.lo, by_wall.hi)) if by_wall and by_wall.hi >= at.lo else at
 
     def of_wall(self, host: str, stamp: float) -> Interval | None:
-        """Convert a host's wall-clock time to the controller's clock, or return None without samples.
+        """Convert a host's wall-clock time to an interval on the controller's clock.
 
-        A reading gives the wall clock's offset only around its own time. It is therefore used if
-        the
-        converted time lies between the previous and the next reading. If the clock was stepped,
-        several
-        readings or none may qualify, and the result covers all candidates.
+        Returns None if the host's clock was never read. A wall clock can be stepped, so each
+        measurement of its offset is trusted only between the previous and the next measurement.
+        After a step, several measurements or none can apply, and the interval then covers all
+        candidates.
         """
         with self._lock:
             known = [reading for reading in self._readings.get(host, ()) if reading[1] > 0]

@@ -1,7 +1,7 @@
-"""Injects and undoes all kinds of fault that are implemented as shell scripts on the hosts.
+"""Injects and undoes the faults that are implemented as shell scripts on the hosts.
 
-All hosts are armed before the fault is injected on any of them. Each stores an undo script and
-starts a dead man's switch, which runs that script if this run stops renewing the cluster lock (see
+Before a fault is injected anywhere, every target host stores an undo script and starts a dead man's
+switch. The switch runs that script if this run stops renewing the cluster lock (see
 `on_host/deadman.sh`).
 """
 
@@ -90,7 +90,7 @@ class FaultPlan(Record, frozen=True):
 
 
 class HostFaults:
-    """Injects and undoes the faults of one run."""
+    """Injects and undoes one run's script-based faults, such as partitions and pauses."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -100,15 +100,22 @@ class HostFaults:
         self._watchdogs = Watchdogs()
 
     def watchdog(self, node: str) -> Watchdog | None:
-        """Return the watchdog device that a node holds or would open as leader."""
+        """Return the kernel watchdog device that a node has open or would open as leader, if any."""
         return self._watchdogs.of(self._cluster.system, self._cluster.process(node).shell)
 
     def check_watchdogs(self, fault: str, nodes: Sequence[str]) -> None:
-        """Raise `TaskError` if a watchdog would reset the host of one of these killed or stalled nodes."""
+        """Raise `TaskError` if killing or stalling these nodes would trigger a kernel watchdog.
+
+        The watchdog would reset the node's whole host. `allow_host_reset` permits that.
+        """
         refuse_host_reset(fault, map(self.watchdog, nodes))
 
     def missing_prerequisites(self, plan: FaultPlan) -> str:
-        """Return the missing tools or privileges for a fault, or why it could not be observed."""
+        """Return why a fault cannot be injected on its target hosts, or "" if it can.
+
+        The reason is a missing tool or privilege, or that the fault's effect could not be
+        confirmed.
+        """
         problems = []
         for node, reply in self._on_each(plan, "lacks").items():
             missing = reply.all("lacks")
@@ -132,9 +139,9 @@ class HostFaults:
         return self._missing_by_node[node]
 
     def inject(self, plan: FaultPlan) -> bool:
-        """Arm all target hosts, inject the fault, and return whether it took effect.
+        """Store an undo script on every target host, then inject the fault.
 
-        A fault that did not take effect is undone immediately.
+        Returns whether the fault took effect. If it did not, it is undone immediately.
         """
         self._cluster.remember_led(plan.targets)
         fault = f"{plan.kind}-{token_hex(4)}"
@@ -262,11 +269,10 @@ class HostFaults:
         return [intent for intent in faults if intent.fault.startswith(f"{kind}-")]
 
     def undo_on(self, fault: str, nodes: Sequence[str]) -> tuple[Interval, str]:
-        """Undo the fault with this ID, even if another run injected it.
+        """Undo the fault with this ID on these nodes' hosts, even if another run injected it.
 
-        Returns the time, and "us" or "deadman" (the host had already undone it). Raises `NodeError`
-        if
-        a host could not undo it.
+        Returns when it was undone and by whom: "us", or "deadman" if a host's dead man's switch had
+        already done it. Raises `NodeError` if a host could not undo it.
         """
 
         def step(node: str) -> Reply:
@@ -286,7 +292,11 @@ class HostFaults:
 
 
 def _how_to_allow(refused: Sequence[MissingPrivilege]) -> str:
-    """Return the advice for missing privileges; it quotes only sudoers lines with fixed arguments."""
+    """Return advice on granting the missing privileges.
+
+    Sudoers lines are quoted only if they allow one fixed command. For broader lines, the advice
+    names the command that prints them, and states what they grant.
+    """
     if not refused[0].message.startswith("sudo does not allow"):
         return refused[0].hint
     if grants := next(filter(None, (privilege.grants for privilege in refused)), ""):

@@ -89,11 +89,10 @@ def number(text: str) -> float:
 
 
 class Reply(Record, frozen=True):
-    """The parsed output of a host script: `KEY VALUE` lines, in which keys can repeat.
+    """The parsed output of a script that ran on a host: `KEY VALUE` lines. Keys can repeat.
 
     The script ran between ``sent`` and ``received`` on the controller's monotonic clock. ``text``
-    is
-    the complete output.
+    is the complete output.
     """
 
     text: str
@@ -155,16 +154,16 @@ class HostShell(Record, frozen=True):
         stdin: bytes = b"",
         **variables: str | float,
     ) -> Reply:
-        """Run a host script with these shell variables, and return its parsed output.
+        """Run a script from `on_host/` on the node's host, and return its parsed output.
 
-        ``words`` are its positional arguments. Raises `TaskError` if it fails, `UnreachableError`
-        if it
-        was not started, and `ConnectionBrokenError` if its outcome is unknown.
+        ``words`` are its positional arguments, and ``variables`` become shell variables. Raises
+        `TaskError` if it fails, `UnreachableError` if it was not started, and
+        `ConnectionBrokenError` if its outcome is unknown.
         """
         return Reply.of(self._run(script, words, variables, timeout, stdin))
 
     def follow(self, script: str, *words: str, timeout: float, **variables: str | float) -> Stream:
-        """Start a host script and return a stream of its output."""
+        """Start a script from `on_host/` on the node's host, and return a stream of its output."""
         return self.transport.open(self._command(script, words, variables), timeout=timeout)
 
     def change(
@@ -188,8 +187,7 @@ class HostShell(Record, frozen=True):
         """Prefix a shell command with a check that this run holds the cluster lock on the host.
 
         If the check fails, the exit status is `FENCED`. Raises `LockLostError` if the lock is
-        already
-        known to be lost.
+        already known to be lost.
         """
         if self.fence is None:
             return line
@@ -199,11 +197,11 @@ class HostShell(Record, frozen=True):
         return "\n".join([*self._preamble(given), host_script("fence.sh"), line])
 
     def arming(self, undo: str, by: str, **variables: str | float) -> dict[str, str]:
-        """Return the variables that arm a fault on the host: its undo script and dead man's switch.
+        """Return the two scripts with which the host undoes a fault by itself if this run dies.
 
-        ``undo`` is shell code that can use the functions of `state.sh` and these ``variables``.
-        ``by``
-        identifies this run (see `Holder.lines`).
+        ``undo_script`` runs the shell code ``undo``, which can use these ``variables`` and the
+        functions of `state.sh`. ``deadman`` starts that script when the cluster lock expires.
+        ``by`` identifies this run (see `Holder.lines`).
         """
         token = self.fence.valid_token() if self.fence else ""
         about = [f"# by {line}" for line in by.splitlines()]

@@ -4,8 +4,8 @@ A record on each host contains the holder's token and two deadlines on that host
 ``holds``, no other controller can acquire the lock there. Until ``acts``, the host accepts the
 holder's commands. The separate deadlines let a host rely on the majority without contacting it:
 
-* After each renewal, a majority holds the lock for at least ``ttl`` seconds from the renewal's
-start.
+* After each renewal, a majority holds the lock for at least ``ttl`` seconds from the start of that
+  renewal.
 * ``acts`` is ``ttl`` plus a reading of the host's clock from *before* the start of a renewal that a
   majority granted. Until ``acts``, a majority therefore holds the lock, even if this host missed
   later requests.
@@ -68,8 +68,7 @@ class ClusterLock:
     """Acquires, renews and releases the lock of one cluster for one run.
 
     ``shells`` has one entry per node (see `LockHosts`). ``ttl`` is in seconds. Acquiring and
-    releasing
-    are not thread-safe.
+    releasing are not thread-safe.
     """
 
     def __init__(
@@ -114,7 +113,7 @@ class ClusterLock:
         return self._renewer is not None
 
     def look(self) -> dict[str, LockStatus | RaftfleetError]:
-        """Return each host's state of the lock, or its error."""
+        """Return the state of the cluster lock on each host, or the error from querying that host."""
         return self._hosts.look()
 
     # --- taking ------------------------------------------------------------------------------
@@ -125,11 +124,9 @@ class ClusterLock:
         """Acquire the lock and renew it in the background. Do nothing if it is already held.
 
         The lock is taken over if it has expired, or if its holder was a process on this machine
-        that has
-        ended. Returns a description of the lock that was taken over, or "". Raises `LockHeldError`
-        if no
-        majority grants the lock within ``timeout`` seconds, and `UnreachableError` if too few hosts
-        respond.
+        that has ended. Returns a description of the lock that was taken over, or "". Raises
+        `LockHeldError` if no majority grants the lock within ``timeout`` seconds, and
+        `UnreachableError` if too few hosts respond.
         """
         if self.held:
             return ""
@@ -183,7 +180,10 @@ class ClusterLock:
         return None
 
     def _wait_for_all_hosts(self) -> None:
-        """Briefly wait for hosts on which a competing controller has yet to release its claim."""
+        """Wait briefly until every responsive host has granted the lock, not only a majority.
+
+        A controller that lost the race for the lock may still have to release it on some hosts.
+        """
         deadline, wakeup = Deadline.after(_RELEASE_TIMEOUT, self._clock), threading.Condition()
         while self._not_ready and not deadline.passed:
             with wakeup:
@@ -245,7 +245,10 @@ class ClusterLock:
         return held
 
     def _grant(self, start: float, replies: Mapping[str, Reply | RaftfleetError]) -> int:
-        """Process the replies to requests sent at ``start``; return how many hosts granted them."""
+        """Update the lock's state from the hosts' replies, and return how many hosts granted it.
+
+        The requests to acquire or renew the lock were sent at the time ``start``.
+        """
         granted = {
             host: int(reply.last("now"))
             for host, reply in replies.items()
@@ -328,7 +331,7 @@ class ClusterLock:
         self._record(ev.LockReleased(epoch=self._epoch))
 
     def _record(self, event: ev.Event) -> None:
-        """Record an event; ignore a full disk, so that the lock is still released."""
+        """Write an event to the journal. Ignore a full disk, so that the lock is still released."""
         with suppress(RaftfleetError):
             self._recorder.record(event)
 
@@ -361,7 +364,7 @@ class LockHosts:
         return majority(len(self))
 
     def look(self) -> dict[str, LockStatus | RaftfleetError]:
-        """Return each host's state of the lock, or its error."""
+        """Return the state of the cluster lock on each host, or the error from querying that host."""
         return {
             host: reply if isinstance(reply, RaftfleetError) else LockStatus.of(reply)
             for host, reply in self.ask(lambda _: {"act": "look"}).items()

@@ -41,7 +41,7 @@ class Holder(Record, frozen=True):
 
     @classmethod
     def ourselves(cls, run: str, wall: float) -> Self:
-        """Return the holder for this process."""
+        """Return the identity under which the current controller process holds the cluster lock."""
         try:
             user = getpass.getuser()
         except (KeyError, OSError):
@@ -62,7 +62,11 @@ class Holder(Record, frozen=True):
         return "\n".join(f"{name} {text or '-'}" for name, text in fields)
 
     def is_dead(self, us: Holder) -> bool:
-        """Return whether the process has certainly ended. Only local processes can be checked."""
+        """Return whether the lock holder's process has certainly ended.
+
+        The result is False unless the holder ran on the same machine as ``us``, the current
+        controller.
+        """
         if not self.system or self.system != us.system or not self.pid.isdecimal():
             return False
         return _start_of(self.pid) != self.start
@@ -89,7 +93,7 @@ class LockStatus(Record, frozen=True):
 
     @classmethod
     def of(cls, reply: Reply) -> Self:
-        """Parse a host's reply; the holder's texts are untrusted, so control codes are removed."""
+        """Parse a host's reply about the lock. Terminal control codes in it are removed."""
         fields = {f: plain(reply.last(f"lock.{f}")) for f in Holder.__struct_fields__}
         return cls(
             holder=Holder(**fields),
@@ -102,7 +106,11 @@ class LockStatus(Record, frozen=True):
         )
 
     def is_left_from(self, us: str, dead: Collection[str]) -> bool:
-        """Whether this record is from a previous holder: expired, or of a dead process."""
+        """Whether this lock record belongs to an earlier run and has expired or lost its process.
+
+        ``us`` is this run's lock token. ``dead`` holds the tokens of holders whose processes have
+        ended.
+        """
         return self.token not in {"", us} and (not self.held or self.token in dead)
 
     def describe(self, *, dead: bool = False) -> str:

@@ -1,7 +1,7 @@
 """Collects the lines that were added to the nodes' logs since the last collection.
 
-A file is identified by its inode, so a rotated log is read to its end under its new name. A file
-that cannot be read is recorded as missing evidence.
+A file is identified by its inode, so a rotated log is read to its end under its new name. If a file
+cannot be read, the journal records that the log is missing.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ class _File(Record, frozen=True):
     path: str
 
     def begins_as(self, before: _File) -> bool:
-        """Whether it still begins with the same bytes."""
+        """Whether the file still starts with the same bytes as ``before``, as far as is known."""
         return "-" in {self.head, before.head} or before.size < _HEAD or self.head == before.head
 
 
@@ -75,7 +75,7 @@ class _Listing(Record, frozen=True):
 
     @classmethod
     def of(cls, reply: Reply) -> _Listing:
-        """Parse a host's list of files; several patterns may match one file."""
+        """Parse the list of log files that `logs.sh` printed, without duplicates."""
         files = {file.inode: file for file in map(_file, reply.all("file"))}
         beside = {file.inode: file for file in map(_file, reply.all("beside"))}
         unmatched = tuple(reply.all("no")) + tuple(reply.all("no_home"))
@@ -113,7 +113,7 @@ def _zone(offset: str) -> timezone:
 
 
 class NodeLogs:
-    """Collects one node's logs, starting at the position that `remember` marked.
+    """Collects the lines that one node has logged since `remember` was called.
 
     The settings of the attribute ``node`` determine the log paths.
     """
@@ -153,13 +153,13 @@ class NodeLogs:
 
     @property
     def _external(self) -> ExternalSupervisor | None:
-        """The node's supervisor, if the node is externally managed."""
+        """The systemd unit, container or pod that runs an externally managed node, otherwise None."""
         supervisor = self._shell.supervisor
         return supervisor if isinstance(supervisor, ExternalSupervisor) else None
 
     @property
     def _output_supervisor(self) -> ExternalSupervisor | None:
-        """The external supervisor, if the node's log is the output that it captures."""
+        """The unit, container or pod whose captured stdout is the node's log, if there is one."""
         external = self._external
         return (
             external
@@ -234,11 +234,11 @@ class NodeLogs:
         return listing
 
     def collect(self) -> None:
-        """Fetch the new log lines and store them in the run directory.
+        """Fetch the node's new log lines and store them in the run directory.
 
-        Lines with markers are recorded, and all lines are counted by the system's log rules. A log
-        that
-        cannot be fetched is recorded as missing and raises no error.
+        Lines that the adapter recognizes, such as the start of a snapshot, are recorded in the
+        journal. The matches of each of the adapter's log rules are counted. A log that cannot be
+        fetched is recorded as missing and raises no error.
         """
         if self._logs is None:
             reason = f"the adapter of {self._system.name} has no part `logs`"
@@ -266,7 +266,10 @@ class NodeLogs:
         self._collected = self._recorder.cluster_state.t
 
     def _due(self, listing: _Listing) -> Iterator[tuple[_File, int]]:
-        """Yield each file with the offset to read from, and record any lost lines."""
+        """Yield each log file with the offset at which its new lines begin.
+
+        If a file was deleted or truncated, the journal records that lines were lost.
+        """
         here = {file.inode: file for file in listing.files}
         for inode, before in self._read.items():
             now = here.get(inode) or listing.beside.get(inode)
@@ -329,7 +332,7 @@ class NodeLogs:
             self._record_markers(content, start)
 
     def _fetch_output(self, supervisor: ExternalSupervisor) -> None:
-        """Collect the output that an external supervisor captured from the node."""
+        """Collect the node's stdout and stderr from journald, its container engine or the kubelet."""
         path = f"output of {supervisor}"
         if not self._since:
             self._missing(path, f"it cannot be read: {supervisor.no_output}", is_file=False)
@@ -358,7 +361,11 @@ class NodeLogs:
         self._recorder.record(collected)
 
     def _record_of(self, line: OutputLine) -> tuple[float, str, str, str]:
-        """Parse a line, using the supervisor's timestamp. The line's own may be local or missing."""
+        """Parse a line of captured output into its time, level, component and message.
+
+        The time comes from journald or the container engine. The timestamp in the line itself can
+        be in local time or missing.
+        """
         text = self._system.redact(line.text.encode())
         parsed = self._parse(text)
         decoded = text.decode("utf-8", "replace")
@@ -376,7 +383,10 @@ class NodeLogs:
             return target.read_bytes()
 
     def _keep(self, kept: PurePosixPath, content: bytes) -> str:
-        """Append to the copy in the run directory with secrets masked, and return its relative path."""
+        """Append log content, with secrets masked, to its copy in the run directory.
+
+        Returns the copy's relative path, or "" if there is no run directory.
+        """
         folder = self._recorder.folder
         if folder is None:
             return ""
@@ -391,7 +401,10 @@ class NodeLogs:
         return str(path)
 
     def _add_lines(self, content: bytes) -> float | None:
-        """Parse lines for counting, and return the controller time of the last line."""
+        """Parse log content and keep its lines for matching against the adapter's log rules.
+
+        Returns the time of the last line on the controller's clock.
+        """
         return self._add(self._parse(self._system.redact(content)))
 
     def _add(self, records: Sequence[tuple[float, str, str, str]]) -> float | None:
@@ -406,8 +419,7 @@ class NodeLogs:
         """Convert a log timestamp to the controller's clock.
 
         A fault may have moved the node's clock. If it is unclear whether the line was written
-        during
-        that fault, the result covers both possibilities.
+        during that fault, the result covers both possibilities.
         """
         at = self._clocks.of_wall(self._shell.host, stamp)
         cluster_state = self._recorder.cluster_state
@@ -429,7 +441,7 @@ class NodeLogs:
         return self._logs.parse(text) if self._logs else ()
 
     def _record_markers(self, content: bytes, start: int) -> None:
-        """Record every line that contains a marker."""
+        """Record in the journal each log line that contains a text that the adapter looks for."""
         offset = start
         for line in content.splitlines(keepends=True):
             text_only = _CONTROL.sub(b"", line) if b"\x1b" in line else line
@@ -477,7 +489,10 @@ def _unreadable(supervisor: ExternalSupervisor) -> TaskError:
 
 
 def _below(path: str) -> PurePosixPath | None:
-    """Return a host path as a safe relative path, or None if it could escape the directory."""
+    """Convert a path on a host to a relative path for its copy in the run directory.
+
+    Returns None if the path is empty, or contains `..` or unprintable characters.
+    """
     parts = PurePosixPath(path.lstrip("/")).parts
     if not parts or ".." in parts or any(not part.isprintable() for part in parts):
         return None

@@ -45,7 +45,10 @@ _WORDS: Final[Mapping[MemberState, str]] = {
 
 
 class MemberChanges:
-    """Requests membership changes and waits for them. ``check`` raises the observer's errors."""
+    """Sends membership changes to the leader and waits until they take effect.
+
+    ``check`` is called while waiting, and raises an error if polling the nodes has failed.
+    """
 
     def __init__(
         self,
@@ -74,11 +77,11 @@ class MemberChanges:
     ) -> None:
         """Ask the leader to change a node's membership, and wait until all Raft groups report it.
 
-        ``undo`` identifies this run in the host's record that a removed node has to be added again.
-        A
-        rejected request is retried, because many systems reject changes while the previous change
-        is
-        still in progress. Raises `TaskError` with the last reason after ``timeout`` seconds.
+        A rejected request is retried, because many systems reject changes while the previous change
+        is still in progress. Raises `TaskError` with the last reason after ``timeout`` seconds.
+
+        If ``undo`` is given, it is stored on the node's host as the identity of this run, so that
+        `raftfleet heal` can add a removed node back.
         """
         if to is not MemberState.VOTER:
             self._note(name, to, undo)
@@ -128,7 +131,10 @@ class MemberChanges:
         self._recorder.record(ev.MemberChanged(node=name, to=to, at=_changed_at(cluster_state)))
 
     def _ask(self, name: str, to: MemberState) -> WriteOutcome:
-        """Send the request to the leader of the first Raft group, or else to any leader."""
+        """Send one request to change a node's membership, and return the outcome.
+
+        It goes to the leader of the first Raft group, or else to any leader.
+        """
         part = needed(self._system.membership, "membership", self._system)
         leaders = self._recorder.cluster_state.leaders()
         leader = leaders.get(self._system.groups[0]) or next(iter(leaders.values()), None)
@@ -149,7 +155,7 @@ class MemberChanges:
 
 
 def _changed_at(cluster_state: ClusterState) -> Interval:
-    """Return when the last of the Raft group leaders first reported its current status."""
+    """Return when a membership change was complete, that is, when the last leader reported it."""
     leaders = cluster_state.leaders().items()
     observations = [cluster_state.node(node).groups[group] for group, node in leaders]
     return Interval(

@@ -62,8 +62,7 @@ class NodeProcess:
 
     Operations are serialized, except that a kill can interrupt a graceful stop. ``deployed`` maps
     installed files to their digests. `start` raises an error if the node runs one of these files
-    with
-    a different digest.
+    with a different digest.
     """
 
     def __init__(
@@ -97,11 +96,14 @@ class NodeProcess:
 
     @property
     def supervision(self) -> Supervision:
-        """The settings of the node's supervisor. They are read from the host on first use."""
+        """How systemd or the kubelet would react if the node stopped or hung. Cached on first use."""
         return self._supervision or self.read_supervision()
 
     def read_supervision(self) -> Supervision:
-        """Read the settings of the node's supervisor again, and record whether it kills the node."""
+        """Read from the host how systemd or the kubelet would react if the node stopped or hung.
+
+        If a systemd watchdog or a liveness probe would kill a hung node, the journal records that.
+        """
         current = self._supervision = read_supervision(self.shell, self._system)
         if current.killer:
             self._recorder.record(
@@ -114,9 +116,9 @@ class NodeProcess:
     # --- process state ---------------------------------------------------------------------
 
     def found(self) -> bool:
-        """Check the process on the host, record its state, and return whether it is running.
+        """Check the node's process on its host, record its state, and return whether it is running.
 
-        A running process is recorded every time, as evidence that it was not replaced.
+        A running process is recorded every time, which shows that it was not restarted in between.
         """
         with self._lock:
             process = self._look()
@@ -131,8 +133,7 @@ class NodeProcess:
         """Check the process on the host, record any change, and return whether it is running.
 
         This is called when a node stops responding. An unexpected exit is recorded with its status.
-        It
-        does not wait for a stop or start in progress.
+        It does not wait for a stop or start in progress.
         """
         if self.host_resets or not self._lock.acquire(blocking=False):
             return True
@@ -231,11 +232,10 @@ class NodeProcess:
     # --- start -----------------------------------------------------------------------------
 
     def start(self, *, begins: bool = False) -> bool:
-        """Start the process. Return False if it was already running.
+        """Start the node's process. Return False if it was already running.
 
         With ``begins``, the node bootstraps a fully stopped cluster. The call returns as soon as
-        the
-        process exists. Raises `NodeError` if the host cannot start it.
+        the process exists. Raises `NodeError` if the host cannot start it.
         """
         with self._lock:
             self._clocks.fresh(self.shell)
@@ -376,12 +376,12 @@ class NodeProcess:
     # --- stop and wipe ---------------------------------------------------------------------
 
     def stop(self, signal: str, grace: float, *, undo: str = "", with_all: bool = False) -> Stopped:
-        """Send a signal and wait up to ``grace`` seconds for the exit. The host times both events.
+        """Send a signal to the node and wait up to ``grace`` seconds for it to exit.
 
-        ``undo`` identifies this run in the host's record that the node has to be restarted.
-        ``with_all``
-        also kills the rest of the Kubernetes control plane on the host. Raises `UsageError` for an
-        unknown signal.
+        The host measures when the signal was sent and when the process exited. If ``undo`` (the
+        identity of this run) is given, the host restarts the node by itself if this run dies.
+        ``with_all`` also kills the rest of the Kubernetes control plane on the host. Raises
+        `UsageError` for an unknown signal.
         """
         being_stopped = self._stopping
         if stopping.signal_number(signal) == signals.SIGKILL and being_stopped is not None:
@@ -424,9 +424,9 @@ class NodeProcess:
         )
 
     def start_again(self, undo: str) -> Mapping[str, str]:
-        """Return the variables with which the host restarts the node if this run dies.
+        """Return the shell variables that let the host restart the node by itself if this run dies.
 
-        ``undo`` has the same meaning as in `stop`.
+        ``undo`` is the identity of this run. If it is empty, no restart is arranged.
         """
         known = self._recorder.cluster_state.node(self.name).incarnation
         if known is None or not undo:
@@ -435,7 +435,7 @@ class NodeProcess:
         return {"undo": undo, "start_again": armed["undo_script"]}
 
     def arming(self, undo: str, by: str, **variables: str) -> Mapping[str, str]:
-        """Return the variables with which the host runs the shell code ``undo`` if this run dies.
+        """Return the scripts that make the host run the shell code ``undo`` if this run dies.
 
         The code can start the node with `$start_script`. ``by`` identifies this run.
         """
@@ -443,11 +443,14 @@ class NodeProcess:
         return self.shell.arming(undo, by, **how, **variables)
 
     def keep_down(self) -> None:
-        """Remove the host's record that the node has to be restarted."""
+        """Cancel the automatic restart that the host would perform for an interrupted run."""
         self.shell.change("keep_down.sh", timeout=_TIMEOUT)
 
     def has_unmarked_data(self) -> bool:
-        """Return whether a data directory exists without raftfleet's marker, which blocks `wipe`."""
+        """Return whether the node has a data directory that raftfleet did not create.
+
+        Such a directory has no marker file, so `wipe` refuses to empty it.
+        """
         deploy = needed(self._system.deploy, "deploy", self._system)
         paths = [str(path) for path in deploy.data_paths(self.shell.node)]
         reply = self.shell.ask("unmarked.sh", *paths, timeout=_TIMEOUT, marker=MARKER)

@@ -31,16 +31,20 @@ _AT_LEAST = 60.0
 
 
 def wait_timeout(timing: Timing | None) -> float:
-    """Return the default timeout of waits in seconds: a few elections, and some slack."""
+    """Return the default timeout, in seconds, for waiting on a cluster.
+
+    It allows for three elections plus a margin, and is at least a minute.
+    """
     reaction = timing.predict(_ELECTIONS, survivors_behind=True, silent=True).hi if timing else 0.0
     return max(_AT_LEAST, reaction + _SLACK)
 
 
 class NodeSettings:
-    """The effective settings of a cluster's nodes, which `compare` reads from hosts and nodes.
+    """The settings that a cluster's nodes actually run with, which can differ from the inventory.
 
-    ``nodes`` are the nodes with these settings applied. ``wait_timeout`` is the default timeout of
-    waits in seconds, derived from the election timing.
+    `compare` reads them from the hosts and nodes. ``nodes`` are the nodes with these settings
+    applied. ``wait_timeout`` is the default timeout of waits in seconds, derived from the election
+    timing.
     """
 
     def __init__(
@@ -73,22 +77,28 @@ class NodeSettings:
         return missing_timing_hint(self._system, self.nodes[0])
 
     def compare(self) -> tuple[str, ...]:
-        """Read the effective settings, then record and return their differences from the inventory.
+        """Read the nodes' actual settings, and return messages on how they differ from the inventory.
 
-        Nodes restart with their deployed settings, so these determine the timing. Settings that
-        running
-        nodes report fill in values that the inventory omits. Unresponsive nodes are skipped.
+        The messages are also recorded. Nodes restart with the settings of their last deployment, so
+        these determine the election timing. Settings that running nodes report fill in values that
+        the inventory omits. Unresponsive nodes are skipped.
         """
         return (*self._compare_deployed(), *self.compare_running())
 
     def compare_running(self) -> tuple[str, ...]:
-        """Like `compare`, but only with the settings that running nodes report."""
+        """Return messages on how the settings that running nodes report differ from the inventory.
+
+        The messages are also recorded, and `wait_timeout` is updated.
+        """
         texts = tuple(self._compare_running())
         self.wait_timeout = wait_timeout(self.timing)
         return texts
 
     def as_running(self, name: str) -> Node:
-        """Return a node completed with the settings that it reports now, if it responds."""
+        """Return a node with the settings that it reports added to its inventory variables.
+
+        Inventory variables take precedence. Nothing is added if the node does not respond.
+        """
         reported: Mapping[str, object] = {}
         with suppress(AccessError):
             reported = self._system.own_settings(self._accesses[name], timeout=_TIMEOUT)

@@ -59,9 +59,9 @@ class PodSetup(Record, frozen=True):
 
     @property
     def liveness_probe(self) -> tuple[str, float]:
-        """The probe's description, and the fewest seconds without a response that get the node killed.
+        """The name of the pod's liveness probe, and the shortest hang (seconds) that fails it.
 
-        The description is empty if the container has no liveness probe.
+        The kubelet kills the node when the probe fails. Without a probe, the value is ("", 0.0).
         """
         probe = self.container.get("livenessProbe")
         if not probe:
@@ -70,7 +70,10 @@ class PodSetup(Record, frozen=True):
         return "the kubelet (liveness probe)", float(period * (failures - 1))
 
     def api_variables(self, node: str, ports: Sequence[Port]) -> dict[str, object]:
-        """Return no variables for a pod on the host network. Raise `UsageError` for any other pod."""
+        """Return the `api_*` variables needed to reach the pod: none, if it uses the host network.
+
+        Raises `UsageError` for any other pod, whose address has to be set in the inventory.
+        """
         del ports
         if self.spec.get("hostNetwork"):
             return {}

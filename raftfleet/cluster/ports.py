@@ -24,13 +24,12 @@ _HOLDERS = 30.0
 
 
 class PortStatus(Record, frozen=True):
-    """A node's latest process and the state of its ports.
+    """A node's latest process, and which of its ports are open.
 
-    ``foreign`` maps ports that another process occupies to the sockets' inodes. Without permission
-    to
-    read /proc/PID/fd, all sockets count as the running node's. ``asked_at`` is the controller time
-    of
-    the request. The state was read after that time.
+    ``held`` are the ports on which the node listens, and ``missing`` those on which nothing
+    listens. ``foreign`` maps the ports that another process occupies to the sockets' inodes.
+    Without permission to read /proc/PID/fd, all sockets count as the running node's. The state was
+    read after ``asked_at``, on the controller's clock.
     """
 
     process: Process | None
@@ -68,7 +67,7 @@ def _port_status(reply: Reply, ports: Sequence[Port]) -> PortStatus:
 
 
 def holders(shell: HostShell, foreign: dict[Port, tuple[str, ...]]) -> list[str]:
-    """Return one line for each port with the process that listens on it."""
+    """Return a message for each port in ``foreign`` that names the process occupying it."""
     if not foreign:
         return []
     wanted = " ".join(inode for inodes in foreign.values() for inode in inodes)

@@ -74,10 +74,9 @@ class MissingPrivilege(Record, frozen=True):
 
     ``use`` is its purpose: a key of `ExternalSupervisor.root_commands` or
     `ExternalSupervisor.fault_commands` (such as ``start``, ``stop`` or ``kill``), ``ask`` for
-    querying
-    the node, or ``read`` for reading its log. Without ``read``, a drill can run but cannot evaluate
-    the log. ``sudoers`` is the line that allows the command. ``grants`` describes what that line
-    grants, if it is more than one fixed command.
+    querying the node, or ``read`` for reading its log. Without ``read``, a drill can run but cannot
+    evaluate the log. ``sudoers`` is the line that allows the command. ``grants`` describes what
+    that line grants, if it is more than one fixed command.
     """
 
     node: str
@@ -134,7 +133,7 @@ def missing_privileges(
 def _for_dependents(
     system: System, shell: HostShell, unit: ExternalUnit
 ) -> Iterator[MissingPrivilege]:
-    """Yield the missing privileges that are needed only because other units depend on the node's."""
+    """Yield the missing sudo privileges for handling systemd units that depend on the node's."""
     dependents = read_supervision(shell, system).dependents
     if not dependents:
         return
@@ -171,7 +170,10 @@ def _closed_logs(system: System, node: Node, shell: HostShell) -> Iterator[Missi
 
 
 def _broad_grant(use: str, command: str) -> str:
-    """Return what the sudoers line for a command really grants; "" if it allows only that command."""
+    """Describe the broader access that a sudoers line for this command would grant.
+
+    Returns "" if the line allows only that one command.
+    """
     has_wildcard = any(character in command for character in "*?[")
     return _GRANTS.get(use, _ANY_ARGUMENTS if has_wildcard else "")
 

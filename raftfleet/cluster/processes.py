@@ -1,4 +1,4 @@
-"""Finds a node's process through its supervisor's record, never by a name pattern.
+"""Finds a node's process from the PID that was recorded on its host, never by process name.
 
 The kernel reuses PIDs, so a process is identified by its PID and start time together. Records from
 before a reboot are ignored.
@@ -33,7 +33,7 @@ Measured on an idle host: 0.2-0.4 ms, and up to 2.3 ms for systemd's exit timest
 
 
 class ExitRecord(Record, frozen=True):
-    """How a process ended, as recorded by the waiter that started it.
+    """How a node's process ended, as recorded on its host by its parent shell or by systemd.
 
     ``at`` is on the host's boot clock. ``wall`` is the wall clock when the record was written (Unix
     time, 0 if unknown). ``status`` is the exit status, or the negative number of the signal that
@@ -50,10 +50,8 @@ class Process(Record, frozen=True):
     """One process of a node, as recorded on its host.
 
     ``began`` is its start time on the host's boot clock. ``sigign`` lists the signals that were
-    ignored
-    at its start. ``console`` is the size of the console log before its start. ``ended`` is None if
-    it
-    is still running or its exit was not recorded.
+    ignored at its start. ``console`` is the size of the console log before its start. ``ended`` is
+    None if it is still running or its exit was not recorded.
     """
 
     incarnation: Incarnation
@@ -65,7 +63,10 @@ class Process(Record, frozen=True):
 
 
 class Program(Record, frozen=True):
-    """The binary that a process runs, with its SHA-256 digest. For an interpreter it is the script."""
+    """The path and SHA-256 digest of the binary that a process runs.
+
+    If the process is an interpreter, they describe its script instead.
+    """
 
     path: str
     digest: str
@@ -84,8 +85,8 @@ def find(shell: HostShell) -> Incarnation | None:
 def latest_process(shell: HostShell, *, wait: float = 0.0) -> Process | None:
     """Return a node's latest process, running or not; None when it was never started.
 
-    ``wait`` is the number of seconds to wait for the record of its exit. Raises `UsageError` if the node is
-    running under an earlier name of its host or inventory group.
+    ``wait`` is the number of seconds to wait for the record of its exit. Raises `UsageError` if the
+    node is running under an earlier name of its host or inventory group.
     """
     turns = int(wait * 100)
     home = "" if shell.supervisor and shell.supervisor.foreign else str(shell.node.home)
@@ -103,7 +104,7 @@ def latest_process(shell: HostShell, *, wait: float = 0.0) -> Process | None:
 
 
 def process_in(reply: Reply, *, alive: bool) -> Process | None:
-    """Read a process from a script's reply."""
+    """Parse the PID and start time of a node's process from a script's output; None if absent."""
     if "life.pid" not in reply:
         return None
     start = int(reply.last("life.start"))
@@ -119,9 +120,10 @@ def process_in(reply: Reply, *, alive: bool) -> Process | None:
 
 
 def exit_in(reply: Reply) -> ExitRecord | None:
-    """Parse the exit record in a reply, or return None if there is none.
+    """Parse a process's exit status and time from a script's output; None if they are absent.
 
-    The waiter records the uptime with 10 ms resolution. systemd's time (``at``) has microseconds.
+    The node's parent shell records the uptime with 10 ms resolution. systemd's time has
+    microseconds.
     """
     with contextlib.suppress(ValueError):
         status, uptime = int(reply.last("exit.status")), float(reply.last("exit.uptime"))
@@ -133,9 +135,10 @@ def exit_in(reply: Reply) -> ExitRecord | None:
 
 
 def program_of(shell: HostShell, incarnation: Incarnation) -> Program | None:
-    """Return the program of a running process; None when it has ended or that cannot be read.
+    """Return the path and digest of the binary that a node's process runs.
 
-    For a script /proc/PID/exe is the interpreter, so the file on its command line is used.
+    Returns None if the process has ended or the binary cannot be read. For a script, /proc/PID/exe
+    is the interpreter, so the file on its command line is used.
     """
     pid, start, home = incarnation.pid, incarnation.start_time, str(shell.node.home)
     reply = shell.ask("program.sh", timeout=_READING, pid=pid, start=start, home=home)

@@ -79,13 +79,12 @@ def is_too_soon(cluster_state: ClusterState, nodes: Sequence[str]) -> bool:
 def may_stop(cluster_state: ClusterState, *nodes: str, now: float | None = None) -> str | None:
     """Return the reason why these nodes must not be stopped now, or None if it is safe.
 
-    In every Raft group, the remaining responsive and caught-up nodes must be a majority of each
-    voter
-    set, including both sets of a joint configuration. If a coordinator elects the leader, enough
-    nodes
-    must remain to acknowledge a write. Nodes that are stopping, paused, partitioned or in an
-    unknown
-    state count as down. Stopping a node that is already down is always allowed.
+    In every Raft group, a majority of the voters must remain responsive and caught up. In a joint
+    configuration, that applies to both voter sets. If an external service elects the leader, as
+    with Patroni, enough nodes must remain to acknowledge a write.
+
+    Nodes that are stopping, paused, partitioned or in an unknown state count as down. Stopping a
+    node that is already down is always allowed.
     """
     if all(cluster_state.process_state(node, now) is ProcessState.DOWN for node in nodes):
         return None
@@ -134,10 +133,11 @@ def may_remove(cluster_state: ClusterState, node: str, now: float | None = None)
 
 
 def _behind(cluster_state: ClusterState, group: str, now: float | None) -> dict[str, int | None]:
-    """Return the lag in entries of each responsive node that lags, or None if it is unknown.
+    """Return the responsive nodes that lag too far to count for a quorum, with their lag.
 
-    Lag is measured against the leader, or against the longest log if there is no leader. The result
-    is empty for systems that do not report log indices.
+    The lag is in log entries, and None if it is unknown. It is measured against the leader, or
+    against the longest log if there is no leader. The result is empty for systems that do not
+    report log indices.
     """
     logs = {name: status.last_log for name, status in cluster_state.views(group, now).items()}
     leader = cluster_state.leader(group, now)

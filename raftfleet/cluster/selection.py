@@ -25,12 +25,11 @@ class RaftView(Record, frozen=True):
     """A snapshot of the cluster state that is shared by all hosts of a task.
 
     ``leaders`` maps each Raft group to its leader or None, and ``terms`` to the leader's term.
-    ``down``
-    lists the nodes whose process is not running. ``log_keeps`` is the number of entries that a node
-    can miss and still catch up without a snapshot (0 if unknown). ``stopped_leave`` means that
-    gracefully stopped nodes leave the quorum, whereas killed nodes still count. ``upgraded`` lists
-    the nodes that this run upgraded and did not roll back. ``quorum`` is the number of nodes that
-    must be running to elect a leader.
+    ``down`` lists the nodes whose process is not running. ``log_keeps`` is the number of entries
+    that a node can miss and still catch up without a snapshot (0 if unknown). ``stopped_leave``
+    means that gracefully stopped nodes leave the quorum, whereas killed nodes still count.
+    ``upgraded`` lists the nodes that this run upgraded and did not roll back. ``quorum`` is the
+    number of nodes that must be running to elect a leader.
     """
 
     nodes: tuple[str, ...]
@@ -49,12 +48,16 @@ class RaftView(Record, frozen=True):
         return tuple(node for node in self.nodes if node not in self.down)
 
     def led_by(self, node: str) -> tuple[str, ...]:
-        """Return the groups this node leads."""
+        """Return the Raft groups that this node leads."""
         return tuple(group for group in self.groups if self.leaders.get(group) == node)
 
     @property
     def leaders_last(self) -> tuple[str, ...]:
-        """All nodes, ordered by how many Raft groups they lead, with the first group's leader last."""
+        """All nodes, in the order for a rolling restart: followers first, leaders last.
+
+        Nodes that lead more Raft groups come later. The leader of the first Raft group is always
+        last.
+        """
 
         def weight(node: str) -> tuple[bool, int, int]:
             return (self.leader == node, len(self.led_by(node)), -self.nodes.index(node))
@@ -68,11 +71,14 @@ class RaftView(Record, frozen=True):
 
     @property
     def leader(self) -> str | None:
-        """The leader of the first group."""
+        """The leader of the first Raft group (most systems have only one), or None."""
         return self.leaders.get(self.groups[0]) if self.groups else None
 
     def variables(self) -> dict[str, Any]:
-        """Return the template variable ``raft``. Its key ``imagined`` is true only under `--plan`."""
+        """Return the cluster state as the dictionary that playbook templates see as ``raft``.
+
+        Its key ``imagined`` is false. Only `--plan`, which predicts the state, sets it to true.
+        """
         return {
             "nodes": list(self.nodes),
             "groups": list(self.groups),
@@ -188,7 +194,7 @@ def _first(nodes: Sequence[str], what: str) -> str:
 
 
 def _group(view: RaftView, word: str) -> str:
-    """Return the group of ``leader`` or ``leader of GROUP``."""
+    """Return the Raft group that the selector ``leader`` or ``leader of GROUP`` refers to."""
     group = word.removeprefix("leader").removeprefix(" of ").strip() or view.groups[0]
     if group not in view.groups:
         close = nearest(group, view.groups)

@@ -51,8 +51,7 @@ class Readiness(Record):
         """Check once whether the node is up. If so, record that and return True.
 
         If its process has exited, raises `NodeError` with the exit status, the last output and any
-        other
-        processes that occupy its ports.
+        other processes that occupy its ports.
         """
         incarnation = self.recorder.cluster_state.node(self.process.name).incarnation
         ports = self._ports()
@@ -129,7 +128,10 @@ def _shown(ports: Sequence[Port]) -> str:
 
 
 def _not_a_voter(cluster_state: ClusterState, node: str) -> tuple[str, tuple[str, ...]]:
-    """Return why some live node does not list this node as a voter yet, or else the live nodes."""
+    """Check that the node is up and that every live node lists it as a voter.
+
+    Returns the reason and an empty tuple if not. Otherwise returns "" and the live nodes.
+    """
     live = cluster_state.live()
     if node not in live:
         return "it does not answer", ()
@@ -193,8 +195,7 @@ class Starter:
         """Start a node and wait until it is up. Return False if it was already running.
 
         With ``begins``, the node bootstraps the cluster and has to come up alone. Raises
-        `NodeError` if
-        it exits or is not up within ``timeout`` seconds.
+        `NodeError` if it exits or is not up within ``timeout`` seconds.
         """
         self._bootstrap_node = process.name if begins else ""
         started = self.launch(process, begins=begins)
@@ -227,7 +228,7 @@ class Starter:
         self._pending.pop(name, None)
 
     def _await(self, timeout: float, stop: threading.Event | None) -> None:
-        """Wait until every started node is up, or all others wait for a quorum."""
+        """Wait until every started node is up, or until those that are not up need a quorum first."""
         names = ", ".join(self._pending)
         deadline = Deadline.after(timeout, self._clock)
         quorum_deadline: Deadline | None = None

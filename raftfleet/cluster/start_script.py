@@ -39,7 +39,10 @@ _SETTING: Final = re.compile(r"([\w.\-]+)\s*=\s*(.*\S)")
 
 
 def start_file(system: System, node: Node) -> str:
-    """Return the start script: the service manager, the node's environment and its command."""
+    """Return a node's start script, which sets its environment and runs its command.
+
+    The script also records the node's `raft_service_manager`.
+    """
     command = needed(system.deploy, "deploy", system).command(node)
     return (
         f"# Written by raftfleet for {node.name}; the next deployment overwrites it.\n"

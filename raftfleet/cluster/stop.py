@@ -1,8 +1,8 @@
-"""Stops a process with a single command on its host, which also times the exit.
+"""Stops a node's process with a single command on its host, which also times the exit.
 
-Measuring on the host excludes SSH latency. The precision depends on the available interpreter.
-Python and Perl are notified through a pidfd and also report their scheduling delay. A shell has a
-resolution of 10 ms.
+Measuring on the host excludes SSH latency. The precision depends on the interpreter that the host
+has. Python and Perl are notified of the exit through a pidfd, and also report their own scheduling
+delay. A plain shell has a resolution of 10 ms.
 """
 
 from __future__ import annotations
@@ -59,8 +59,7 @@ class Stopped(Record, frozen=True):
 
     ``latency`` is the seconds from signal to exit on the host's clock. For ``status``, see
     `NodeExited`. ``led`` maps the Raft groups that the node led to their terms. ``dependents`` are
-    the
-    systemd units that were active and depend on the node's unit.
+    the systemd units that were active and depend on the node's unit.
     """
 
     node: str
@@ -106,11 +105,11 @@ def stop(
     how_to_start: Mapping[str, str] | None = None,
     with_all: bool = False,
 ) -> Stopped:
-    """Send a signal to the process ``incarnation``, wait for its exit and record the result.
+    """Send a signal to a node's process, wait for its exit and record the result.
 
-    With ``undo``, the host restarts the node using ``how_to_start`` if this run dies. ``with_all``
-    also
-    kills the rest of the Kubernetes control plane on the host.
+    ``incarnation`` holds the PID and start time of the process. If ``undo`` (the identity of this
+    run) is given and this run dies, the host restarts the node with the variables ``how_to_start``.
+    ``with_all`` also kills the rest of the Kubernetes control plane on the host.
     """
     name = signal.upper().removeprefix("SIG")
     led = recorder.cluster_state.leads(shell.node.name)
@@ -167,7 +166,10 @@ def stop(
 def arming(
     shell: HostShell, incarnation: Incarnation, undo: str, how_to_start: Mapping[str, str]
 ) -> dict[str, Any]:
-    """Return the variables with which the host restarts the node. They are empty without ``undo``."""
+    """Return the scripts with which the host restarts a stopped node if this run dies.
+
+    ``undo`` is the identity of this run. If it is empty, so are the scripts.
+    """
     if not undo:
         return {"undo_script": "", "deadman": ""}
     return shell.arming(
@@ -189,7 +191,7 @@ def _record_running(shell: HostShell, recorder: Recorder) -> None:
 
 
 class _StopRecord(Record, frozen=True):
-    """Converts the host's reply to a stop into journal events."""
+    """Converts the output of `stop.sh`, which signals a node on its host, into journal events."""
 
     shell: HostShell
     incarnation: Incarnation
@@ -219,7 +221,10 @@ class _StopRecord(Record, frozen=True):
 
     @property
     def _gone(self) -> Interval:
-        """The exit time on the host's clock, narrowed by the waiter's record."""
+        """The bounds of the process's exit time on the host's clock.
+
+        They are narrowed by the exit time that the node's parent shell or systemd recorded.
+        """
         lo, hi = self.reply.pair("gone")
         if self._by_shell:
             lo, hi = max(lo - _SHELL_LAG, self._signalled.lo), hi + _SHELL_TICK
@@ -227,7 +232,7 @@ class _StopRecord(Record, frozen=True):
         return meet(Interval(lo, hi), ended.at) if ended else Interval(lo, hi)
 
     def write(self, led: Mapping[str, int]) -> Stopped:
-        """Record the signal and its outcome, and return the result."""
+        """Record in the journal that the node was signalled and whether it exited; return the result."""
         sigign = self.reply.last("sigign")
         self.recorder.record(
             ev.NodeSignalled(

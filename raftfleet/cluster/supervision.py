@@ -1,4 +1,7 @@
-"""Reads how a node's supervisor would react to a fault: dependent units, start limit and watchdog."""
+"""Reads how systemd or the kubelet would react if a node stopped, crashed or hung.
+
+That covers dependent units, the start rate limit, `WatchdogSec=` and liveness probes.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,10 @@ _TIMEOUT: Final = 20.0
 
 
 class Supervision(Record, frozen=True):
-    """The settings of a node's supervisor that widen the effect of a fault."""
+    """The systemd or kubelet settings that add side effects to a fault on a node.
+
+    Examples are dependent units that also stop, and a watchdog that kills a paused node.
+    """
 
     machine: str = ""
     """Equal for all nodes that one systemd instance runs, whatever the inventory calls their hosts."""
@@ -65,7 +71,10 @@ def is_supervised(supervisor: Supervisor) -> bool:
 
 
 def read_supervision(shell: HostShell, system: System) -> Supervision:
-    """Query the node's host; raise `UnreachableError` if it does not respond."""
+    """Read from a node's host how systemd or the kubelet would react if the node stopped or hung.
+
+    Raises `UnreachableError` if the host does not respond.
+    """
     if shell.supervisor is None or not is_supervised(shell.supervisor):
         return Supervision()
     reply = shell.ask("supervision.sh", timeout=_TIMEOUT)

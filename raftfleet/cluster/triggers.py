@@ -1,4 +1,7 @@
-"""Delays a fault until a node meets a condition, either in its task or in the background."""
+"""Delays a fault until a node is in a given state, such as taking a snapshot.
+
+The wait either blocks the playbook task or runs in the background.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,10 @@ _NO_NODE = ("", Interval(0.0, 0.0))
 
 
 def why_undetectable(system: System, condition: str) -> str:
-    """Return why a condition cannot be detected for this system, or "" if it can."""
+    """Return why a node state that a fault waits for cannot be detected, or "" if it can.
+
+    Some states, such as taking a snapshot, are visible only in the logs of certain products.
+    """
     if condition not in IN_LOGS:
         return ""
     if system.logs is None:
@@ -43,9 +49,10 @@ def why_undetectable(system: System, condition: str) -> str:
 
 
 class Trigger:
-    """One fault's wait for a condition. The condition is tracked from the trigger's creation.
+    """Waits until a node is in the state, such as taking a snapshot, that a fault is timed for.
 
-    If the wait ends without the condition, ``missed`` holds the explanation.
+    Nodes are tracked from the creation of this object. If no node reaches the state, ``missed``
+    holds the explanation.
     """
 
     def __init__(self, triggers: Triggers, awaits: FaultAwaits, who: str | Sequence[str]) -> None:
@@ -57,7 +64,10 @@ class Trigger:
         self._condition = Condition(awaits.condition, self._recorder.cluster_state)
 
     def wait(self) -> str:
-        """Wait for the condition and return the node that met it, or "" on timeout or cancellation."""
+        """Wait until a selected node is in the awaited state, and return its name.
+
+        Returns "" on timeout or cancellation.
+        """
         what = f"{self._awaits.who} to be {self._awaits.condition}"
         within = self._awaits.within
         match = self._triggers.waits.find(
@@ -75,7 +85,7 @@ class Trigger:
         return node
 
     def _seen(self, cluster_state: ClusterState) -> tuple[str, Interval] | None:
-        """Return the selected node that met the condition first, and when it did."""
+        """Return the first selected node that reached the awaited state and when, or None if none did."""
         if self._triggers.cancelled:
             return _NO_NODE
         holds = self._condition.came_to(cluster_state)
@@ -98,7 +108,7 @@ class Trigger:
 
 
 class Triggers:
-    """Creates the triggers of one run and manages faults that wait in the background.
+    """Manages one run's faults that wait for a node state, such as taking a snapshot.
 
     ``look`` refreshes the cluster state.
     """
@@ -119,11 +129,11 @@ class Triggers:
     def arm(
         self, fault: str, condition: str, who: str | Sequence[str], within: float | None
     ) -> Trigger:
-        """Start tracking a condition, and return the `Trigger` that waits for it.
+        """Start watching for the node state ``condition``, and return a `Trigger` that waits for it.
 
-        ``who`` selects nodes like a task's ``node:`` argument. Raises `TaskError` for an unknown
-        node, or
-        if the condition needs logs that cannot be followed.
+        ``who`` selects nodes like a task's ``node:`` argument. ``within`` is the timeout in
+        seconds. Raises `TaskError` for an unknown node, or if the condition needs logs that cannot
+        be followed.
         """
         self.cancelled = False
         if not self._in_drill:
@@ -141,7 +151,10 @@ class Triggers:
         return Trigger(self, self.cluster.recorder.record(awaits), who)
 
     def beside(self, work: Callable[[], Any]) -> None:
-        """Run ``work`` in a background thread of a drill. `results` and `cancel` wait for it."""
+        """Run ``work``, which waits for a node state and injects a fault, in a background thread.
+
+        `results` and `cancel` wait for the thread. Raises `TaskError` outside a drill.
+        """
         if not self._in_drill:
             raise TaskError(
                 "a fault can wait in the background only during a drill",
@@ -160,7 +173,7 @@ class Triggers:
         threading.Thread(target=run, name="fault that waits", daemon=True).start()
 
     def results(self) -> list[Any]:
-        """Wait for all background work and return its results."""
+        """Wait for all faults that run in the background, and return their results."""
         ended, self._background = self._background, []
         return [future.result() for future in ended]
 

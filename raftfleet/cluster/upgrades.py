@@ -40,8 +40,7 @@ class Upgrades:
     """Records node upgrades, and rolls back the binaries and configuration that raftfleet deployed.
 
     Data is never rolled back, because a node would lose acknowledged writes and its vote. If this
-    run
-    dies during an upgrade, the host of the stopped node rolls it back by itself.
+    run dies during an upgrade, the host of the stopped node rolls it back by itself.
     """
 
     def __init__(self, cluster: Cluster, waits: Waits) -> None:
@@ -52,11 +51,11 @@ class Upgrades:
         self._wants_way_back = False
 
     def foresee(self, names: Collection[str], *, one_way: bool, same_version: bool) -> None:
-        """Raise `TaskError` if a node already runs the new version, or a rollback would be impossible.
+        """Check before an upgrade that it changes the version and can be rolled back.
 
-        ``same_version`` allows an upgrade that changes only settings. ``one_way`` allows an upgrade
-        of all
-        nodes that cannot be rolled back.
+        Raises `TaskError` if a node already runs the new version, unless ``same_version`` is set.
+        Also raises it if all nodes are to be upgraded and the product could then not be rolled
+        back, unless ``one_way`` is set.
         """
         cluster = self._cluster
         new = cluster.system.version_to_deploy(cluster.nodes[0])
@@ -91,9 +90,10 @@ class Upgrades:
         self._cluster.recorder.record(UpgradeBegan(node=name))
 
     def go_back(self, name: str) -> None:
-        """Restore a node's previous files for its next start.
+        """Roll back a node's binaries and configuration. They take effect at its next start.
 
-        If all nodes are already upgraded, the cluster is first made to accept the old version.
+        If all nodes are already upgraded, the cluster is first told to accept the old version
+        again.
         """
         cluster, before = self._cluster, self._before.get(name)
         all_upgraded = {*cluster.recorder.cluster_state.upgraded} >= {*cluster.names}
@@ -143,10 +143,10 @@ class Upgrades:
                 yield f"{name}: {reason}"
 
     def end(self, name: str, *, back: bool) -> str:
-        """Start a node if necessary, wait until it has converged, and return its reported version.
+        """Finish a node's upgrade or rollback (``back``), and return the version that it reports.
 
-        Raises `NodeError` on timeout, and `TaskError` if that version would make a rollback
-        impossible.
+        It starts the node if necessary and waits until it has caught up with the leader. Raises
+        `NodeError` on timeout, and `TaskError` if that version would make a rollback impossible.
         """
         self._cluster.process(name).record_external_start()
         self._cluster.start([name])
@@ -163,7 +163,10 @@ class Upgrades:
         return version
 
     def _files(self, name: str, step: str) -> None:
-        """Run a step of `files_before.sh` for a node, unless the node is externally managed."""
+        """Back up, restore or discard the copy of a node's pre-upgrade files, according to ``step``.
+
+        Nothing is done for an externally managed node.
+        """
         cluster, process = self._cluster, self._cluster.process(name)
         deploy, shell = cluster.system.deploy, process.shell
         if deploy is None or is_externally_managed(shell.node.variables):

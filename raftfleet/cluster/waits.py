@@ -30,14 +30,12 @@ _FIRST_STATUS = 5.0
 
 
 class Failover(Record, frozen=True):
-    """The progress of a failover away from a target node.
+    """The progress of a failover after a fault on a node that was leader.
 
     ``moved`` maps Raft groups to their newly elected leaders. ``back`` lists the groups that the
-    target
-    still leads in its old term, because it returned before an election or can still reach the DCS.
-    ``waiting`` maps all other groups to a description of their state. In a leaderless system, a
-    group
-    is waiting until the other nodes accept writes without the target.
+    node still leads in its old term, because it returned before an election or kept its leader
+    lock. ``waiting`` maps all other groups to a description of their state. In a leaderless system,
+    a group is waiting until the other nodes accept writes without that node.
     """
 
     moved: Mapping[str, Leader]
@@ -53,7 +51,10 @@ class Failover(Record, frozen=True):
 def failover(
     cluster_state: ClusterState, victim: str, led: Mapping[str, int], *, now: float | None = None
 ) -> Failover:
-    """Return the progress of a failover. ``led`` maps the groups that ``victim`` led to their terms."""
+    """Return which Raft groups have elected a new leader since the fault on the node ``victim``.
+
+    ``led`` maps the groups that this node led before the fault to their terms.
+    """
     if cluster_state.leaderless:
         return Failover({}, (), _blocked_groups(cluster_state, victim, now))
     moved, back, waiting = {}, [], {}
@@ -82,7 +83,10 @@ def failover(
 
 
 def _blocked_groups(cluster_state: ClusterState, victim: str, now: float | None) -> dict[str, str]:
-    """Return the leaderless groups whose other nodes still block writes or list the target node."""
+    """Return the groups of a leaderless cluster that have not yet adapted to losing ``victim``.
+
+    Each maps to the reason: another node accepts no writes, or still lists ``victim`` as a member.
+    """
     staying = set(cluster_state.live(now)).difference(cluster_state.isolated, [victim])
     if victim in cluster_state.live(now) and victim not in cluster_state.isolated:
         return {}  # it is back
@@ -97,7 +101,10 @@ def _blocked_groups(cluster_state: ClusterState, victim: str, now: float | None)
 
 
 def _remains_leader(cluster_state: ClusterState, victim: str, now: float | None) -> bool:
-    """Return whether a partitioned leader has outlasted the time in which it would be replaced."""
+    """Return whether a partitioned leader is past the time by which a failover would have occurred.
+
+    This applies only to faults during which the product allows a node to remain leader.
+    """
     timing = cluster_state.cluster.timing if cluster_state.cluster else None
     faults = [fault.kind for fault in cluster_state.faults.values() if victim in fault.targets]
     if timing is None or not all(map(cluster_state.votes.may_keep, faults)):
@@ -114,8 +121,7 @@ class Waits:
     """Waits for cluster conditions. Most waits return None on success or a message on timeout.
 
     ``timeout`` is in seconds and defaults to the cluster's `wait_timeout`. Once ``stop`` is set,
-    all
-    waits raise `InterruptedRun`. Without ``stop`` they cannot be interrupted.
+    all waits raise `InterruptedRun`. Without ``stop`` they cannot be interrupted.
     """
 
     def __init__(self, cluster: Cluster, stop: threading.Event | None = None) -> None:
@@ -124,15 +130,19 @@ class Waits:
         self._stop = stop
 
     def agreement(self, timeout: float | None = None) -> str | None:
-        """Wait until all live nodes agree; see `disagreement`."""
+        """Wait until all live nodes report the same cluster state, such as the leader.
+
+        Returns None on success, or a description of the disagreement on timeout.
+        """
         if self.until(disagreement, "agreement of all live nodes", timeout):
             return None
         return disagreement(self._recorder.cluster_state) or "they did not agree in time"
 
     def failover(self, victim: str, timeout: float | None = None) -> str | None:
-        """Wait until each Raft group that ``victim`` led has a new leader, or its old leader back.
+        """Wait until each Raft group that ``victim`` led has a leader again.
 
-        Returns None only if every group has a new leader.
+        Returns None if every group has elected a new leader. Returns a message on timeout, or if
+        ``victim`` is still leader in its old term.
         """
         led = self._cluster.led.get(victim, {})
         self.until(
@@ -211,8 +221,7 @@ class Waits:
         """Describe missing nodes and disagreements between nodes, or return None if there are none.
 
         A single observation cannot distinguish a write in progress from a stuck Raft group, so a
-        lagging
-        node gets time to catch up.
+        lagging node gets time to catch up.
         """
         names = self._cluster.names
         if lag(self._recorder.cluster_state, names):
@@ -236,7 +245,7 @@ class Waits:
             self.until(unmet, "the first status of every running node", _FIRST_STATUS)
 
     def let_pass(self, seconds: float, what: str) -> None:
-        """Wait for ``seconds``. ``what`` describes the purpose of the wait in the journal."""
+        """Sleep for ``seconds`` unless the run is interrupted. The journal records ``what`` as the reason."""
         clock = self._cluster.clock
         deadline, wakeup = Deadline.after(seconds, clock), threading.Condition()
         with self._recorder.waiting(what, seconds), wakeup:
@@ -247,7 +256,11 @@ class Waits:
     def until(
         self, unmet: Callable[[ClusterState], str | None], what: str, timeout: float | None
     ) -> bool:
-        """Wait until ``unmet`` returns None. Return False on timeout."""
+        """Wait until ``unmet(cluster_state)`` returns None, and return whether it did in time.
+
+        Until then, ``unmet`` returns a description of the unmet condition. ``what`` names the wait
+        in the journal.
+        """
         met = self.find(
             lambda cluster_state: True if unmet(cluster_state) is None else None,
             what,
@@ -264,7 +277,10 @@ class Waits:
         *,
         last_seen: Callable[[ClusterState], str],
     ) -> T | None:
-        """Observe until ``look`` returns a value and return it (see `Recorder.wait_for`)."""
+        """Poll the nodes until ``look(cluster_state)`` returns a value other than None; return it.
+
+        Returns None on timeout. ``last_seen`` describes the cluster state for the journal.
+        """
         with self._cluster.observing() as check:
 
             def checked(cluster_state: ClusterState) -> T | None:
@@ -286,7 +302,7 @@ class Waits:
         return self._stop is not None and self._stop.is_set()
 
     def raise_if_interrupted(self) -> None:
-        """Raise `InterruptedRun` once ``stop`` is set."""
+        """Raise `InterruptedRun` if the run was interrupted, for example by Ctrl-C."""
         if self._stopped:
             raise InterruptedRun("interrupted by a signal")
 

@@ -39,9 +39,11 @@ class HostResetError(TaskError):
 
 
 class Watchdog(Record, frozen=True):
-    """A node's watchdog device.
+    """A kernel watchdog device that a node uses.
 
-    ``evidence`` describes how the node uses the device. ``allowed`` is `ALLOW_HOST_RESET` of the node.
+    ``evidence`` is a phrase such as "holds the watchdog device /dev/watchdog". ``allowed`` is the
+    node's `allow_host_reset` variable, which permits faults that can make the watchdog reset the
+    host.
     """
 
     node: str
@@ -64,15 +66,16 @@ def refuse_host_reset(fault: str, watchdogs: Iterable[Watchdog | None]) -> None:
 
 
 class Watchdogs:
-    """Looks up the watchdog of each running node once per run."""
+    """Finds out which nodes use a kernel watchdog device. Results are cached for the run."""
 
     def __init__(self) -> None:
         self._by_node: dict[str, Watchdog | None] = {}
 
     def of(self, system: System, shell: HostShell) -> Watchdog | None:
-        """Return the watchdog that a node holds or would open as leader; raise `UnreachableError`.
+        """Return the kernel watchdog device that a node has open or would open as leader, if any.
 
-        Nodes that raftfleet deployed have none, so their hosts are not queried.
+        Raises `UnreachableError` if the host does not respond. Nodes that raftfleet deployed use no
+        watchdog, so their hosts are not queried.
         """
         node = shell.node
         if node.name in self._by_node or not is_externally_managed(node.variables):
@@ -92,7 +95,10 @@ class Watchdogs:
 
 
 def _configured(system: System, shell: HostShell, config: Mapping[str, Any]) -> str:
-    """Describe the device that the node opens as leader; return "" if there is none that it can open."""
+    """Describe the watchdog device that the node is configured to open when it becomes leader.
+
+    Returns "" if none is configured, or if the node is not permitted to open it.
+    """
     device = system.watchdog_device(config)
     if not device:
         return ""

@@ -35,10 +35,11 @@ __all__ = ["NodeAccess"]
 
 
 class NodeAccess:
-    """A thread-safe client for a node's API ports. The default ``route`` is a direct connection.
+    """A thread-safe client for a node's API ports.
 
-    ``questions`` runs queries from the node's own host. It also carries the requests to the ports
-    that are listed in ``on_host``.
+    Requests are sent over ``route``, by default a direct connection from the controller.
+    ``questions`` is a second client that runs on the node's own host. It runs all queries, and also
+    sends the HTTP requests for the ports named in ``on_host``.
     """
 
     def __init__(
@@ -76,8 +77,7 @@ class NodeAccess:
         """Send an HTTP request and return the response. Raise `AccessError` on failure or timeout.
 
         Errors that a retry cannot fix keep their type: `ForwardingError` if the host's sshd does
-        not
-        allow forwarding, and `CertificateError` if the node's certificate is not trusted.
+        not allow forwarding, and `CertificateError` if the node's certificate is not trusted.
         """
         if port in self._ports_on_host:
             header_items = tuple((headers or {}).items())
@@ -107,15 +107,18 @@ class NodeAccess:
         return answer
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Run a query once on the node's host and return the response."""
+        """Run an HTTP, TCP or command-line query once from the node's host; return the response."""
         return self._on_host.ask(question, timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return the next responses to queries that the node's host repeats continuously."""
+        """Wait for the next responses to queries that the node's host runs in a loop.
+
+        The first call with these queries starts the loop.
+        """
         return self._on_host.latest(questions, timeout=timeout)
 
     def renew(self) -> None:
-        """Restart the client programs that query the node on its host."""
+        """Restart the command-line clients, such as `psql`, that query the node on its host."""
         if self._queries is not None:
             self._queries.renew()
 

@@ -61,7 +61,7 @@ _Message = dict[str, Any]
 
 @cache
 def program_for_hosts(name: str) -> str:
-    """Return the source of a host script, converted to run on Python 3.6."""
+    """Return the source of a Python script in `on_host/`, converted to run on Python 3.6."""
     return for_old_python(host_script(name))
 
 
@@ -72,12 +72,18 @@ class _Clock:
         self._known: HostClock | None = None
 
     def learn(self, sample: HostClock) -> None:
-        """Narrow the offset bounds. A contradicting sample means that a machine was suspended."""
+        """Refine the known offset between the host's clock and the controller's with a new sample.
+
+        A sample that contradicts the known offset replaces it, because a machine was suspended.
+        """
         both = [sample, self._known] if self._known else [sample]
         self._known = combined(both, sample.theirs) or sample
 
     def ours(self, began: float, ended: float, received: float) -> tuple[float, float]:
-        """Convert a host interval to controller time, capped at the time it was ``received``."""
+        """Convert the host's times ``began`` and ``ended`` to the controller's clock.
+
+        Neither result is later than ``received``, when the controller got the response.
+        """
         assert self._known is not None  # noqa: S101 - the first ping reads the host's clock
         known = [self._known]
         first, last = combined(known, began) or known[0], combined(known, ended) or known[0]
@@ -85,7 +91,10 @@ class _Clock:
 
 
 class Watch:
-    """A subscription to queries that the host repeats. `next` returns each round of responses."""
+    """A subscription to queries that a node's host runs in a loop.
+
+    Each call of `next` returns the responses of one iteration.
+    """
 
     def __init__(self) -> None:
         self._answers: Sequence[_Message] = ()
@@ -93,7 +102,10 @@ class Watch:
         self.over = False
 
     def next(self, timeout: float) -> Sequence[Response]:
-        """Wait for the next round of responses. Raise `AccessError` if it failed or timed out."""
+        """Wait for the responses of the next iteration of the queries, and return them.
+
+        Raises `AccessError` if the queries failed or nothing arrived within ``timeout`` seconds.
+        """
         try:
             responses = self._rounds.get(timeout=timeout)
         except queue.Empty:
@@ -103,7 +115,7 @@ class Watch:
         return responses
 
     def receive(self, message: _Message, clock: _Clock, received: float) -> None:
-        """Process a message from the helper process."""
+        """Queue the query results in a message from the host, so that `next` returns them."""
         if again := message.get("again") or message.get("before"):
             self._add(again, clock, received)
         if answers := message.get("answers"):
@@ -111,7 +123,7 @@ class Watch:
             self._add(answers, clock, received)
 
     def _add(self, times: Sequence[_Message], clock: _Clock, received: float) -> None:
-        """Queue a round that consists of the latest responses with these timestamps."""
+        """Queue the most recent responses for `next`, stamped with the start and end ``times``."""
         self._put(
             [
                 Response(
@@ -170,8 +182,7 @@ class Dialogue:
         """Run a query once and return the response.
 
         Raises `UnsentError` if the query certainly did not reach the node, `AccessError` for any
-        other
-        failed query, and `RaftfleetError` if the host cannot run the helper.
+        other failed query, and `RaftfleetError` if the host cannot run the helper.
         """
         answer, sent, received = self.ask_raw(question, timeout=timeout)
         if "error" in answer:
@@ -210,7 +221,10 @@ class Dialogue:
         return answer, sent, received
 
     def watch(self, questions: Sequence[Mapping[str, object]], *, timeout: float) -> Watch:
-        """Subscribe to queries that the host repeats from now on. Raises the errors of `ask`."""
+        """Make the host run these queries in a loop, and return a subscription to the responses.
+
+        Raises the same errors as `ask`.
+        """
         until = time.monotonic() + timeout
         stream = self._ready(until)
         number, watch = next(self._numbers), Watch()
@@ -236,7 +250,10 @@ class Dialogue:
         return self._stream
 
     def _send(self, stream: Stream, message: _Message, until: float) -> None:
-        """Send a message as one line. The helper ignores an incomplete line."""
+        """Send a message to the helper process as one JSON line, or raise `UnsentError`.
+
+        A partly sent message has no effect, because the helper ignores an incomplete line.
+        """
         line = json.dumps(message).encode() + b"\n"
         try:
             stream.send(line, timeout=max(0.0, until - time.monotonic()))
@@ -244,14 +261,14 @@ class Dialogue:
             raise UnsentError(f"the connection to its host broke: {error}") from None
 
     def _learn(self, sent: float, times: _Message, received: float) -> None:
-        """Use the timestamps of an exchange to narrow the clock offset."""
+        """Refine the offset between the host's clock and the controller's from one round trip."""
         lasted = times["ended"] - times["began"]
         back = max(received - lasted, sent)
         with self._lock:
             self._clock.learn(HostClock(sent=sent, received=back, theirs=times["began"]))
 
     def renew(self) -> None:
-        """Make the helper discard its open connections and client programs."""
+        """Make the helper process on the host drop its connections and clients, such as `psql`."""
         if self._stream is not None and not self.over:
             with suppress(UnsentError):
                 self._send(self._stream, {"renew": True}, time.monotonic() + _PING)

@@ -58,7 +58,10 @@ class Exchanged(Record, frozen=True):
 
 
 def exchange(tunnel: Tunnel, sent: bytes, until: float, before: Exchanged | None) -> Exchanged:
-    """Send a request and return the response, reusing ``before`` if the bytes are identical."""
+    """Send the serialized request ``sent``, and read the response by the deadline ``until``.
+
+    ``before`` is the previous response. It is returned without parsing if the same bytes arrive.
+    """
     tunnel.sendall(sent, timeout=left(until))
     data = first = tunnel.recv(_READ_SIZE, timeout=left(until))
     if before and first == before.whole:

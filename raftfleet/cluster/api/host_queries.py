@@ -38,9 +38,8 @@ class HostQueries:
     """A thread-safe client that queries one node through helper processes on its host.
 
     There is one helper for each user that runs client programs. HTTP and TCP queries use any
-    helper.
-    ``tls`` maps port numbers to their TLS settings (see `ask_node.py`). The ports in ``as_root``
-    require a client certificate that only root can read.
+    helper. ``tls`` maps port numbers to their TLS settings (see `ask_node.py`). The ports in
+    ``as_root`` require a client certificate that only root can read.
     """
 
     def __init__(
@@ -68,7 +67,10 @@ class HostQueries:
         return self._dialogue([question]).ask(self._message(question), timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return the next responses to queries that the host repeats (see `Access.latest`)."""
+        """Wait for the next responses to queries that the node's host runs in a loop.
+
+        The first call with these queries starts the loop.
+        """
         until = time.monotonic() + timeout
         key = tuple(map(self._in_container, questions))
         with self._lock:
@@ -81,14 +83,17 @@ class HostQueries:
         return watch.next(max(0.0, until - time.monotonic()))
 
     def _in_container(self, question: Query) -> Query:
-        """Wrap a program query so that it runs inside the node's container, if there is one."""
+        """Wrap a command-line query so that it runs inside the node's container, if it has one."""
         if not isinstance(question, ProgramQuery) or not self._variables.get(_CONTAINER):
             return question
         program = program_inside(self._variables, question.program, question.user)
         return replace(question, program=program, user="")
 
     def _dialogue(self, questions: Sequence[Query]) -> Dialogue:
-        """Return the helper session that can run these queries, starting it if necessary."""
+        """Return the session with the helper process of the user that these queries must run as.
+
+        The helper process is started on the host if it is not running.
+        """
         users = {
             query.user if isinstance(query, ProgramQuery) else "root"
             for query in questions
@@ -150,7 +155,7 @@ class HostQueries:
         return self._ports.get(number, Port("", number))
 
     def renew(self) -> None:
-        """Restart the client programs, because the node's process was replaced."""
+        """Restart the command-line clients on the host, such as `psql`, after the node restarted."""
         with self._lock:
             dialogues = [*self._dialogues.values()]
         for dialogue in dialogues:

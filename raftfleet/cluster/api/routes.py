@@ -37,7 +37,7 @@ class Route(Protocol):
         ...
 
     def connect(self, port: Port, *, timeout: float) -> Tunnel:
-        """Connect; raises `OSError` and `raftfleet.errors.UnreachableError`."""
+        """Open a connection to the port. Raise `OSError` or `UnreachableError` on failure."""
         ...
 
 
@@ -54,7 +54,7 @@ class DirectRoute:
         return is_loopback(self._address)
 
     def address(self, port: Port) -> tuple[str, int]:
-        """Return the address and the port's number."""
+        """Return the address to connect to and the port number, after any override."""
         return self._address, self._numbers.get(port.name, port.number)
 
     def authority(self, port: Port) -> tuple[str, int]:
@@ -101,7 +101,10 @@ class TlsRoute:
 
     @property
     def over_loopback(self) -> bool:
-        """Whether the underlying route uses loopback. A TLS proxy may still run elsewhere."""
+        """Whether the route without TLS connects through a loopback address.
+
+        If a proxy terminates TLS, the node itself can still see a different client address.
+        """
         return self._inner.over_loopback
 
     def address(self, port: Port) -> tuple[str, int]:

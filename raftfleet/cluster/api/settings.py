@@ -74,7 +74,7 @@ class ApiSettings(Record, frozen=True):
 
     @property
     def asks_on_host(self) -> bool:
-        """Whether the host sends the requests, because only it has the client certificate."""
+        """Whether API requests are sent from the node's host, where the client certificate is."""
         return bool(self.host_cert_file) and not self.cert_file
 
     def tls_ports(self, names: Collection[str]) -> frozenset[str]:

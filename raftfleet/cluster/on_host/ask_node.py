@@ -183,7 +183,7 @@ def from_kubeconfig(config: str, name: str) -> str:
 
 
 class Http:
-    """An HTTP connection. `http.client` would use a third of the CPU budget just for headers."""
+    """A minimal HTTP client connection. `http.client` spends too much CPU time parsing headers."""
 
     def __init__(self, question: Any, until: float) -> None:
         self.wire = Wire(question, until)
@@ -307,11 +307,15 @@ class Program:
             raise
 
     def ask(self, question: Any, until: float) -> Any:
-        """Return what the program printed for this question."""
+        """Send a query to the client program, and return its output."""
         return self.exchange(question["send"], question["mark"], until), 0
 
     def exchange(self, text: str, mark: str, until: float) -> str:
-        """Send a text and a command that prints a marker. Return the output before the marker."""
+        """Send text to the client program, and return the output that it produces.
+
+        A command that prints a marker is sent after the text. The marker shows where the output
+        ends.
+        """
         token = "raftfleet-" + os.urandom(6).hex()
         lines = ([text.rstrip("\n")] if text else []) + [mark.replace(MARK, token)]
         self.send(("\n".join(lines) + "\n").encode(), until)
@@ -398,7 +402,7 @@ class Node:
         self.generation = 0
 
     def renew(self) -> None:
-        """Discard all open connections. A client program may never reconnect after a restart."""
+        """Discard all connections and client programs, which may not reconnect to a restarted node."""
         with self.lock:
             idle, self.idle = self.idle, {}
             self.generation += 1
@@ -407,7 +411,11 @@ class Node:
                 connection.close()
 
     def ask(self, question: Any, within: float) -> Any:
-        """Run a query and return an ANSWER (see the module docstring)."""
+        """Run a query with a timeout of ``within`` seconds, and return the result as a dictionary.
+
+        It has the keys ``began`` and ``ended``, and either ``text`` and ``status`` or ``error`` and
+        ``unsent``.
+        """
         began = now()
         until = began + within
         connection, generation = None, self.generation
@@ -438,7 +446,10 @@ class Node:
             connection.close()
 
     def keep(self, question: Any, connection: Any, generation: int) -> None:
-        """Return a connection to the pool, or close it if it is not reusable or predates `renew`."""
+        """Return a connection to the pool, or close it if it is not reusable.
+
+        It is also closed if the pool was cleared (`renew`) while the connection was in use.
+        """
         with self.lock:
             kept = connection.reusable and generation == self.generation
             if kept:

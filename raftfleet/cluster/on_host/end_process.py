@@ -2,8 +2,7 @@
 
 It runs on a host as ``python3 -S -E -c`` with Python 3.7 or newer. START is field 22 of
 /proc/PID/stat, SIGNAL is a number and GRACE is in seconds. It prints `KEY VALUE...` lines. Times
-are
-lower and upper bounds in seconds on the boot clock.
+are lower and upper bounds in seconds on the boot clock.
 
 SEND is a shell command that replaces the signal, and HOLD is a command to run after it. WAITS means
 that SEND blocks until the process has exited, so the start of SEND counts as the time of the

@@ -1,10 +1,11 @@
-"""The supervisors that can run a node on its host.
+"""Supervisors start and stop a node's process: systemd, a container engine, a kubelet or a shell.
 
 `raft_service_manager` selects the supervisor of a node that raftfleet deploys. For an externally
 managed node, one of the variables in `FOREIGN` names its unit, container, pod or commands.
 
-All other code finds a node's process through its record on the host. A new supervisor therefore
-needs only a class in `SUPERVISORS` and a shell script with its functions in this directory.
+All other code finds a node's process through the PID that is recorded on the host. A new supervisor
+therefore needs only a class in `SUPERVISORS` and a shell script with its functions in this
+directory.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ MANAGER: Final = "raft_service_manager"
 
 
 class Supervisor(Protocol):
-    """The interface of a supervisor, which runs one node on its host.
+    """The interface to the service, such as systemd, that starts and stops a node on its host.
 
     ``functions`` is a shell script that can use ``variables``. It defines these for
     `on_host/start.sh`:
@@ -61,13 +62,12 @@ class Supervisor(Protocol):
 
     Each process has the records `life-N` (PID, start time, boot ID) and `exit-N` (status, uptime).
     With ``keeps_records``, the supervisor writes them itself. Otherwise it defines
-    ``update_record``,
-    which is called before the records are read.
+    ``update_record``, which is called before the records are read.
 
     ``foreign`` marks an externally managed node, whose supervisor also defines these:
 
     * ``how_to_end SIGNAL`` sets the commands ``send`` (ends the process) and ``hold`` (keeps it
-    down).
+      down).
     * ``held_down`` tests whether the node will stay down.
     """
 
@@ -96,10 +96,11 @@ def is_externally_managed(variables: Mapping[str, object]) -> bool:
 def external_supervisor(
     system: System, node: Node, cluster: str, root: str = ""
 ) -> ExternalSupervisor | None:
-    """Return the supervisor of an externally managed node, or None if raftfleet deployed the node.
+    """Return the object that controls an externally managed node's unit, container or pod.
 
-    Raises `UsageError` if the inventory sets several supervisors, except for a unit with a
-    container.
+    Returns None if raftfleet deployed the node. Raises `UsageError` if the inventory sets more than
+    one of `raft_service`, `raft_container`, `raft_static_pod` and `raft_commands`. Only the first
+    two can be combined.
     """
     named = [name for name in FOREIGN if node.variables.get(name)]
     if named == [ExternalUnit.variable, ExternalContainer.variable]:
@@ -113,7 +114,10 @@ def external_supervisor(
 
 
 def supervisor_of(system: System, node: Node, cluster: str, root: str = "") -> Supervisor:
-    """Return the supervisor of a node; raise `UsageError` for an unknown one."""
+    """Return the object that starts and stops a node, for example through systemd or Podman.
+
+    Raises `UsageError` if `raft_service_manager` has an unknown value.
+    """
     if foreign := external_supervisor(system, node, cluster, root):
         return foreign
     return SUPERVISORS[manager_of(node)](system, node, cluster, root)

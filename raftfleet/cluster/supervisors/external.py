@@ -1,4 +1,4 @@
-"""The base class for the supervisors of externally managed nodes."""
+"""The base class for controlling externally managed nodes: units, containers and static pods."""
 
 from __future__ import annotations
 
@@ -31,9 +31,10 @@ _WITH_CAPABILITY = (
 
 
 class OutputLine(Record, frozen=True):
-    """A line of a node's output.
+    """A line of a node's stdout or stderr.
 
-    ``time`` (Unix time), ``level`` and ``target`` (the logging component) come from the supervisor.
+    ``time`` (Unix time), ``level`` and ``target`` (the logging component) come from the service
+    that captured the line, such as journald.
     """
 
     time: float
@@ -49,17 +50,16 @@ def by_sudo(variables: Mapping[str, object]) -> bool:
 
 
 class ExternalSupervisor:
-    """Stops and starts an externally managed node with its own tools, never changing its setup.
+    """Stops and starts an externally managed node, for example with `systemctl` or `podman`.
 
-    Host scripts run as the login user. Only individual commands run through sudo
-    (``ansible_become``),
-    so that a sudoers file can list them. `cluster/privileges.py` checks that they are permitted.
+    The node's setup is never changed. raftfleet's scripts run as the login user. Only individual
+    commands run through sudo (``ansible_become``), so that a sudoers file can list them.
+    `cluster/privileges.py` checks that they are permitted.
 
     Attributes:
         variable: The inventory variable that selects this supervisor.
         root_commands: The shell commands for ``start``, ``stop``, ``kill``, ``pause`` and
-    ``resume``.
-            The shell functions run them as ``$start_command`` and so on.
+            ``resume``. The shell functions run them as ``$start_command`` and so on.
         only_root: Whether these commands always need root, even without ``ansible_become``.
         output_file: The file that receives the node's output, if any.
         keeps_output: Whether the supervisor captures the node's output.
@@ -90,7 +90,10 @@ class ExternalSupervisor:
 
     @cached_property
     def fault_commands(self) -> Mapping[str, str]:
-        """The root commands that faults need, by purpose. Disk faults need a known data directory."""
+        """The commands that faults have to run as root, keyed by purpose, such as ``network``.
+
+        The commands that fill the disk are included only if the node's data directory is known.
+        """
         capabilities = {"network": "net_admin", "load": "sys_nice", "trace": "sys_ptrace"}
         if self._system.processes[1:]:
             capabilities["process"] = "kill"
@@ -112,5 +115,5 @@ class ExternalSupervisor:
         return self.root_commands.get(use, f"{use} {self}")
 
     def output_lines(self, printed: str) -> Iterator[OutputLine]:
-        """Parse the output of the shell function ``print_output``."""
+        """Parse the node's captured stdout and stderr, as the shell function ``print_output`` prints it."""
         raise NotImplementedError

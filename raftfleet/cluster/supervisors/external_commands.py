@@ -1,7 +1,7 @@
 """Controls a node with user-defined commands: ``raft_commands: {start:, stop:, pid:}``.
 
-No known parent waits for the process, so its exit status is unknown. Some supervisor may restart
-it after a crash, so ``stop`` also runs after a kill.
+raftfleet is not the parent of the process, so its exit status is unknown. A service manager might
+restart the node after a crash. To keep the node down, ``stop`` therefore also runs after a kill.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
 """Controls a node that runs as a Kubernetes static pod: ``raft_static_pod: MANIFEST``.
 
 The kubelet restarts a pod as long as its manifest is in the manifest directory. To keep a node
-down,
-the manifest is moved aside and later moved back unchanged. This requires root, as does reading the
-certificates of such nodes.
+down, the manifest is moved aside and later moved back unchanged. This requires root, as does
+reading the certificates of such nodes.
 """
 
 from __future__ import annotations
@@ -63,7 +62,10 @@ class ExternalPod(ExternalSupervisor):
         }
 
     def planned(self, use: str) -> str:
-        """Return the action and the pod for `--plan`. The real command is a multi-step root script."""
+        """Return the text that `--plan` shows for stopping, killing or starting the static pod.
+
+        It is a short summary, because the real command is a script with several steps.
+        """
         return f"{use} {self}"
 
     def output_lines(self, printed: str) -> Iterator[OutputLine]:

@@ -1,8 +1,8 @@
 """Controls a node whose systemd unit runs a container: both ``raft_service`` and ``raft_container`` are set.
 
-Such a unit usually removes the container and creates it anew at every start, so the node is stopped and
-started through the unit. The unit's own process is only a client of docker or podman. Kills and pauses
-therefore go to the container.
+Such a unit usually removes the container and creates it anew at every start, so the node is stopped
+and started through the unit. The unit's own process is only a client of docker or podman. Kills and
+pauses therefore go to the container.
 """
 
 from __future__ import annotations

@@ -1,13 +1,12 @@
 """Runs a node that raftfleet deployed as a systemd unit: ``raft_service_manager: systemd``.
 
-The unit's hooks write the same records as raftfleet's waiter for every start and exit, whatever
-caused them. The exit time comes from systemd (``ExecMainExitTimestampMonotonic``, in microseconds),
-so it is recorded even while raftfleet is not running.
+The unit's `ExecStartPost=` and `ExecStopPost=` hooks record every start and exit on the host, even
+while raftfleet is not running. The exit time comes from systemd
+(``ExecMainExitTimestampMonotonic``, in microseconds). These records start afresh after a reboot.
 
-While a drill keeps a node stopped, a record on the host makes the unit reject automatic restarts
-(``Restart=`` in a drop-in), but not a manual start. The unit is not enabled, so nodes stay down
-after
-a reboot unless an operator enables it. The records start afresh after a reboot.
+While a drill keeps a node stopped, the unit rejects automatic restarts (``Restart=`` in a drop-in),
+but not a manual start. The unit is not enabled, so nodes stay down after a reboot unless an
+operator enables it.
 """
 
 from __future__ import annotations
@@ -88,9 +87,10 @@ class SystemdUnit:
 
     @staticmethod
     def keeper() -> str:
-        """Return the hook script that writes the process records.
+        """Return the script that the unit runs to record each start and exit of the node.
 
-        It is deployed with the node, so any change to its text, even a comment, counts as a change.
+        It is deployed with the node, so editing its text, even a comment, makes the next deployment
+        report a change.
         """
         here = Path(__file__)
         parts = (here.with_name(f"{name}.sh") for name in ("unit_stamp", "unit_hooks"))
@@ -104,7 +104,10 @@ class SystemdUnit:
         )
 
     def _hook(self, act: str, *more: str) -> str:
-        """Return the unit's command for a hook. The node still starts if the script is missing."""
+        """Return the command for one of the unit's `Exec*=` hooks, which record starts and exits.
+
+        The command succeeds if the hook script is missing, so that the node still starts.
+        """
         script = quote(str(self.keeper_path))
         words = " ".join(map(quote, (act, self._state, self.name, *more)))
         line = f"test ! -f {script} || exec sh {script} {words}"

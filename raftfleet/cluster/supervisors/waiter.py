@@ -1,4 +1,4 @@
-"""The default supervisor: a shell on the host that starts the node and records its exit."""
+"""The default way to run a node: a parent shell starts it, waits for it and records its exit."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ __all__ = ["Waiter"]
 
 
 class Waiter:
-    """Runs a node without a service manager (see `on_host/waiter.sh`)."""
+    """Runs a node under a plain parent shell, without a service manager (`on_host/waiter.sh`)."""
 
     functions = Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
     keeps_records = True

@@ -1,7 +1,7 @@
-"""Follows the nodes' logs to detect when activities, such as a snapshot, begin and end.
+"""Tails the nodes' logs to detect when an operation, such as a snapshot, begins and ends.
 
-Logs are followed only once a fault waits for such an activity. Independently of this, the
-complete logs are collected at the end of a drill.
+Tailing starts only when a fault is timed to occur during such an operation. The complete logs are
+collected separately at the end of a drill.
 """
 
 from __future__ import annotations
@@ -32,7 +32,10 @@ _JOIN = 10.0
 
 
 class ActivityWatcher:
-    """Follows every node's log between `start` and `stop`, looking for the system's ``markers``."""
+    """Tails every node's log, and records when operations such as snapshots begin and end.
+
+    ``markers`` holds the log texts that show these events. It runs between `start` and `stop`.
+    """
 
     def __init__(
         self,
@@ -117,7 +120,10 @@ class ActivityWatcher:
                 self._record_line(node, line)
 
     def _record_line(self, node: str, line: bytes) -> None:
-        """Record the activities in a log line. Duplicates are ignored: the host may resend a line."""
+        """Record the start or end of an operation, such as a snapshot, if this log line reports one.
+
+        Duplicates are ignored, because the host can send a line twice.
+        """
         now = self._clock.monotonic()
         for stamp, at, message in self._logs[node].messages_in(line):
             written = Interval(min(at.lo, now), min(at.hi, now)) if at else Interval(0.0, now)

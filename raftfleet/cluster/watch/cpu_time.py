@@ -49,7 +49,7 @@ class CpuTimeSampler:
         self._threads: list[threading.Thread] = []
 
     def start(self) -> None:
-        """Start sampling."""
+        """Start sampling each node's CPU time in a background thread."""
         self._stopping = False
         for shell in self._shells.values():
             thread = threading.Thread(

@@ -26,7 +26,7 @@ _JOIN = 20.0
 
 
 class NodeListWatcher:
-    """Reads every node's list between `start` and `stop`; only changes are recorded."""
+    """Polls each node for the peers that it lists, and records changes, from `start` to `stop`."""
 
     def __init__(
         self,
@@ -48,7 +48,7 @@ class NodeListWatcher:
         self._threads: list[threading.Thread] = []
 
     def start(self) -> None:
-        """Start reading."""
+        """Start polling each node's list of peers in a background thread."""
         self._stopping = False
         for name in self._accesses:
             thread = threading.Thread(
@@ -58,7 +58,7 @@ class NodeListWatcher:
             thread.start()
 
     def stop(self) -> None:
-        """Stop reading; raise the error of a thread, if any."""
+        """Stop polling the lists of peers. If a polling thread failed, raise its error."""
         with self._wakeup:
             self._stopping = True
             self._wakeup.notify_all()
@@ -86,7 +86,10 @@ class NodeListWatcher:
     def _read(
         self, name: str, last: tuple[str, ...] | None, since: float
     ) -> tuple[str, ...] | None:
-        """Read a node's list and record any change. Return None if the node does not respond."""
+        """Return the peers that a node lists, and record them if they differ from ``last``.
+
+        Returns None if the node does not respond.
+        """
         try:
             ids = self._peers.ids(self._accesses[name], timeout=_TIMEOUT)
         except AccessError as error:

@@ -1,7 +1,7 @@
 """Observes the cluster by polling each node's status in its own thread.
 
-A second kind of thread records the observation coverage every second. A third checks a node's
-process on its host when the node stops responding, or responds although it should be down.
+Another thread records every second how many polls succeeded. A third checks a node's process on its
+host when the node stops responding, or responds although it should be down.
 """
 
 from __future__ import annotations
@@ -47,8 +47,7 @@ class Observer:
     """Polls all nodes between `start` and `stop`. It can be restarted.
 
     ``names`` maps the system's node IDs to node names. ``reconcile(node)`` checks a node's process
-    on
-    its host and records any change.
+    on its host and records any change.
     """
 
     def __init__(
@@ -90,7 +89,7 @@ class Observer:
         self._threads: list[threading.Thread] = []
 
     def start(self) -> None:
-        """Start observing."""
+        """Start the threads that poll the nodes' statuses."""
         self._observing = threading.Lock()
         self._observing.acquire()
         with self._wakeup:
@@ -166,7 +165,7 @@ class Observer:
         thread.start()
 
     def _sleep_until(self, due: float) -> bool:
-        """Wait until a point in time; return False when the observer stops."""
+        """Sleep until the monotonic time ``due``. Return False early if the observer is stopped."""
         if self._observing.acquire(timeout=max(0.0, due - self._clock.monotonic())):
             self._observing.release()
             return False
@@ -196,7 +195,10 @@ class Observer:
         return self._clock.boottime() - self._clock.monotonic()
 
     def sample(self) -> None:
-        """Record how well each node was observed since the last call."""
+        """Record each node's polls, failed polls and longest time without a response.
+
+        The figures cover the period since the previous call.
+        """
         now = self._clock.monotonic()
         sampled = {name: poller.tally.sample(now) for name, poller in self._pollers.items()}
         self._recorder.record(
@@ -217,8 +219,9 @@ class Observer:
                 self._wakeup.notify_all()
 
     def _reconcile_suspects(self) -> None:
-        """Check the process of each node whose responses contradict its known process state.
+        """Keep checking on their hosts the processes of nodes that seem to have died or started.
 
+        Such a node is silent although it should be running, or responds although it should be down.
         A node is checked at most twice per second, and less often if polling is slow.
         """
         while (name := self._next_suspect()) is not None:
@@ -240,7 +243,7 @@ class Observer:
         return None
 
     def _postpone(self, name: str) -> None:
-        """Schedule another check of a node, or drop it if it is no longer suspicious."""
+        """Schedule another check of a node's process if its responses still contradict its state."""
         with self._wakeup:
             if self._pollers[name].suspicious:
                 self._suspects[name] = self._clock.monotonic() + self._recheck_after

@@ -36,7 +36,7 @@ _PASSWORD_PAUSE = 30.0
 
 
 def with_node_names(status: GroupStatus, names: Mapping[str, str]) -> GroupStatus:
-    """Return a status with node names instead of ids; an unknown id becomes ``#9``."""
+    """Return a status with node names in place of IDs. An unknown ID such as 9 becomes ``#9``."""
 
     def name(node_id: str) -> str:
         return names.get(node_id, f"#{node_id}")
@@ -54,7 +54,7 @@ def with_node_names(status: GroupStatus, names: Mapping[str, str]) -> GroupStatu
 
 
 class Tally:
-    """Counts a node's polls, failed polls and longest observation gap since the last sample."""
+    """Counts a node's status polls and failures, and tracks its longest time without a response."""
 
     def __init__(self, now: float) -> None:
         self._lock = threading.Lock()
@@ -73,9 +73,9 @@ class Tally:
                 self._misses += 1
 
     def sample(self, now: float) -> tuple[int, int, float]:
-        """Return the numbers of polls and failed polls and the longest gap, and reset them.
+        """Return and reset the counts of polls and failed polls, and the longest gap between responses.
 
-        The time since the last response counts as a gap, although it is still open.
+        The time since the last response counts as a gap, although it has not ended yet.
         """
         with self._lock:
             sampled = self._polls, self._misses, max(self._gap, now - self._last_answer)
@@ -87,8 +87,8 @@ class Tally:
 class Poller:
     """Polls the status that one node reports, and records the responses.
 
-    ``period`` and ``timeout`` are in seconds. `poll` sends one request and returns when the next
-    one is due.
+    ``period`` and ``timeout`` are in seconds. Each call of `poll` sends one request, and returns
+    the time at which the next one is due.
     """
 
     def __init__(
@@ -138,14 +138,14 @@ class Poller:
 
     @property
     def suspicious(self) -> bool:
-        """Whether the node's responses contradict the known state of its process."""
+        """Whether the node is silent although it should be running, or responds although it should not."""
         process = self._recorder.cluster_state.node(self.name).process
         if self.missing:
             return process is not ProcessState.DOWN
         return process not in {ProcessState.ALIVE, ProcessState.STOPPING}
 
     def begin(self) -> None:
-        """Start a new schedule and new counts; keep the last status."""
+        """Restart the polling schedule from now and reset the poll counts. The last status is kept."""
         self._due = self._clock.monotonic()
         self.tally = Tally(self._due)
 
@@ -170,9 +170,9 @@ class Poller:
         return self._next(began)
 
     def _renew(self, now: float) -> None:
-        """Restart the client program after the node restarts, until the node reports a role.
+        """After a node restarts, keep restarting the client that polls it until it reports a role.
 
-        Some client programs keep running after losing their connection and never reconnect.
+        Some command-line clients keep running after losing their connection and never reconnect.
         """
         process = self._recorder.cluster_state.node(self.name).incarnation
         changed = process is not None and self._process not in {None, process}
@@ -183,7 +183,7 @@ class Poller:
                 self._access.renew()
 
     def _ask(self, began: float) -> SeenStatus:
-        """Return the next status that the node's host reports, or else query the node directly."""
+        """Return the node's next status, from its host's polling loop or else from a direct request."""
         if self._period <= _HOST_REPORT_PERIOD:
             reported = self._system.latest_status(self._access, timeout=self._timeout)
             if reported is not None:
@@ -209,9 +209,10 @@ class Poller:
         self.tally.count(seen.answered, answered=True)
 
     def _since(self, began: float) -> float:
-        """Return the time of the last answered request: a change seen now happened after it.
+        """Return the earliest time at which a status change that is seen now can have happened.
 
-        For a new process it is not earlier than the end of the previous process.
+        That is the time of the last answered poll, or the exit of the node's previous process if
+        that is later.
         """
         gone = self._recorder.cluster_state.node(self.name).gone
         return (
@@ -225,13 +226,14 @@ class Poller:
         self.tally.count(now, answered=False)
 
     def interrupted(self, reason: str) -> None:
-        """Record an observation gap that the controller caused, for example by being suspended."""
+        """Record that the node was not polled because of the controller, such as during a suspend."""
         self._status_recorder.missed(self.name, self._last_answer, self._clock.monotonic(), reason)
 
     def _next(self, began: float) -> float:
-        """Return the time of the next poll, skipping missed slots.
+        """Return the time of the next poll. Scheduled times that have already passed are skipped.
 
-        If the host does the polling, it also sets the pace, so the next wait begins immediately.
+        If the node's host does the polling, the result is the current time, because the next call
+        blocks until the host reports.
         """
         interval = self._interval()
         now = self._clock.monotonic()

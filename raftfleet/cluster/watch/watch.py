@@ -1,4 +1,4 @@
-"""Starts and stops a cluster's observers of status, CPU time, node lists and logs."""
+"""Starts and stops the threads that observe the nodes' statuses, CPU time, peers and logs."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ __all__ = ["ClusterWatch"]
 
 
 class ClusterWatch:
-    """Runs a cluster's observers while at least one `observing` block is active."""
+    """Polls a cluster's nodes for as long as at least one `with observing()` block is active."""
 
     def __init__(
         self,
@@ -51,11 +51,10 @@ class ClusterWatch:
 
     @contextmanager
     def observing(self) -> Iterator[Callable[[], None]]:
-        """Observe every node during the block. Such blocks can be nested.
+        """Poll every node's status during the `with` block. Such blocks can be nested.
 
-        The error of a failed observer thread is raised at the end, unless the block itself raises.
-        The
-        block receives a function that raises such an error earlier.
+        If a polling thread fails, its error is raised at the end, unless the block itself raises.
+        The block receives a function that raises such an error earlier.
         """
         with self._lock:
             self._watchers += 1
@@ -78,7 +77,7 @@ class ClusterWatch:
 
     @contextmanager
     def sampling(self) -> Iterator[None]:
-        """Sample CPU time and node lists during the block."""
+        """Sample each node's CPU time and its list of peers during the `with` block."""
         self._cpu_time.start()
         if self._peers:
             self._peers.start()
