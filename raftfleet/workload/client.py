@@ -33,8 +33,7 @@ class WriteResult(Record, frozen=True):
     """The result of a write, including any redirects.
 
     ``outcome`` is "ok", "refused", "differs" (compare-and-swap mismatch) or "unknown". ``legs``
-    lists
-    the individual requests of a redirected write.
+    lists the individual requests of a redirected write.
     """
 
     outcome: str
@@ -45,7 +44,10 @@ class WriteResult(Record, frozen=True):
 
 
 class WriteClient:
-    """Sends writes through any node. Each ``timeout`` (seconds) includes all redirects."""
+    """Sends writes to any node, and retries at the leader if the node redirects them.
+
+    Each ``timeout`` is in seconds and includes all redirects.
+    """
 
     def __init__(self, system: System, accesses: Mapping[str, Access], clock: Clock) -> None:
         self._writes = needed(system.writes, "writes", system)
@@ -84,9 +86,9 @@ class WriteClient:
     ) -> list[str]:
         """Delete keys concurrently and return the keys that were deleted.
 
-        ``keys`` maps each key to its kind of write. The keys are distributed among the nodes in
-        ``vias``
-        by a hash of their names. Each increment of ``turn`` sends every key to the next node.
+        ``keys`` maps each key to the kind of write that created it. The requests are spread over
+        the nodes in ``vias``. To retry each key through a different node, call this again with a
+        higher ``turn``.
         """
 
         def remove_key(item: tuple[str, str]) -> str | None:

@@ -1,7 +1,7 @@
 """Concurrent clients that contend for a shared key, a lock and a lease.
 
 There is one client per node. All clients act at the same moments to provoke conflicts. Their
-responses are recorded for the checks.
+responses are recorded, so that linearizability and mutual exclusion can be checked afterwards.
 """
 
 from __future__ import annotations
@@ -35,7 +35,11 @@ The interval is one second per node, to keep the load low. The cap ensures timel
 
 
 class Clients:
-    """Runs the contending clients if the system supports compare-and-swap or locks."""
+    """Runs one client per node, all competing for the same key, lock and lease.
+
+    The key is used only if the system supports compare-and-swap, the lock and lease only if it has
+    locks.
+    """
 
     def __init__(
         self,

@@ -1,4 +1,6 @@
-"""Records a digest of each node's complete data, so that other clients' data is compared too.
+"""Records a hash of each node's complete data, so that the replicas can be compared.
+
+Unlike reading back the drill's keys, this also covers data that other applications wrote.
 
 Hashing a database takes CPU time and can delay the node's commits. If all nodes hashed at the same
 time, no quorum would be left to serve clients promptly. So nodes are hashed one at a time, and only
@@ -29,7 +31,10 @@ __all__ = ["DigestReader"]
 
 
 class DigestReader:
-    """Reads and records the digests of a cluster's nodes. Setting ``stop`` ends a round early."""
+    """Asks each node for a hash of its complete data, and records it in the journal.
+
+    Once ``stop`` is set, the remaining nodes are skipped.
+    """
 
     def __init__(
         self,
@@ -49,11 +54,10 @@ class DigestReader:
         self._stop = stop
 
     def read(self, nodes: Sequence[str], number: int) -> None:
-        """Record each node's digest at the latest revision that all nodes have reached.
+        """Record a hash of each node's data at the latest revision that all nodes have reached.
 
-        If a digest cannot be read, the reason is recorded instead. ``number`` identifies the
-        read-back
-        round. Nothing is recorded for systems without digests.
+        If a hash cannot be read, the reason is recorded instead. Nothing is recorded for systems
+        that cannot hash their data. ``number`` counts how often the drill has read its data back.
         """
         digests = self._system.digests
         if digests is None or len(nodes) < 2:

@@ -1,7 +1,7 @@
-"""Limits how many log entries the workload appends while a node is down.
+"""Limits how many Raft log entries the workload appends while a node is down.
 
-If a node needs entries that the leader has already compacted, it catches up by snapshot, which
-would be a different drill. The workload therefore appends at most half of the entries that the
+If a node needs entries that the leader has already compacted, it catches up by snapshot, which most
+drills do not intend to test. The workload therefore appends at most half of the entries that the
 log retains, unless the drill deliberately sets a higher limit.
 """
 
@@ -43,7 +43,7 @@ class EntryBudget:
         self._held: dict[tuple[str, str], int] = {}
 
     def look(self, cluster_state: ClusterState) -> Pace:
-        """Update the counts from the cluster state and return the pace for the writers."""
+        """Count the log entries that unavailable nodes have missed, and return how fast to write."""
         live = set(cluster_state.live()) - cluster_state.isolated.keys()
         self.used, self.behind = 0, ""
         for group in cluster_state.groups:
@@ -61,7 +61,7 @@ class EntryBudget:
 
     @property
     def room(self) -> int | None:
-        """The number of entries left in the budget, or None if there is no limit."""
+        """How many more log entries an unavailable node is allowed to miss; None if there is no limit."""
         return None if self.most is None else max(0, self.most - self.used)
 
     @staticmethod

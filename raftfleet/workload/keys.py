@@ -1,4 +1,7 @@
-"""The keys and values of writes: keys are unique to the run, and each write has its own value."""
+"""Generates the workload's keys and values, and tracks which keys were written.
+
+Keys are unique to the run, and no value is written to the same key twice.
+"""
 
 from __future__ import annotations
 
@@ -34,10 +37,10 @@ class Keys(Protocol):
 
 
 class Registers:
-    """A pool of reusable keys, each with increasing values and at most one write in flight.
+    """A pool of keys (registers) that are overwritten repeatedly with increasing values.
 
-    After a write with an unknown outcome, the register is replaced by a new key. That write could
-    still be applied and overwrite a later value.
+    Each key has at most one write in flight. After a write with an unknown outcome, the key is
+    replaced by a new one, because that write could still be applied and overwrite a later value.
     """
 
     COUNT = 16
@@ -53,7 +56,7 @@ class Registers:
 
     @classmethod
     def names(cls, prefix: str, replaced: int) -> list[str]:
-        """Return all registers that can exist after this many replacements."""
+        """Return the name of every key that the pool can have used after replacing ``replaced`` keys."""
         return [f"{prefix}{number}" for number in range(1, cls.COUNT + replaced + 1)]
 
     def _new(self) -> str:
@@ -82,7 +85,11 @@ class Creates:
 
     @classmethod
     def names(cls, prefix: str, known: Iterable[str]) -> list[str]:
-        """Return all keys that may exist: the ``known`` keys and those of writes then in flight."""
+        """Return the names of all write-once keys that an interrupted writer may have created.
+
+        These are the keys up to the highest number in ``known``, plus those that could have been in
+        flight.
+        """
         last = {prefix: 0}
         for key in known:
             if key.startswith(prefix):
@@ -136,7 +143,7 @@ class WrittenKeys:
                 self._kinds[ended.key] = kind
 
     def add(self, keys: Iterable[str], kind: str) -> None:
-        """Add keys that were written without a `Writer`, such as the shared key and locks."""
+        """Track keys that other clients wrote, such as locks, so that they are deleted at the end."""
         with self._lock:
             self._kinds.update(dict.fromkeys(keys, kind))
 
@@ -153,13 +160,13 @@ class WrittenKeys:
 
     @property
     def left(self) -> dict[str, str]:
-        """Every key that may still exist, with its kind."""
+        """Every key that may still exist, mapped to its kind of write: "register" or "create"."""
         with self._lock:
             return {k: kind for k, kind in self._kinds.items() if k not in self._removed}
 
     @property
     def registers(self) -> list[str]:
-        """The registers that may still exist."""
+        """The repeatedly overwritten keys (registers) that may still exist."""
         return sorted(key for key, kind in self.left.items() if kind != _CREATE)
 
     @property
@@ -178,11 +185,11 @@ class WrittenKeys:
         )
 
     def newer(self, key: str, value: str | None) -> int:
-        """Return the number of acknowledged writes to a register after the write of this value.
+        """Return how many acknowledged writes to ``key`` came after the one that wrote ``value``.
 
-        None stands for a missing key. An unacknowledged value gives 0, because a write with an
-        unknown
-        outcome is always the last write to its register.
+        If a node holds ``value``, this is the number of writes that it is missing. None stands for
+        a missing key. An unacknowledged value gives 0, because a key is never written again after a
+        write with an unknown outcome.
         """
         with self._lock:
             values = self._acknowledged.get(key, [])

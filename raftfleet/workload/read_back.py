@@ -1,4 +1,7 @@
-"""Reads back what a drill wrote, from each node's local data and from its API's listing."""
+"""Reads a drill's keys back from each node's local data, to find lost writes.
+
+If the product's API can list keys, that list is compared with the local data too.
+"""
 
 from __future__ import annotations
 
@@ -43,9 +46,9 @@ The checks need the names, because whether a loss is allowed depends on when the
 
 
 class ReadBack:
-    """Reads the drill's keys back from all nodes in parallel, in numbered rounds.
+    """Reads the drill's keys back from all nodes in parallel, and records what each node holds.
 
-    All keys of the drill begin with ``prefix``. Setting ``stop`` ends a round early.
+    All keys of the drill begin with ``prefix``. Setting ``stop`` ends a read early.
     """
 
     def __init__(
@@ -73,7 +76,7 @@ class ReadBack:
         self._round = 0
 
     def read(self, nodes: Sequence[str], keys: WrittenKeys) -> dict[str, int]:
-        """Read back from these nodes and return each node's number of missing acknowledged writes."""
+        """Read the keys from these nodes. Return, by node, how many acknowledged writes are missing."""
         self._round += 1
         number = self._round
         with ThreadPoolExecutor(max(1, len(nodes)), "read") as pool:
@@ -126,7 +129,11 @@ class ReadBack:
     def _values(
         self, access: Access, registers: Sequence[str], creates: Sequence[str]
     ) -> tuple[dict[str, str | None], Collection[str], str]:
-        """Return the values that could be read, the keys that the node listed, and the first error."""
+        """Read the drill's keys from one node.
+
+        Returns the values that could be read, the key names that the node listed (if it can list
+        keys), and the first error or "".
+        """
         deadline = Deadline.after(
             self._settings.seconds_for(len(registers) + len(creates)), self._clock
         )
@@ -169,9 +176,10 @@ class ReadBack:
         return values, problems[0] if problems else late
 
     def _timeout(self, deadline: Deadline) -> float:
-        """Return the timeout of one request.
+        """Return the timeout of one read request, within the ``deadline`` for reading all keys.
 
-        The default deadline grows with the number of keys, but a node that hangs must not use it all.
+        The default deadline grows with the number of keys. A single request gets only a part of it,
+        so that a hung node is detected early.
         """
         return deadline.left if self._settings.timeout else min(deadline.left, REQUEST_TIMEOUT)
 
@@ -204,6 +212,6 @@ class ReadBack:
 
 
 def _digest(items: Mapping[str, str]) -> str:
-    """Return a hash over keys and values in order."""
+    """Return a SHA-256 hash of the keys and their values, sorted by key."""
     text = "".join(f"{key}\0{value}\n" for key, value in sorted(items.items()))
     return hashlib.sha256(text.encode()).hexdigest()

@@ -40,7 +40,7 @@ A replica's local data is allowed to lag slightly.
 
 
 class Reader:
-    """Issues reads of recently written registers between `start` and `end`."""
+    """Reads recently written keys through the nodes, between `start` and `end`, to find stale reads."""
 
     def __init__(
         self, system: System, accesses: Mapping[str, Access], recorder: Recorder, clock: Clock
@@ -60,7 +60,7 @@ class Reader:
         self.defect: Exception | None = None
 
     def start(self) -> None:
-        """Start issuing reads for acknowledged writes."""
+        """Enable reading: from now on, acknowledged writes trigger reads of recently written keys."""
         self._pool = ThreadPoolExecutor(_MAX_IN_FLIGHT * len(self._accesses), "write: read")
 
     def end(self) -> None:
@@ -73,7 +73,10 @@ class Reader:
             raise self.defect
 
     def acknowledged(self, key: str) -> None:
-        """Note an acknowledged write to a register, and read a recent key through the next node."""
+        """Note that a write to ``key`` was acknowledged, and start a read of a recently written key.
+
+        The read goes to the node that was read least recently. It is skipped if all nodes are busy.
+        """
         with self._lock:
             self._keys.append(key)
             via = self._next()

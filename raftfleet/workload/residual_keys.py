@@ -37,11 +37,11 @@ _LAST = 4096
 class ResidualKeys(Record, frozen=True):
     """The keys of an earlier run that may still exist. All of them begin with ``prefix``.
 
-    ``registers`` lists registers by name, and ``prefixes`` covers the create-once keys. ``created``
-    lists the create-once keys by name, for systems that cannot list keys. ``unclear`` means that
-    the
-    journal does not record whether the data was meant to be kept. Such keys are kept by default and
-    can be deleted later.
+    ``registers`` names the keys that were overwritten repeatedly. Keys that were written only once
+    are found by their ``prefixes``, or by the names in ``created`` if the system cannot list keys.
+
+    ``unclear`` means that the journal does not record whether the user wanted to keep the data.
+    Such keys are kept by default and can be deleted later.
     """
 
     run: str
@@ -55,7 +55,7 @@ class ResidualKeys(Record, frozen=True):
 def find_residual_keys(
     runs: Path, nodes: Collection[NodeIdentity] | None = None
 ) -> Iterator[ResidualKeys]:
-    """Yield the residual keys of each run in the directory ``runs``.
+    """Yield the workload keys that earlier runs did not delete, from the journals in ``runs``.
 
     If ``nodes`` is given, only runs against these nodes are considered. Data that a run kept on
     purpose or that a later run deleted is omitted. A run in progress looks like an interrupted run,
@@ -84,7 +84,10 @@ def find_residual_keys(
 
 
 def _may_have_residue(raw: bytes) -> bool:
-    """Check cheaply whether a run could have left keys. Parsing its journal takes a second."""
+    """Return whether a raw journal can be relevant to finding undeleted keys.
+
+    This text search avoids parsing most journals, which takes about a second each.
+    """
     removed = b'"write.removed"' in raw
     if b'"write.writer_started"' not in raw:
         return removed
@@ -92,7 +95,11 @@ def _may_have_residue(raw: bytes) -> bool:
 
 
 def _residue_of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[ResidualKeys]:
-    """Yield the keys of a run that may still exist, separating those that are ``unclear``."""
+    """Yield the workload keys of one run that may still exist.
+
+    Keys that the user may have wanted to keep are yielded separately, marked ``unclear``. ``later``
+    holds the key prefixes that later runs have deleted.
+    """
     writes = journal.of(ev.WriteEnded)
     unknown = Counter(write.writer for write in writes if write.outcome == "unknown")
     registers: dict[bool, list[str]] = {False: [], True: []}
@@ -129,9 +136,10 @@ def _residue_of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[
 
 
 def _left_behind(journal: Journal) -> Iterator[tuple[ev.WriterStarted, bool | None]]:
-    """Yield each writer whose keys were not all deleted, and whether to keep its keys.
+    """Yield each writer in a journal whose keys were not all deleted, and whether to keep them.
 
-    A run that began to delete keys did not intend to keep any.
+    The flag is the drill's `keep_data`, or None if that was not recorded. It is False if the run
+    had begun to delete the keys.
     """
     ended = bool(journal.of(ev.RunEnded))
     left = {event.prefix: event.left.count for event in journal.of(ev.WritesRemoved)}
@@ -148,7 +156,7 @@ def _left_behind(journal: Journal) -> Iterator[tuple[ev.WriterStarted, bool | No
 def remove(
     system: System, accesses: Mapping[str, Access], clock: Clock, what: ResidualKeys
 ) -> ev.WritesRemoved:
-    """Delete the residual keys that still exist, and return the event that describes the result.
+    """Delete the keys that an earlier run left behind, and return the result as a journal event.
 
     Raises `AccessError` if no node responds.
     """
@@ -165,7 +173,7 @@ def remove(
 def _still_stored(
     system: System, accesses: Mapping[str, Access], what: ResidualKeys
 ) -> dict[str, str]:
-    """Return the keys that exist on any node, with their kinds."""
+    """Return those of an earlier run's keys that exist on any node, each with its kind of write."""
     writes, store = needed(system.writes, "writes", system), system.store
     existing: dict[str, str] = {}
     problem: AccessError | None = None

@@ -55,7 +55,10 @@ class SharedKey:
 
     @staticmethod
     def names(used: Iterable[str]) -> dict[str, list[str]]:
-        """Return all shared keys that may exist, by prefix: the ``used`` keys and the next one."""
+        """Return the shared keys that an interrupted run may have created, grouped by key prefix.
+
+        These are the keys that its journal shows as ``used``, and the next key in their sequence.
+        """
         last: dict[str, int] = {}
         for key in used:
             prefix, _, number = key.rpartition(_NAME)
@@ -120,4 +123,4 @@ class SharedKey:
                 self._next_key()
 
     def end(self) -> None:
-        """Do nothing: this workload holds no lock or lease."""
+        """Do nothing. Unlike the lock workloads, a shared key has nothing to release at the end."""

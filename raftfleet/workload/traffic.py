@@ -1,7 +1,8 @@
 """The workload of a drill: writes through every node, reads the data back and deletes it.
 
-Writers continue while nodes are stopped and started. They slow down and then stop as a stopped
-node approaches the limit of `EntryBudget`. They pause while the replicas' data is compared.
+Writers continue while nodes are stopped and started. They slow down and then stop before a stopped
+node falls so far behind that it needs a snapshot (`EntryBudget`). They pause while the replicas'
+data is compared.
 """
 
 from __future__ import annotations
@@ -49,11 +50,11 @@ _LONGEST_NAME = 60
 class Rates(Record, frozen=True):
     """The write rates of a drill.
 
-    ``total`` is the number of writes per second through all nodes together. ``creates`` of them
-    create
-    new keys, if the system supports both kinds of write. ``entries`` limits the log entries
-    appended
-    while a node is down. None means half of the entries that the system's log retains.
+    ``total`` is the number of writes per second through all nodes together. Of these, ``creates``
+    create new keys and the rest overwrite existing keys, if the system supports both.
+
+    ``entries`` limits the Raft log entries appended while a node is down. None means half of the
+    entries that the system's log retains.
     """
 
     total: float = 10.0
@@ -61,7 +62,11 @@ class Rates(Record, frozen=True):
     entries: int | None = None
 
     def of(self, kind: str, kinds: Sequence[str]) -> float:
-        """Return the writes per second for one of the system's ``kinds`` of write."""
+        """Return the writes per second of one ``kind``: "create" (new keys) or "register" (overwrites).
+
+        ``kinds`` are the kinds that the system supports. If there is only one, it gets the total
+        rate.
+        """
         creates = min(self.creates, self.total / 2)
         if len(kinds) == 1:
             return self.total
@@ -69,9 +74,9 @@ class Rates(Record, frozen=True):
 
 
 class Traffic:
-    """Runs a drill's writers, readers and lock clients, and tracks the keys for `remove`.
+    """Runs a drill's writers, readers and lock clients, and deletes their keys afterwards.
 
-    Every key begins with ``prefix``. Setting ``stop`` ends waits and bursts early.
+    Every key begins with ``prefix``. Setting ``stop`` ends waits and bursts of writes early.
     """
 
     def __init__(
@@ -185,7 +190,10 @@ class Traffic:
             self._reader.acknowledged(write.key)
 
     def _key_prefix(self, kind: str, via: str) -> str:
-        """Return the prefix of keys written through a node, with its name if that is short."""
+        """Return the prefix for keys of this kind that are written through the node ``via``.
+
+        It contains the node's name, or its ID if the name is too long.
+        """
         short = len(via.encode()) <= _LONGEST_NAME
         name = via if short else f"node-{self._accesses[via].node.identity.id}"
         return f"{self.prefix}{kind[0]}-{name}-"
@@ -205,7 +213,7 @@ class Traffic:
             self._error = error
 
     def _set_pace(self, pace: Pace | None) -> None:
-        """Set the pace of every writer; None stops them."""
+        """Restart every writer at this fraction of its configured rate. None stops the writers."""
         with self._lock:
             if self._pace not in {None, Pace.STOP}:
                 _run_concurrently([self._clients.end, *(writer.end for writer in self._writers)])
@@ -234,8 +242,7 @@ class Traffic:
         """Wait until ``each`` writes are acknowledged through every live node, or only ``node``.
 
         ``before`` holds earlier counts per node, which are subtracted. Returns None on success.
-        Otherwise
-        returns a message with the nodes that fell short and the latest error.
+        Otherwise returns a message with the nodes that fell short and the latest error.
         """
         deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
         what = f"{each} writes through {node or 'every node'}"
@@ -256,7 +263,7 @@ class Traffic:
         return None
 
     def _check(self) -> None:
-        """Raise the error of a writer, such as a wrong password."""
+        """Raise the error that stopped a writer, such as a rejected password, if there is one."""
         for writer in self._writers:
             if writer.defect is not None:
                 raise writer.defect
@@ -290,7 +297,7 @@ class Traffic:
     # --- read-back and clean-up --------------------------------------------------------------
 
     def read_back(self, nodes: Sequence[str]) -> dict[str, int]:
-        """Read back from these nodes and return each node's number of missing acknowledged writes."""
+        """Read the keys from these nodes. Return, by node, how many acknowledged writes are missing."""
         return self._reading.read(nodes, self.written)
 
     def remove(self) -> int:

@@ -31,9 +31,9 @@ _BOOLEANS: Final = {
 class Verification(Record, frozen=True):
     """How a drill reads its writes back and compares the nodes' complete data.
 
-    ``timeout`` is the time in seconds for reading one node's keys; None scales it with their number.
-    ``compare_data`` enables the comparison by digest. It is skipped if a node holds more than
-    ``max_size`` bytes, because hashing a large database delays other clients.
+    ``timeout`` is the time in seconds for reading one node's keys; None scales it with their
+    number. ``compare_data`` enables the comparison by digest. It is skipped if a node holds more
+    than ``max_size`` bytes, because hashing a large database delays other clients.
     """
 
     timeout: float | None = None
@@ -54,13 +54,13 @@ class Verification(Record, frozen=True):
         return self.timeout or REQUEST_TIMEOUT + _SECONDS_PER_KEY * keys
 
     def describe_timeout(self) -> str:
-        """Describe the read-back timeout, for a plan."""
+        """Return the text that `--plan` shows for the timeout of reading the written keys back."""
         if self.timeout:
             return f"within {self.timeout:g} s"
         return f"within {REQUEST_TIMEOUT:g} s plus {_SECONDS_PER_KEY:g} s per key"
 
     def describe_comparison(self) -> str:
-        """Describe the comparison by digest, for a plan."""
+        """Return the text that `--plan` shows for comparing hashes of the nodes' complete data."""
         if not self.compare_data:
             return "do not hash the nodes' data (compare_data is false)"
         limit = format_size(self.max_size)
@@ -68,7 +68,7 @@ class Verification(Record, frozen=True):
 
 
 def format_size(size: int) -> str:
-    """Return a number of bytes with a decimal unit."""
+    """Format a number of bytes with a decimal unit, such as MB."""
     for unit, factor in (("GB", 1000 * _MB), ("MB", _MB), ("kB", 1000)):
         if size >= factor:
             return f"{size / factor:.4g} {unit}"

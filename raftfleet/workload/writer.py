@@ -41,8 +41,7 @@ class Schedule:
     """The send times (slots) of a writer: every ``period`` seconds from ``start``.
 
     Times are on the controller's monotonic clock. At most ``most`` writes are in flight. Call
-    `done`
-    once for each slot that `take` returns.
+    `done` once for each slot that `take` returns.
     """
 
     def __init__(self, start: float, period: float, most: int) -> None:
@@ -54,9 +53,10 @@ class Schedule:
         self._reason = ""
 
     def take(self, now: float, *, free: int | None = None) -> tuple[list[float], list[Missed]]:
-        """Return the slots that are due and can be sent, and those that could not be.
+        """Return the send times that are due at ``now``, and the writes that had to be skipped.
 
-        ``free`` also limits how many can be sent now.
+        A write is skipped if too many are in flight. ``free`` is a further limit on the writes to
+        send now.
         """
         sent: list[float] = []
         missed: list[Missed] = []
@@ -83,7 +83,7 @@ class Schedule:
         return self._in_flight
 
     def end(self) -> list[Missed]:
-        """Return the missed slots that were not reported yet."""
+        """Return the skipped writes that `take` has not returned yet."""
         return self._report_missed()
 
     def _report_missed(self) -> list[Missed]:
@@ -98,8 +98,7 @@ class Writer:
     """Sends writes through the node ``via`` between `begin` and `end`. It can be restarted.
 
     At most ``most`` writes are in flight. Each times out after ``timeout`` seconds, which also
-    bounds
-    the duration of `end`. ``on_ended`` is called after every write.
+    bounds the duration of `end`. ``on_ended`` is called after every write.
     """
 
     def __init__(
@@ -206,7 +205,11 @@ class Writer:
                 self._wakeup.notify_all()
 
     def _write(self, slot: float) -> ev.WriteEnded | None:
-        """Write once; a slot for which no key is free is skipped."""
+        """Send the write that was scheduled for the time ``slot``, and record its outcome.
+
+        If every key already has a write in flight, the write is recorded as skipped and None is
+        returned.
+        """
         taken = self._keys.take()
         if taken is None:
             self._record_missed([Missed(slot, slot, 1, "every key was in use")])
