@@ -45,7 +45,7 @@ class ClockJump(HostFault):
         self.seconds = seconds
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the host script and the offset for shifting each target node's clock."""
+        """Return the shell script and its variables that shift each target node's clock."""
         program = _PROGRAM.read_text(encoding="utf-8")
         variables = {"program": program, "seconds": str(self.seconds)}
         direction = "forward" if self.seconds > 0 else "back"
@@ -133,9 +133,9 @@ class _DateRecorder:
         return answer
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Send a query to the node. Query responses have no Date header."""
+        """Forward a query to the node unchanged. Its response has no Date header to remember."""
         return self._access.ask(question, timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return the node's most recent responses to these queries."""
+        """Return the next responses to repeated queries from the wrapped client, unchanged."""
         return self._access.latest(questions, timeout=timeout)

@@ -17,7 +17,7 @@ __all__ = ["CpuLoad"]
 
 
 class CpuLoad(HostFault):
-    """A fault that consumes ``percent`` of the time of ``cores`` cores (None: all) on each host."""
+    """A fault that keeps ``cores`` CPU cores (None: all) ``percent`` % busy on each target host."""
 
     kind: ClassVar[str] = "cpu-load"
 
@@ -34,7 +34,7 @@ class CpuLoad(HostFault):
         return super().missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the host script and the load settings for each target node."""
+        """Return the shell script and its variables that load the CPUs of each target node's host."""
         del control
         load = {"percent": str(self.percent), "cores": str(self.cores or "")}
         which = f"{self.cores} of its host's cores" if self.cores else "every core of its host"

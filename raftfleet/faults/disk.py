@@ -34,7 +34,7 @@ class Disk(HostFault):
         self.delay = delay
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the host script and the strace injection for each target node."""
+        """Return the shell script that uses strace to block, delay or fail the nodes' sync calls."""
         del control
         delay = _HANG_SECONDS if self.effect == "hang" else self.delay
         inject = "error=EIO" if self.effect == "error" else f"delay_enter={delay * 1e6:.0f}"

@@ -33,7 +33,8 @@ __all__ = ["Fault", "inject", "injected", "injected_by", "stalls_nodes", "strike
 class Fault(Protocol):
     """A fault that can be injected and undone.
 
-    ``targets`` are the nodes that it makes unavailable: the quorum guard counts them as down.
+    ``targets`` are the nodes that it makes unavailable. The quorum check before the injection
+    counts them as down.
     """
 
     kind: ClassVar[str]
@@ -84,10 +85,12 @@ _STALLING: tuple[type[HostFault], ...] = (Pause, Disk, CpuLoad, ClockJump, Power
 
 
 def inject(control: Control, fault: Fault) -> bool:
-    """Check quorum and lock, then inject a fault; return whether its effect was confirmed.
+    """Check that a fault is safe, acquire the cluster lock, and inject the fault.
 
-    Changes nothing and raises `TaskError` when a guarded drill would lose its quorum or a watchdog
-    would reset a host, and `PrerequisiteError` when something is missing to inject or undo the fault.
+    Returns whether its effect was confirmed. Raises `TaskError` if the cluster would lose its
+    quorum and the drill does not allow that, or if a kernel watchdog would reset a host. Raises
+    `PrerequisiteError` if a tool or privilege is missing to inject or undo the fault. Nothing is
+    changed in these cases.
     """
     control.check_quorum(fault.targets)
     if missing := fault.missing(control):
@@ -111,12 +114,15 @@ def injected_by(modules: Collection[str]) -> list[type[HostFault]]:
 
 
 def strikes(modules: Collection[str]) -> bool:
-    """Return whether any of the named task modules stops a node or injects a host fault."""
+    """Return whether any of the named playbook modules stops, kills or otherwise disrupts a node.
+
+    Membership changes do not count.
+    """
     return bool(injected_by(modules) or {"raft_stop", "raft_kill"}.intersection(modules))
 
 
 def stalls_nodes(modules: Collection[str]) -> bool:
-    """Return whether these modules include one that kills or stalls nodes."""
+    """Return whether any of the named playbook modules kills a node or can make it hang."""
     return "raft_kill" in modules or any(kind in _STALLING for kind in injected_by(modules))
 
 

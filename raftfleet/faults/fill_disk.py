@@ -35,9 +35,10 @@ class FillDisk(HostFault):
 
     @classmethod
     def of_all(cls, nodes: Sequence[str]) -> Self:
-        """Return an instance for checking prerequisites, which also accepts a root file system.
+        """Return a fault on these nodes that is used only to check the hosts' prerequisites.
 
-        The task's actual ``root_disk`` argument is checked when the task runs.
+        It allows filling a root file system, because the task's ``root_disk`` argument is not known
+        yet. That argument is checked when the task runs.
         """
         return cls(nodes, root_disk=True)
 
@@ -54,7 +55,7 @@ class FillDisk(HostFault):
         return missing_for_disk_fault(control, self.plan(control))
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the host script and the data directory of each target node."""
+        """Return the shell script and its variables that fill the disk of each node's data directory."""
         data = {name: control.cluster.data_folder(name) for name in self.targets}
         even = ", even if it is the root disk" if self.root_disk else ""
         return FaultPlan(

@@ -45,7 +45,7 @@ def missing_for_disk_fault(control: Control, plan: FaultPlan) -> str:
 
 
 class HostFault:
-    """The base class of faults that are injected by a host script, described by a `FaultPlan`."""
+    """The base class of faults that a shell script injects and undoes on the nodes' hosts."""
 
     kind: ClassVar[str]
     targets: tuple[str, ...]

@@ -20,10 +20,10 @@ _SEEN_WITHIN: Final = 10.0
 
 
 class KillProcess(HostFault):
-    """A fault that kills one process that the node's main process supervises.
+    """A fault that kills a child of the node's main process, such as PostgreSQL under Patroni.
 
-    ``process`` defaults to the system's first supervised process. There is nothing to undo, because
-    the supervisor either restarts the process or fails over to another node.
+    ``process`` defaults to the first child process that the adapter lists. There is nothing to
+    undo, because the main process either restarts the child or fails over to another node.
     """
 
     kind: ClassVar[str] = "kill-process"
@@ -34,7 +34,7 @@ class KillProcess(HostFault):
 
     @classmethod
     def why_unsupported(cls, control: Control, node: str) -> str:
-        """Return why the node has no supervised process that can be killed, or "" if it has one."""
+        """Return why no child of the node's main process can be killed, or "" if one can."""
         return cls([node]).missing(control)
 
     def missing(self, control: Control) -> str:
@@ -44,7 +44,7 @@ class KillProcess(HostFault):
         return super().missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the host script and the name of the process to kill on each target node."""
+        """Return the shell script and its variables that kill one child process of each target node."""
         process = self.process or next(iter(control.system.processes[1:]), "")
         led = [node for node in self.targets if control.view.led_by(node)]
         return FaultPlan(
@@ -60,7 +60,10 @@ class KillProcess(HostFault):
 
 
 def _stepped_down(control: Control, led: Sequence[str]) -> bool:
-    """Wait until each node in ``led`` has briefly stopped being leader. Return whether all did."""
+    """Wait until each node in ``led`` has been seen without leadership at least once.
+
+    Returns whether all were. That confirms that the nodes noticed the killed process.
+    """
     leading = set(led)
 
     def still_leader(cluster_state: ClusterState) -> str | None:

@@ -55,7 +55,10 @@ class LinkFault(HostFault):
         return cls(nodes, nodes)
 
     def inject(self, control: Control) -> bool:
-        """Measure the links, inject the fault, and measure them again."""
+        """Inject the network fault, and return whether test connections confirm its effect.
+
+        Connection times between the hosts are measured before and after the injection.
+        """
         self.addresses = _addresses(control, {*self.targets, *self.peers})
         away = control.host_faults.nodes_with(
             "partition"
@@ -65,7 +68,7 @@ class LinkFault(HostFault):
         return super().inject(control)
 
     def baseline(self, control: Control) -> list[float | None]:
-        """Return the baseline connection times. Subclasses can measure them more precisely."""
+        """Return the seconds to connect over each link before the fault (None: connecting failed)."""
         return self.connections(control)
 
     def missing(self, control: Control) -> str:
@@ -89,7 +92,7 @@ class LinkFault(HostFault):
         return functions_of("link", self.kind.replace("-", "_"))
 
     def variables(self, control: Control, target: str) -> dict[str, str]:
-        """Return the target's ports, and the addresses and ports of its peers."""
+        """Return the firewall script's variables: a target's ports, its peers' addresses and ports."""
         peers = "\n".join(
             f"{address} {_numbers(control, peer)}"
             for peer in self.peers
@@ -98,7 +101,10 @@ class LinkFault(HostFault):
         return {"ports": _numbers(control, target), "peers": peers}
 
     def connections(self, control: Control) -> list[float | None]:
-        """Probe each target-peer link in both directions. Return the seconds taken (None: failed)."""
+        """Open a test connection in each direction between every target node and every peer.
+
+        Returns the seconds that each took, or None for a connection that failed.
+        """
         pairs = [(target, peer) for target in self.targets for peer in self._tried]
         links = [*pairs, *((peer, target) for target, peer in pairs)]
         with ThreadPoolExecutor(len(links) if self.concurrently else 1, "connect") as pool:

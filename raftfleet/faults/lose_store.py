@@ -1,4 +1,7 @@
-"""The fault that partitions nodes from their coordinator (a DCS or Sentinels)."""
+"""The fault that cuts nodes off from the service that elects their leader.
+
+That service is Patroni's DCS (its configuration store, such as etcd) or the Redis Sentinels.
+"""
 
 from __future__ import annotations
 
@@ -18,17 +21,17 @@ _PORT = "store"
 
 
 class LoseStore(HostFault):
-    """A fault that partitions nodes from the coordinator that chooses their leader.
+    """A fault that partitions nodes from the external service that elects their leader.
 
-    With a DCS, all traffic from the node to the DCS port is dropped, whatever the destination. With
-    Sentinels on other hosts, traffic in both directions is dropped. The nodes still reach each
-    other, and clients still reach them.
+    With a DCS (Patroni's configuration store), all traffic from the node to the DCS port is
+    dropped, whatever the destination. With Redis Sentinels on other hosts, traffic in both
+    directions is dropped. The nodes still reach each other, and clients still reach them.
     """
 
     kind: ClassVar[str] = "lose-store"
 
     def missing(self, control: Control) -> str:
-        """Return why the nodes cannot be partitioned from a coordinator, or "" if they can."""
+        """Return why the nodes cannot be cut off from the service that elects their leader, or ""."""
         system = control.system
         for target in self.targets:
             votes = system.votes(control.node(target))
@@ -45,11 +48,11 @@ class LoseStore(HostFault):
 
     @classmethod
     def why_unsupported(cls, control: Control, node: str) -> str:
-        """Return why the node cannot be partitioned from its coordinator, or "" if it can."""
+        """Return why the node cannot be cut off from the service that elects its leader, or ""."""
         return cls([node]).missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the host script with the DCS port, or with the Sentinels' addresses and ports."""
+        """Return the firewall script and its variables that block traffic to Patroni's DCS or Sentinels."""
         cuts = {node: _links_to_cut(control, node) for node in self.targets}
         return FaultPlan(
             self.kind,
@@ -63,7 +66,10 @@ class LoseStore(HostFault):
 
 
 def _links_to_cut(control: Control, name: str) -> tuple[str, dict[str, str]]:
-    """Return a description of the traffic to drop, and the matching variables for the script."""
+    """Return which traffic to drop between a node and the service that elects its leader.
+
+    The result is a sentence for `--plan`, and the variables for the firewall script.
+    """
     node = control.node(name)
     if hosts := control.system.votes(node).hosts:
         ports = control.system.ports(node)

@@ -33,7 +33,7 @@ class Partition(LinkFault):
         self.direction = direction
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the host script with the ports, peer addresses and directions to block."""
+        """Return the firewall script and its variables: the ports, peers and directions to block."""
         drops = "in out" if self.direction == "both" else self.direction
         return FaultPlan(
             self.kind,
@@ -47,6 +47,6 @@ class Partition(LinkFault):
         )
 
     def _cut(self, control: Control) -> bool:
-        """Return whether a probe connection succeeded before the fault and all of them fail now."""
+        """Return whether the partition works: a test connection succeeded before, and all fail now."""
         could = any(took is not None for took in self.before)
         return could and all(took is None for took in self.connections(control))

@@ -20,7 +20,7 @@ class Pause(HostFault):
     kind: ClassVar[str] = "pause"
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the host script that pauses and resumes each target node."""
+        """Return the shell script that pauses and resumes each target node."""
         del control
         nothing: dict[str, dict[str, str]] = {node: {} for node in self.targets}
         functions = functions_of("node_processes", "pause")

@@ -39,7 +39,7 @@ class PowerOff(HostFault):
         return cls([node]).missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the host script and the data directory of each target node."""
+        """Return the shell script that shuts down each node's data file system without flushing it."""
         data = {name: control.cluster.data_folder(name) for name in self.targets}
         here = Path(__file__).parent
         cut_power = {
@@ -61,7 +61,11 @@ class PowerOff(HostFault):
         )
 
     def inject(self, control: Control) -> bool:
-        """Pause the nodes and shut down their file systems, then kill the paused processes."""
+        """Simulate the power loss, and return whether it took effect.
+
+        The nodes are paused, their file systems are shut down, and then the paused processes are
+        killed.
+        """
         if not super().inject(control):
             control.cluster.start(self.targets)
             return False

@@ -30,7 +30,10 @@ class RemoveMember:
         self.timeout = timeout
 
     def missing(self, control: Control) -> str:
-        """Return why the node could not be added back, if the drill must restore it at its end."""
+        """Return why the node could not rejoin the cluster after its removal, or "" if it could.
+
+        The result is also "" if the drill does not have to undo its faults.
+        """
         return self.cannot_put_back(control, self.node) if control.heals else ""
 
     @staticmethod

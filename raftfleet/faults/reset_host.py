@@ -32,7 +32,7 @@ class ResetHost(HostFault):
         return super().missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the host script that resets each target node's host."""
+        """Return the shell script that reboots each target node's host without a clean shutdown."""
         del control
         controller = boot_id()
         return FaultPlan(

@@ -20,10 +20,10 @@ __all__ = ["undo_first", "undo_residue"]
 def undo_residue(
     control: Control, residue: Sequence[Residue], report: Callable[[str], None]
 ) -> None:
-    """Undo the residue of interrupted runs, and pass a message for each step to ``report``.
+    """Undo the faults that interrupted runs left behind, and ``report`` a message for each step.
 
-    Host faults are undone first, so that the nodes can respond. Then stopped nodes are started and
-    removed members are added back.
+    Partitions, pauses and similar faults are undone first, so that the nodes can respond. Then
+    stopped nodes are started and removed members are added back.
     """
 
     def end(record: Residue) -> None:
@@ -50,9 +50,9 @@ def undo_residue(
 
 
 def undo_first(control: Control) -> None:
-    """Undo the residue of interrupted runs before a drill starts.
+    """Before a drill starts, undo the faults that interrupted runs left behind.
 
-    Otherwise the hosts would undo it automatically in the middle of the drill.
+    Otherwise the hosts would undo them automatically in the middle of the drill.
     """
     lock = control.cluster.lock
     this_run = lock.holder.lines() if lock else ""

@@ -46,7 +46,7 @@ class SlowLink(LinkFault):
         self.delay, self.jitter, self.loss = delay, jitter, loss
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the host script with the ports, peer addresses, delay, jitter and loss."""
+        """Return the shell script and its variables: the ports, peers, delay, jitter and loss."""
         link = {"delay": str(self.delay), "jitter": str(self.jitter), "loss": str(self.loss)}
         program = _PROGRAM.read_text(encoding="utf-8")
         varies = f" +/- {self.jitter * 1000:g}" if self.jitter else ""
@@ -69,9 +69,10 @@ class SlowLink(LinkFault):
         )
 
     def baseline(self, control: Control) -> list[float | None]:
-        """Return the baseline time of each link, probing until its two fastest probes agree.
+        """Return the fastest connection time over each link before the fault is injected.
 
-        The minimum is used because load on a machine can only make a probe slower.
+        Test connections are repeated until the two fastest on each link take about the same time.
+        The minimum is used because load on a machine can only make a connection slower.
         """
         close = (1 - _MIN_OBSERVED_FRACTION) / 2 * self._least
         links = [[] if took is None else [took] for took in self.connections(control)]
@@ -90,9 +91,9 @@ class SlowLink(LinkFault):
         return self.delay - self.jitter
 
     def _slower(self, control: Control) -> bool:
-        """Return whether every probe is slower than its baseline by about the injected delay.
+        """Return whether test connections over all links are now slower by about the injected delay.
 
-        Links without a baseline, such as those to a stopped node, are ignored.
+        Links that were already down before the fault, such as those to a stopped node, are ignored.
         """
         least = _MIN_OBSERVED_FRACTION * self._least
         slower = [
