@@ -41,7 +41,10 @@ def command(old: str, new: str, runs: Path) -> int:
     drills = [{drill.drill for drill in run.drills} for run in (before, after)]
     if not drills[0] & drills[1]:
         named = [", ".join(sorted(names)) or "none" for names in drills]
-        raise UsageError(f"no drill is in both runs: {named[0]} in {old}, {named[1]} in {new}")
+        raise UsageError(
+            f"the runs have no drill in common: {old} has {named[0]}, and {new} has {named[1]}",
+            hint="choose two runs of the same drill: `raftfleet runs` lists them",
+        )
     if old_cluster and new_cluster:
         _show_changes(old_cluster, new_cluster)
     changes = list(differences(before, after))

@@ -152,7 +152,7 @@ def command(
     if not resume:
         folder = _begin(options, request, seed)
     elif seed is None:
-        folder = continue_series(options.runs, request, "leave out --continue")
+        folder = continue_series(options.runs, request, "the same command, but without --continue")
     else:
         raise UsageError(
             "--continue uses the seed of the exploration that it resumes", hint="leave out --seed"

@@ -36,7 +36,8 @@ def command(shared: SharedOptions, *, broad: bool) -> int:
         control = session.control()
         if not session.fleet.foreign:
             raise UsageError(
-                "raftfleet deploys these nodes itself, so no list of single commands is enough",
+                "raftfleet deploys these nodes itself, which runs arbitrary commands, so sudoers "
+                "lines for individual commands are not enough",
                 hint="log in as the user that runs the nodes, or let sudo allow every command as that user",
             )
         missing = all_missing_privileges(control)

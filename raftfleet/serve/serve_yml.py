@@ -142,7 +142,9 @@ class _Reader:
     def drills(self) -> tuple[str, ...]:
         """Return the names of the drills to run."""
         if "drill" not in self.given:
-            raise SourceError("a schedule needs a drill", self._mark, hint="drill: a-remove")
+            raise SourceError(
+                "a schedule needs a drill", self._mark, hint="add a key such as drill: a-remove"
+            )
         given = self.given["drill"]
         names = [given] if isinstance(given, str) else given
         if not isinstance(names, list) or not names or not all(isinstance(n, str) for n in names):

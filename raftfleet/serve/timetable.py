@@ -75,7 +75,7 @@ class Cron(Record, frozen=True):
         except CronSimError as error:
             raise ValueError(str(error)) from None
         except StopIteration:
-            raise ValueError("it is never due") from None
+            raise ValueError("the expression matches no date, so it is never due") from None
 
     def after(self, wall: float) -> float:
         """Return the first matching minute after ``wall``."""

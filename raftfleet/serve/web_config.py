@@ -155,7 +155,9 @@ def _tls(config: MarkedDict, directory: Path) -> tuple[ssl.SSLContext, bool]:
     given = _checked_mapping(config["tls_server_config"], _TLS_KEYS, "tls_server_config", mark)
     for key in ("cert_file", "key_file"):
         if not isinstance(given.get(key), str):
-            raise SourceError(f"tls_server_config needs {key}", mark, hint=f"{key}: server.pem")
+            raise SourceError(
+                f"tls_server_config needs {key}", mark, hint=f"add a key such as {key}: server.pem"
+            )
     version = _word(given, "min_version", _VERSIONS, "TLS12")
     clients = _word(given, "client_auth_type", _CLIENTS, "")
     requires_client_certificate = clients == "RequireAndVerifyClientCert"

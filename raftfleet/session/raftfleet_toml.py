@@ -75,7 +75,9 @@ def project_settings(folder: Path) -> Settings:
     except tomllib.TOMLDecodeError as error:
         raise _syntax_error(error, path, text) from None
     except RecursionError:
-        raise SourceError("nested too deep", mark_at(str(path), text, 0)) from None
+        raise SourceError(
+            "arrays or tables are nested too deeply to parse", mark_at(str(path), text, 0)
+        ) from None
     known = list(Settings.__struct_fields__)
     for word in settings:
         if word not in known:

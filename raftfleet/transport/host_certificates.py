@@ -53,7 +53,7 @@ class HostCertificate(Record, frozen=True):
             message.get_binary()
         signer, signature = message.get_binary(), message.get_binary()
         if not signature or message.get_remainder():
-            raise ValueError("it is truncated")
+            raise ValueError("the certificate is truncated")
         text = f"{kind} {base64.b64encode(public_blob.key_blob).decode()}"
         return cls(text, signer, paramiko.Message(signature).get_text())
 

@@ -78,7 +78,7 @@ def _through(
         if isinstance(error, Broken):
             raise ConnectionError(f"the connection to {name} was lost: {error}") from error
         if isinstance(error, TimeoutError):
-            raise TimeoutError(f"{name} timed out connecting to it") from error
+            raise TimeoutError(f"the jump host {name} timed out connecting to it") from error
         if isinstance(error, Refused):
             prohibited = "prohibited" in str(error).lower()
             raise UnreachableError(

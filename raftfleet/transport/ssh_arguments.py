@@ -73,7 +73,7 @@ def read_arguments(where: str, text: str) -> Arguments:
     except (getopt.GetoptError, ValueError) as error:
         raise UsageError(f"{where}: {error}", hint=_supported()) from None
     if rest:
-        raise UsageError(f"{where}: {rest[0]!r} is not an option", hint=_supported())
+        raise UsageError(f"{where}: {rest[0]!r} is not an option of ssh", hint=_supported())
     read = Arguments()
     for flag, value in pairs:
         read += _keyword(where, value) if flag == "-o" else _flag(where, flag, value)

@@ -323,7 +323,7 @@ def _ask_once(host: str, query: SshConfigQuery, deadline: Deadline) -> Settings:
     with _lock:
         query_lock = _query_locks.setdefault(query, threading.Lock())
     if not query_lock.acquire(timeout=deadline.left):
-        raise UnreachableError(f"{host}: ssh -G did not answer in time")
+        raise UnreachableError(f"{host}: ssh -G did not answer in time while reading ssh_config")
     try:
         if query not in _cache:
             _cache[query] = _ask(host, query, deadline)

@@ -53,7 +53,13 @@ def test_inventory_and_runs_are_defaults_for_the_options(
         ),
         ('modules = [\n  "gone",\n]\n', 2, 4, "there is no directory gone", None),
         ("modules = [\n", 1, 12, "invalid TOML", None),
-        (f"modules = {'[' * 5000}{']' * 5000}\n", 1, 1, "nested too deep", None),
+        (
+            f"modules = {'[' * 5000}{']' * 5000}\n",
+            1,
+            1,
+            "arrays or tables are nested too deeply to parse",
+            None,
+        ),
         (f"modules = ['{'x' * 300}']\n", 1, 13, "there is no directory xxx", None),
         ("a = 1\nb == 2\n", 2, 4, "invalid TOML", None),
         (
