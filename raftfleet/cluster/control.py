@@ -124,7 +124,9 @@ class Control:
         None stops enough members to break its quorum. Restarts them and returns their names.
         """
         if self._stop_store is None:
-            raise UsageError(f"no DCS is configured for the cluster {self.cluster.name}")
+            raise UsageError(
+                f"no DCS (configuration store, such as etcd) is configured for the cluster {self.cluster.name}"
+            )
         return self._stop_store(self, members, seconds)
 
     def watch_store(self) -> AbstractContextManager[None]:

@@ -36,7 +36,9 @@ def stop_store_members(
     breaks_quorum = len(members) - majority(len(members)) + 1
     count = breaks_quorum if count is None else count
     if not 0 < count <= len(members):
-        raise TaskError(f"cannot stop {count} members of the DCS: it has {len(members)}")
+        raise TaskError(
+            f"cannot stop {count} members of the DCS (configuration store): the number must be between 1 and {len(members)}"
+        )
     chosen, fault = members[:count], f"{_KIND}-{token_hex(4)}"
     store.dependent_nodes.check(dict.fromkeys(chosen, "TERM"))
     store.acquire_lock()

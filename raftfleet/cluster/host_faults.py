@@ -215,7 +215,9 @@ class HostFaults:
         try:
             replies = self._on_each(plan, "inject", fault, moments)
             if not_set := [node for node, reply in replies.items() if "set" not in reply]:
-                raise NodeError(f"{', '.join(not_set)}: the host refused to be reset")
+                raise NodeError(
+                    f"{', '.join(not_set)}: the host refused to be reset (a forced reboot)"
+                )
             return await_boots(self._cluster, scheduled)
         finally:
             for process in processes:

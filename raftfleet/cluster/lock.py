@@ -201,13 +201,13 @@ class ClusterLock:
             return lock_held_error(held)
         if any(s.refusal == "acting" for s in seen):
             return LockHeldError(
-                "a command of the previous run is still running on a host",
+                "cannot acquire the cluster lock: a command of the previous run is still running on a host",
                 hint="try again when it has ended",
             )
         if any(s.refusal == "rebooted" for s in seen):
             return LockHeldError(
-                f"hosts were rebooted less than {self._ttl:g} s ago",
-                hint="a lock taken before that may not have expired yet; try again in a moment",
+                f"cannot acquire the cluster lock yet: hosts were rebooted less than {self._ttl:g} s ago",
+                hint="a lock that another run took before the reboot may not have expired yet; try again in a moment",
             )
         return LockHeldError("another controller is taking the cluster lock right now")
 

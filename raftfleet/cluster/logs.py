@@ -379,7 +379,9 @@ class NodeLogs:
                 source, target, offset=start, timeout=_FETCH, become=self._shell.become
             )
             if not target.is_file():
-                raise TaskError(f"{self._shell.host}: {source} did not arrive")
+                raise TaskError(
+                    f"{self._shell.host}: the log file {source} could not be copied to the controller"
+                )
             return target.read_bytes()
 
     def _keep(self, kept: PurePosixPath, content: bytes) -> str:

@@ -475,7 +475,7 @@ class NodeProcess:
             if "unmarked" in reply:
                 path = reply.last("unmarked")
                 raise NodeError(
-                    f"{self.name}: {path} on its host carries no {MARKER} file: nothing was wiped",
+                    f"{self.name}: {path} on its host carries no {MARKER} file, which marks directories that raftfleet created: nothing was wiped",
                     hint=f"if it belongs to the node, allow raftfleet to wipe it: touch {path}/{MARKER}",
                 )
             if "refused" in reply:

@@ -189,7 +189,7 @@ def _selector(value: object) -> str:
 
 def _first(nodes: Sequence[str], what: str) -> str:
     if not nodes:
-        raise TaskError(f"there is no {what}")
+        raise TaskError(f"the task cannot select a node: there is no {what}")
     return nodes[0]
 
 
@@ -199,7 +199,7 @@ def _group(view: RaftView, word: str) -> str:
     if group not in view.groups:
         close = nearest(group, view.groups)
         hint = f"did you mean {close}?" if close else f"groups: {', '.join(view.groups)}"
-        raise TaskError(f"no group is called {group!r}", hint=hint)
+        raise TaskError(f"no Raft group is called {group!r}", hint=hint)
     return group
 
 
@@ -207,5 +207,5 @@ def _leader(view: RaftView, word: str) -> str:
     group = _group(view, word)
     leader = view.leaders.get(group)
     if leader is None:
-        raise TaskError(f"{group} has no leader right now")
+        raise TaskError(f"the Raft group {group} has no leader right now")
     return leader

@@ -68,7 +68,7 @@ class Upgrades:
                 f"{', '.join(done)} already {'runs' if len(done) == 1 else 'run'} {new}",
                 hint=f"-e order={others} upgrades the others"
                 if others
-                else "-e same_version=true changes only settings",
+                else "-e same_version=true allows an upgrade that changes only settings",
             )
         self._wants_way_back = not one_way and {*names} >= {*cluster.names}
         self._check_way_back(versions, new)
@@ -129,7 +129,9 @@ class Upgrades:
                 if not reasons:
                     return
                 self._waits.raise_if_interrupted()
-            raise NodeError(f"the cluster does not accept nodes of {version}: {reasons}")
+            raise NodeError(
+                f"cannot roll back: the cluster does not accept nodes of {version}: {reasons}"
+            )
 
     def _refusals(self, version: str) -> Iterator[str]:
         cluster = self._cluster

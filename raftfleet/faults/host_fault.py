@@ -38,9 +38,7 @@ def missing_for_disk_fault(control: Control, plan: FaultPlan) -> str:
     for name, given in plan.variables.items():
         if not given["data"]:
             system = control.system.name
-            return (
-                f"{name}: the data directory is unknown. Set `data` in the description of {system}"
-            )
+            return f"{name}: the data directory is unknown. Set `data` in the YAML system description of {system}"
     return control.host_faults.missing_prerequisites(plan)
 
 

@@ -38,7 +38,7 @@ class LoseStore(HostFault):
             if not votes.elsewhere:
                 return f"{system.name} does not use a DCS or other coordinator to choose its leader"
             if votes.chosen_by is Chooser.STORE and not _store_port(control, target):
-                return f"the description of {system.name} does not define the DCS port `{_PORT}` in `beside`"
+                return f"the YAML system description of {system.name} does not define the DCS port `{_PORT}` in `beside`"
             if votes.chosen_by is Chooser.WATCHERS and not votes.hosts:
                 return (
                     f"the coordinators of {system.name} run on the same hosts as its nodes. "

@@ -109,7 +109,9 @@ class Watch:
         try:
             responses = self._rounds.get(timeout=timeout)
         except queue.Empty:
-            raise AccessError(f"its host sent no response for {timeout:.1f} s") from None
+            raise AccessError(
+                f"the node's host sent no query results for {timeout:.1f} s"
+            ) from None
         if isinstance(responses, str) or responses[0].error:
             raise AccessError(responses if isinstance(responses, str) else responses[0].error)
         return responses
@@ -241,7 +243,7 @@ class Dialogue:
         """Wait until the helper process has started, and return its stream."""
         if not self._begun.wait(max(0.0, until - time.monotonic())):
             raise UnsentError(
-                f"{self._transport.host} did not start the helper process that queries the node in time"
+                f"{self._transport.host} timed out while starting the helper process that queries the node"
             )
         if self._failure is not None:
             raise self._failure

@@ -36,13 +36,17 @@ class AnswerError(Exception):
 def request(host: str, method: str, path: str, headers: Mapping[str, str], body: bytes) -> bytes:
     """Serialize an HTTP request. Raise `AnswerError` if the path or a header would break it."""
     if _INVALID_IN_PATH.search(path):
-        raise AnswerError(f"a path cannot have spaces or control characters: {path!r}")
+        raise AnswerError(
+            f"invalid HTTP request: a path cannot have spaces or control characters: {path!r}"
+        )
     defaults = {"Host": host, "Accept-Encoding": "identity"}
     if body or method not in _WITHOUT_BODY:
         defaults["Content-Length"] = str(len(body))
     lines = [f"{name}: {value}" for name, value in {**defaults, **headers}.items()]
     if invalid := [line for line in lines if _INVALID_IN_HEADER.search(line)]:
-        raise AnswerError(f"a header cannot have several lines: {invalid[0].partition(':')[0]}")
+        raise AnswerError(
+            f"invalid HTTP request: a header cannot have several lines: {invalid[0].partition(':')[0]}"
+        )
     return "\r\n".join([f"{method} {path} HTTP/1.1", *lines, "", ""]).encode() + body
 
 

@@ -237,7 +237,9 @@ def request(question: Any) -> str:
     lines = [f"{question['method']} {question['path']} HTTP/1.1"]
     lines += [f"{name}: {value}" for name, value in given.items()]
     if re.search("[\x00-\x20\x7f]", question["path"]) or re.search("[\r\n]", "".join(lines)):
-        raise ValueError(f"{question['path']!r} or a header has a space or line end to be quoted")
+        raise ValueError(
+            f"invalid HTTP request: the path {question['path']!r} or a header contains an unescaped space or line break"
+        )
     return "\r\n".join([*lines, "", question["body"]])
 
 

@@ -134,9 +134,9 @@ def manager_of(node: Node) -> str:
     if wanted not in SUPERVISORS:
         close = nearest(wanted, SUPERVISORS)
         raise UsageError(
-            f"{node.name}: {MANAGER} is {' or '.join(SUPERVISORS)}, not {wanted!r}",
+            f"{node.name}: {MANAGER} must be {' or '.join(SUPERVISORS)}, not {wanted!r}",
             hint=f"did you mean {close}?"
             if close
-            else "leave it out: raftfleet's own waiter is used",
+            else "omit it to run the node without a service manager",
         )
     return wanted

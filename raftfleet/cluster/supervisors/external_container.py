@@ -74,7 +74,7 @@ class ExternalContainer(ExternalSupervisor):
         if engine and engine not in _ENGINES:
             close = nearest(engine, _ENGINES)
             raise UsageError(
-                f"{node.name}: {_ENGINE} is {' or '.join(_ENGINES)}, not {engine!r}",
+                f"{node.name}: {_ENGINE} must be {' or '.join(_ENGINES)}, not {engine!r}",
                 hint=f"did you mean {close}?" if close else "omit it to detect the engine",
             )
         self.root_commands = {

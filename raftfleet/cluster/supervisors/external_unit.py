@@ -98,7 +98,10 @@ def _targets_main_process(system: System, node: Node) -> bool:
         return False
     if not system.processes:
         hint = f"leave {PROCESS} out"
-        raise UsageError(f"{node.name}: a node of {system.name} has only one process", hint=hint)
+        raise UsageError(
+            f"{node.name}: a node of {system.name} has only one process, so {PROCESS} cannot select one",
+            hint=hint,
+        )
     first = system.processes[0]
     if wanted == first:
         return True

@@ -116,7 +116,9 @@ class Observer:
         self.sample()
         self._recorder.flush()
         if alive:
-            raise RuntimeError(f"observer threads do not end: {', '.join(alive)}")
+            raise RuntimeError(
+                f"the threads that poll the nodes did not stop in time: {', '.join(alive)}"
+            )
 
     def __enter__(self) -> Self:
         self.start()

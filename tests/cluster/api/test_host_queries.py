@@ -251,7 +251,7 @@ def test_what_would_be_another_request_is_not_sent(node: HostQueries, http_port:
         HttpQuery(http_port, "/a b"),
         HttpQuery(http_port, "/", headers=(("X-Word", "1\r\nX-Other: 2"),)),
     ):
-        with pytest.raises(AccessError, match="to be quoted"):
+        with pytest.raises(AccessError, match="unescaped space or line break"):
             node.ask(question, timeout=TIMEOUT)
 
 

@@ -54,7 +54,7 @@ def test_only_where_the_inventory_says_so() -> None:
 
 
 def test_another_manager_is_refused_with_the_nearest() -> None:
-    with pytest.raises(UsageError, match="is none or systemd, not 'sytemd'") as caught:
+    with pytest.raises(UsageError, match="must be none or systemd, not 'sytemd'") as caught:
         supervisor_of(FakeSystem(), managed("sytemd"), "c")
     assert caught.value.hint == "did you mean systemd?"
 
