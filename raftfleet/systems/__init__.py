@@ -92,7 +92,7 @@ def system_names(folders: Iterable[Path] = ()) -> tuple[str, ...]:
 def system_named(name: str, folders: Iterable[Path] = ()) -> System:
     """Return the adapter for the system with the given name.
 
-    A description ``systems/NAME.yml`` in any of ``folders`` takes precedence over a built-in
+    A YAML file ``systems/NAME.yml`` in any of ``folders`` takes precedence over a built-in
     system. Raises `UsageError` if the name is unknown or the adapter's package is broken.
     """
     folders = tuple(folders)
@@ -111,7 +111,7 @@ def system_named(name: str, folders: Iterable[Path] = ()) -> System:
 
 
 def system_described(given: object) -> System:
-    """Return an adapter for a description that is written inline in the inventory.
+    """Return an adapter for a YAML system description that is embedded in the inventory.
 
     Raises `SourceError` if the description is invalid.
     """
@@ -121,13 +121,19 @@ def system_described(given: object) -> System:
 
 
 def demo_variables(era: str) -> Mapping[str, str]:
-    """Return the inventory variables that make a host run a simulated node of the default system."""
+    """Return the inventory variables that make a host run the bundled simulator instead of a product.
+
+    ``era`` names the simulator's election timing preset, such as ``fast``.
+    """
     variables: Mapping[str, str] = import_module(f".{DEFAULT}", __name__).demo_variables(era)
     return variables
 
 
 def read_recording(folder: Path) -> Recording:
-    """Read a recorded drill of any system from a directory, or raise `UsageError`."""
+    """Load a drill that another tool recorded in a directory, for `raftfleet import`.
+
+    Raises `UsageError` if no adapter recognises the format.
+    """
     if not folder.is_dir():
         raise UsageError(
             f"directory {folder} does not exist", hint="give the directory of a recording"

@@ -72,7 +72,7 @@ class Needs(Record, frozen=True):
 
 
 class _HostFacts(Record, frozen=True):
-    """The output of the check script, as a list of values for each key."""
+    """The facts about a host that the preflight shell script printed, as a list of values per key."""
 
     values: dict[str, list[str]]
 
@@ -84,7 +84,11 @@ class _HostFacts(Record, frozen=True):
 
 
 def host_command(needs: Needs, program: PurePosixPath) -> Command:
-    """Return the read-only check command. ``program`` is the binary's path under the home."""
+    """Return a read-only shell command that prints a host's used ports, free disk space and tools.
+
+    It also inspects the node's directories. ``program`` is the binary's path, relative to the
+    node's installation directory.
+    """
     directories = " ".join(shlex.quote(str(path)) for path in needs.directories)
     script = (
         _SCRIPT.replace("@directories@", directories)
@@ -99,9 +103,10 @@ def host_command(needs: Needs, program: PurePosixPath) -> Command:
 def problems_of(
     needs: Needs, output: str, program: Artifact | None, *, running: bool
 ) -> list[Problem]:
-    """Return the problems in the output of `host_command`, most serious first.
+    """Return the reasons why a node cannot run on its host, most serious first.
 
-    ``program`` is the binary that will be installed, or None if the node will only be started.
+    ``output`` is the output of `host_command`. ``program`` is the binary that will be installed, or
+    None if the node will only be started.
     """
     facts = _read(output)
     if not facts.all("end"):

@@ -1,4 +1,4 @@
-"""Summarises a node's log as line counts per rule and message template, with time ranges.
+"""Summarises a node's log by counting similar lines and recording when they occurred.
 
 A leader can log over a thousand lines while a peer is down. The checks only need each kind of
 message, the node that logged it, its time range and its count.
@@ -65,10 +65,11 @@ def tally(
     *,
     t: float = 0.0,
 ) -> Iterator[LogTally]:
-    """Group one node's log lines by rule and template, and yield a count for each group.
+    """Group one node's similar log lines, and yield the count and time ranges of each group.
 
-    The lines may be in any order. ``nodes`` is used to resolve ids and addresses in messages to
-    node names.
+    Lines are similar if they match the same log rule and differ only in numbers, addresses or
+    quoted strings. The lines may be in any order. ``nodes`` is used to resolve ids and addresses in
+    messages to node names.
     """
     finder = _RuleFinder(rules, _names(nodes))
     counts: dict[tuple[str, ...], _Count] = {}
@@ -101,7 +102,10 @@ def _names(nodes: Sequence[NodeIdentity]) -> dict[str, str]:
 
 
 class _RuleFinder:
-    """Matches log lines to rules, and caches the candidate rules for each level and target."""
+    """Finds the first classification rule that matches a log line.
+
+    For speed, it caches which rules can apply to each log level and logger name (``target``).
+    """
 
     def __init__(self, rules: Sequence[LogRule], names: dict[str, str]) -> None:
         self._rules = [(rule, re.compile(rule.message)) for rule in rules]

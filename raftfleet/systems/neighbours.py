@@ -1,4 +1,4 @@
-"""Validates a cluster's nodes against each other.
+"""Checks that the addresses, ports and directories of a cluster's nodes are compatible.
 
 Each node must advertise an address that its peers can reach. Nodes on the same machine must not use
 the same ports or directories.
@@ -29,10 +29,11 @@ _MAX_PORT = 0xFFFF
 
 
 class Neighbour(Record, frozen=True):
-    """The ports and directories that a node uses, each paired with the setting that configures it.
+    """The ports and directories that a node uses, for detecting conflicts on a shared machine.
 
-    ``home_setting`` is the setting for the node's home directory. Unlike its other directories, the
-    home is allowed to contain the homes of other nodes.
+    Each is paired with the name of the setting that configures it. ``home_setting`` names the
+    setting for the node's installation directory. Unlike its other directories, that one is allowed
+    to contain the directories of other nodes.
     """
 
     node: Node
@@ -98,7 +99,10 @@ def _check_ports(first: Neighbour, second: Neighbour, neighbours: Sequence[Neigh
 
 
 def _offset_hint(neighbour: Neighbour, neighbours: Sequence[Neighbour]) -> str:
-    """Suggest the smallest round offset that avoids all ports of the machine's other nodes."""
+    """Return a hint that suggests a `raft_port_offset` which resolves a node's port conflicts.
+
+    It is the smallest multiple of 1000 that avoids the ports of the other nodes on its machine.
+    """
     machine = neighbour.node.identity.machine
     taken = {
         use

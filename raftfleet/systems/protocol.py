@@ -1,9 +1,9 @@
-"""The interface that an adapter implements: a small core and optional parts.
+"""The interface that an adapter implements so that raftfleet can test a product.
 
 An adapter derives from `System` and implements `ports` and `status`. That is enough for raftfleet
-to observe a cluster. Each optional part (`writes`, `store`, `logs` and so on) enables more actions
-and checks. An action or check that needs a missing part is skipped, or is reported as missing
-evidence with the name of the part.
+to observe a cluster. Optional components, called parts, are attributes of the adapter: `writes`,
+`store`, `logs` and so on. Each enables more actions and checks. An action or check that needs a
+missing part is skipped or is inconclusive, and the report names the part.
 
 docs/examples/my_etcd.py is a minimal adapter. `raftfleet.testing.system_contract` tests that an
 adapter conforms to this interface.
@@ -172,7 +172,7 @@ class Access(Protocol):
 
     @property
     def over_loopback(self) -> bool:
-        """Whether requests arrive at the node from its own host."""
+        """Whether the node sees requests as coming from its own host (the loopback interface)."""
         ...
 
     def request(
@@ -264,7 +264,7 @@ class Recording(Protocol):
 
 
 class System(Protocol):
-    """Base class for adapters. Implement `ports` and `status`, then add optional parts.
+    """Base class for adapters. Implement `ports` and `status`, then optional features.
 
     Methods that take an `Access` call a node's API, and must finish all their requests within
     ``timeout`` seconds. A single adapter instance serves all nodes and is called from several
@@ -297,7 +297,7 @@ class System(Protocol):
     begins: bool = False
     """Whether one node must bootstrap a fully stopped cluster before the rest start (`may_begin`)."""
     inapplicable: tuple[str, ...] = ()
-    """Parts that do not apply to the product. Checks that need these parts are omitted.
+    """Optional components that do not apply to the product. Checks that need them are omitted.
 
     For example, `listing` does not apply if nodes never list keys from a cache.
     """
@@ -309,17 +309,17 @@ class System(Protocol):
     discards: bool = False
     """Whether a node can roll back entries that it reported as applied, to follow a new leader."""
     why_lacking: Mapping[str, str] = MappingProxyType({})
-    """An explanation for each missing part, keyed by the part's name.
+    """An explanation for each optional component that is not implemented, by its name.
 
     The entry ``timing`` also explains how to configure the timing if `Timings.elections` returns
     None.
     """
     choosers: tuple[str, ...] = ()
-    """The systems that can act as this system's DCS. They may run on the same hosts."""
+    """The products that can elect this product's leader, such as etcd for Patroni."""
     uses_watchdog: bool = False
     """A node may open a kernel watchdog device when it becomes leader; see `watchdog_device`."""
     watchers_in: str = ""
-    """The inventory variable that lists the addresses of coordinators on other hosts."""
+    """The inventory variable that lists the addresses of external voters, such as Sentinels."""
 
     writes: Writes | None = None
     reads: Reads | None = None
@@ -372,10 +372,10 @@ class System(Protocol):
             self.writes.read(at, [UNUSED_KEY], timeout=max(0.001, until - time.monotonic()))
 
     def latest_status(self, at: Access, *, timeout: float) -> SeenStatus | None:
-        """Return the next status from `Access.latest`, for callers that poll continuously.
+        """Wait for and return the node's next status from a poller that runs on the node's host.
 
-        Returns None, the default, if the system does not poll on the host. The caller then uses
-        `status`. Raises `AccessError`.
+        Implement this with `Access.latest`. The default returns None, which makes the caller poll
+        `status` from the controller instead. Raises `AccessError`.
         """
         del at, timeout
         return None
@@ -399,8 +399,8 @@ class System(Protocol):
     def watchdog_device(self, config: Mapping[str, object]) -> str:
         """Return the watchdog device that a node opens as leader, or "" if it opens none.
 
-        ``config`` is the YAML file or directory that is the last argument of the node's command line.
-        It is empty if that cannot be read.
+        ``config`` is the node's parsed YAML configuration, from the file or directory that its
+        command line ends with. It is empty if that cannot be read.
         """
         del config
         return ""
@@ -437,10 +437,11 @@ class System(Protocol):
         return {}
 
     def chosen_on(self, at: Access, *, timeout: float) -> Mapping[str, Sequence[str]]:
-        """Return the addresses of the DCS members that a node uses, keyed by a name from `choosers`.
+        """Return the addresses of the external service that elects the leader, by its product name.
 
-        The default is empty, which means that the nodes elect their leader themselves. Raises
-        `AccessError`.
+        For example, a Patroni node returns the members of its etcd cluster under the key ``etcd``.
+        The key must be listed in `choosers`. The default is empty, which means that the nodes elect
+        their leader themselves. Raises `AccessError`.
         """
         del at, timeout
         return {}
@@ -467,7 +468,8 @@ class System(Protocol):
     def may_begin(self, at: Access, *, timeout: float) -> int | None:
         """Return a stopped node's replication position, or None if it cannot bootstrap the cluster.
 
-        The node with the highest position bootstraps the cluster. Raises `AccessError`.
+        When all nodes are stopped, the node with the highest position is started first. Raises
+        `AccessError`.
         """
         del at, timeout
         return None
@@ -478,17 +480,24 @@ class System(Protocol):
         return ""
 
     def may_lose(self, node: Node) -> MayLose | None:
-        """Return which acknowledged writes the node's configuration allows it to lose, or None."""
+        """Return which acknowledged writes a failover is allowed to lose, or None if it must keep all.
+
+        This depends on the node's configuration, for example on whether replication is
+        asynchronous.
+        """
         del node
         return None
 
     def may_forget(self, node: Node) -> MayLose | None:
-        """Return which acknowledged writes the node is allowed to lose in a power failure, or None."""
+        """Return which acknowledged writes a power failure is allowed to lose, or None if none.
+
+        This depends on the node's configuration, for example on whether writes are flushed to disk.
+        """
         del node
         return None
 
     def data_folder(self, node: Node) -> str:
-        """Return the node's data directory, as a path in the node's own view of the file system.
+        """Return the path of the node's data directory as the node sees it, such as in its container.
 
         Returns "" if the settings do not specify it. The default is the first of
         `Deploy.data_paths`.
@@ -513,7 +522,7 @@ class System(Protocol):
         return Votes()
 
     def logs_in(self, zone: tzinfo) -> Logs | None:
-        """Return the `logs` part for a host in the given time zone.
+        """Return the log parser (a `Logs`) to use for a host in the given time zone.
 
         Override this if the product logs local time without an offset. The default ignores the
         zone.
@@ -542,7 +551,7 @@ PARTS = ("writes", "store", "digests", "listing", "peers", "membership", "logs",
 
 
 def needed(part: Part | None, name: str, system: System) -> Part:
-    """Return an optional part of an adapter, or raise `TaskError` if it is not implemented."""
+    """Return an optional adapter component, such as `system.deploy`, or raise `TaskError` if None."""
     if part is None:
         raise TaskError(
             f"the adapter of {system.name} has no part {name}, which this task needs",
@@ -552,22 +561,22 @@ def needed(part: Part | None, name: str, system: System) -> Part:
 
 
 class Writes(Protocol):
-    """The adapter part that writes through any node and reads from one node's local data.
+    """An optional adapter component that writes through any node and reads a node's local data.
 
     ``kinds`` lists the supported kinds of write. A ``register`` is a key that is overwritten many
-    times. A ``create`` key is written once, and verified through the `store` part. ``log_keeps`` is
-    the number of entries by which a node can lag and still catch up without a snapshot, or None if
-    unknown.
+    times. A ``create`` key is written once, and later looked for with `Store.keys`. ``log_keeps``
+    is the number of entries by which a node can lag and still catch up without a snapshot, or None
+    if unknown.
     """
 
     kinds: tuple[str, ...]
     log_keeps: int | None
 
     def write(self, at: Access, kind: str, key: str, value: str, *, timeout: float) -> WriteOutcome:
-        """Set a register or create a key through this node. Never retry and never raise.
+        """Write a value to a key through this node. Implementations must not retry or raise.
 
         A follower may forward the write, or refuse it and name the leader. If no response arrives,
-        return `Unknown`, unless nothing was sent (`UnsentError`).
+        return `Unknown`. If nothing was sent (`UnsentError`), return `Refused`.
         """
         ...
 
@@ -576,7 +585,7 @@ class Writes(Protocol):
         ...
 
     def read(self, at: Access, keys: Sequence[str], *, timeout: float) -> Mapping[str, str | None]:
-        """Read registers from the node's local data, even if stale. A missing key maps to None.
+        """Read keys from the node's local data, even if stale. A missing key maps to None.
 
         Drills read several batches concurrently, so use one request per batch if possible. Most
         products forward reads to the leader unless a local read is requested (``serializable`` in
@@ -587,16 +596,16 @@ class Writes(Protocol):
 
 
 class Reads(Protocol):
-    """The adapter part for linearizable reads, for systems that guarantee them.
+    """An optional adapter component for linearizable reads, for systems that guarantee them.
 
-    Without this part, drills use `Writes.read` and expect to see only the writes that the node
+    Without it, drills use `Writes.read` and expect to see only the writes that the node
     reports as applied.
     """
 
     def latest(
         self, at: Access, keys: Sequence[str], *, timeout: float
     ) -> Mapping[str, str | None]:
-        """Read registers through this node with a linearizable read. A missing key maps to None.
+        """Read keys through this node with a linearizable read. A missing key maps to None.
 
         Raises `AccessError`, for example if the node cannot confirm that it is up to date.
         """
@@ -604,7 +613,7 @@ class Reads(Protocol):
 
 
 class Swaps(Protocol):
-    """The adapter part for atomic compare-and-swap, for systems that guarantee it.
+    """An optional adapter component for atomic compare-and-swap, for systems that guarantee it.
 
     If the adapter also implements `Reads`, drills check read results and `CasMismatch` outcomes
     too.
@@ -618,12 +627,15 @@ class Swaps(Protocol):
     def swap(
         self, at: Access, key: str, expected: str | None, value: str, *, timeout: float
     ) -> WriteOutcome | CasMismatch:
-        """Set a register if it has the ``expected`` value (None for a missing key). Never raise."""
+        """Atomically set a key if its value is ``expected``, where None means that the key is absent.
+
+        Return `CasMismatch` if it has another value. Implementations must not raise.
+        """
         ...
 
 
 class Locks(Protocol):
-    """The adapter part for lease-based exclusive locks, for systems that provide them.
+    """An optional adapter component for lease-based exclusive locks.
 
     ``holder`` is a number that uniquely identifies the client. The methods never raise.
     """
@@ -649,10 +661,13 @@ class Locks(Protocol):
 
 
 class Store(Protocol):
-    """The adapter part that lists the keys in one node's local data, to compare replicas."""
+    """An optional adapter component that lists the keys in a node's local data, to compare replicas."""
 
     def keys(self, at: Access, prefix: str, *, timeout: float) -> Sequence[str]:
-        """Return the node's ``create`` keys that start with ``prefix``. Raises `AccessError`."""
+        """Return the keys in the node's local data that start with ``prefix``.
+
+        Only keys written with the kind ``create`` have to be listed. Raises `AccessError`.
+        """
         ...
 
 
@@ -670,7 +685,7 @@ class StoreDigest:
 
 
 class Digests(Protocol):
-    """The adapter part that hashes a replica's entire data, including the application's keys."""
+    """An optional adapter component that hashes all of a replica's data, including application keys."""
 
     def reached(self, at: Access, *, timeout: float) -> int:
         """Return the latest revision that the node has applied. Raises `AccessError`."""
@@ -682,23 +697,30 @@ class Digests(Protocol):
 
 
 class Listing(Protocol):
-    """The adapter part that lists keys through a node's API, which may serve them from a cache."""
+    """An optional adapter component that lists keys as clients see them, possibly from a cache."""
 
     def keys(self, at: Access, prefix: str, *, timeout: float) -> Sequence[str]:
-        """Return the listed ``create`` keys that start with ``prefix``. Raises `AccessError`."""
+        """Return the keys starting with ``prefix`` that the node's API lists to clients.
+
+        Only keys written with the kind ``create`` have to be listed. Raises `AccessError`.
+        """
         ...
 
 
 class Peers(Protocol):
-    """The adapter part for a node list that the product keeps apart from Raft's membership."""
+    """An optional adapter component that reads the product's own list of cluster nodes.
+
+    It is for products that keep such a list, such as a broker registry, apart from Raft's
+    membership.
+    """
 
     def ids(self, at: Access, *, timeout: float) -> Sequence[str]:
-        """Return the ids of the nodes in this node's list. Raises `AccessError`."""
+        """Return the ids of the nodes that this node lists as cluster members. Raises `AccessError`."""
         ...
 
 
 class Membership(Protocol):
-    """The adapter part that requests Raft membership changes from the leader.
+    """An optional adapter component that requests Raft membership changes from the leader.
 
     A refused request is retried for a while. Success is confirmed through `status`, so these
     methods may raise `AccessError`, unlike those of `Writes`. Omit this part if nodes join the
@@ -719,7 +741,7 @@ class Membership(Protocol):
 
 
 class Logs(Protocol):
-    """The adapter part that locates and parses node logs, to detect starts, exits and errors.
+    """An optional adapter component that locates and parses logs, to detect starts, exits and errors.
 
     ``markers`` maps an event name to a substring of the log message that indicates the event.
     ``shutdown_requested`` and ``terminating`` are required: an exit is graceful only if both are
@@ -764,7 +786,7 @@ class ExitTimes:
 
 
 class Timings(Protocol):
-    """The adapter part that derives election and shutdown times from a node's configuration."""
+    """An optional adapter component that derives election and shutdown times from a node's settings."""
 
     def elections(self, node: Node) -> Timing | None:
         """Return the node's election timing, or None if it is unknown.
@@ -780,7 +802,7 @@ class Timings(Protocol):
 
 
 class Deploy(Protocol):
-    """The adapter part that defines how a node is installed, configured and started.
+    """An optional adapter component that defines how a node is installed, configured and started.
 
     The adapter only returns commands and file contents. raftfleet runs and uploads them.
     """
@@ -824,28 +846,31 @@ class Deploy(Protocol):
         ...
 
     def as_started(self, node: Node, environment: Mapping[str, str]) -> Node:
-        """Return the node with the settings that are in effect on its host.
+        """Return a copy of the node with the settings that its process was actually started with.
 
-        ``environment`` is the start environment found on the host, which may differ from the
-        inventory. The returned node is passed to `Timings`.
+        ``environment`` holds the environment variables found on the host, which may differ from the
+        inventory. The result is used to compute the expected election and shutdown times.
         """
         ...
 
     def directories(self, node: Node) -> Sequence[PurePosixPath]:
-        """Return the absolute directories to create and mark with `MARKER`, home first."""
+        """Return the absolute paths of the directories to create for the node, its install root first.
+
+        raftfleet puts a `.raftfleet` file into each, to record that it manages the directory.
+        """
         ...
 
     def data_paths(self, node: Node) -> Sequence[PurePosixPath]:
-        """Return the absolute paths of the node's data directories, which a wipe empties.
+        """Return the absolute paths of the directories to empty when the node's data is wiped.
 
-        A wipe only empties directories that contain `MARKER`, and keeps the marker.
+        A directory is emptied only if it contains the file `.raftfleet`, which is kept.
         """
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class RunningProcess:
-    """The process of an externally managed node, as read from its host.
+    """The process of a node that raftfleet did not deploy, as read from its host.
 
     ``arguments`` is the command line, starting with the binary. ``files`` maps the paths of its
     configuration files to their content. For a stopped node, both describe its next start.
@@ -859,9 +884,10 @@ class RunningProcess:
 
 
 class Discovery(Protocol):
-    """The adapter part that derives inventory variables from an externally managed node.
+    """An optional adapter component that derives inventory variables from a node's running process.
 
-    ``programs`` lists the names of the product's binaries, as they appear in /proc/PID/comm.
+    It is used for nodes that raftfleet did not deploy. ``programs`` lists the names of the
+    product's binaries, as they appear in /proc/PID/comm.
     """
 
     programs: tuple[str, ...]

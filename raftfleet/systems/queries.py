@@ -46,12 +46,14 @@ class TcpQuery:
 
 @dataclass(frozen=True, slots=True)
 class ProgramQuery:
-    """Text to send to the standard input of a long-running client program on the node's host.
+    """A query that is sent through a long-running client program, such as psql, on the node's host.
 
-    ``mark`` is sent after the text. It must make the program print the end marker (`MARK`) on a
-    line of its own. The response is the standard output up to that line, followed by the standard
-    error. ``user`` runs the program, and defaults to the SSH login user. ``login`` is sent once,
-    when the program starts.
+    The text is written to the program's standard input, followed by the command ``mark``. That
+    command must make the program print the string `MARK` on a line of its own, which ends the
+    response. The response is the standard output up to that line, followed by the standard error.
+
+    ``user`` runs the program, and defaults to the SSH login user. ``login`` is sent once, when the
+    program starts.
     """
 
     program: tuple[str, ...]

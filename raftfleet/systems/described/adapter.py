@@ -40,7 +40,7 @@ __all__ = ["Described"]
 
 
 class Described(System):
-    """An adapter built from a `Description`.
+    """An adapter for a product that is defined in a YAML system description instead of in Python.
 
     The cluster has a single replication group, named after the system. Node ids default to the
     inventory names.
@@ -90,7 +90,10 @@ class Described(System):
         return super().node_id(name, variables) or name
 
     def ports(self, node: Node) -> Sequence[Port]:
-        """Return the ports in the description's `ports` and `beside`."""
+        """Return the node's ports, including those of companion processes such as a Sentinel.
+
+        They come from `ports` and `beside` in the YAML system description.
+        """
         return ports_of(self.description, node)
 
     def check(self, nodes: Sequence[Node]) -> None:
@@ -108,12 +111,18 @@ class Described(System):
         self._secrets = tuple({secret for scope in settings for secret in secret_values(scope)})
 
     def may_lose(self, node: Node) -> MayLose | None:
-        """Evaluate `writes.may_lose` with the node's settings."""
+        """Return which acknowledged writes a failover is allowed to lose, or None if it must keep all.
+
+        The result comes from `writes.may_lose` in the YAML system description.
+        """
         writes = self.description.writes
         return self._allowed_loss(node, writes.may_lose if writes else None)
 
     def may_forget(self, node: Node) -> MayLose | None:
-        """Evaluate `writes.may_forget` with the node's settings."""
+        """Return which acknowledged writes a power failure is allowed to lose, or None if none.
+
+        The result comes from `writes.may_forget` in the YAML system description.
+        """
         writes = self.description.writes
         return self._allowed_loss(node, writes.may_forget if writes else None)
 
@@ -135,7 +144,7 @@ class Described(System):
         return MayLose(str(why), seconds_of(self.description, node, within))
 
     def votes(self, node: Node) -> Votes:
-        """Evaluate `votes` with the node's settings."""
+        """Return the node's election and write quorum rules, from the YAML description's `votes`."""
         part = self.description.votes
         return Votes(
             chosen_by=part.chosen_by,
@@ -147,12 +156,12 @@ class Described(System):
         )
 
     def watchdog_device(self, config: Mapping[str, object]) -> str:
-        """Evaluate `watchdog` of the description for a node's configuration."""
+        """Return the watchdog device that a leader with this configuration opens, or "" if none."""
         scope = Scope(({"config": config},))
         return str(scope.evaluate(self.description.watchdog, of_file=True) or "")
 
     def data_folder(self, node: Node) -> str:
-        """Render the description's `data` template with the node's settings."""
+        """Return the node's data directory, or "" if the YAML system description has no `data` key."""
         template = self.description.data
         directory = str(Scope((settings_of(self.description, node),)).template(template) or "")
         if directory and not directory.startswith("/"):
@@ -161,7 +170,11 @@ class Described(System):
         return directory.rstrip("/") or directory
 
     def _number(self, node: Node, key: str, expression: str) -> int | None:
-        """Evaluate an integer expression with a node's settings. Return None if it is empty."""
+        """Return the value of a Jinja expression from the YAML description as a non-negative integer.
+
+        Returns None if no expression is given. ``key`` names the setting in the error for a bad
+        value.
+        """
         if not expression:
             return None
         value = Scope((settings_of(self.description, node),)).evaluate(expression, of_file=True)
@@ -171,7 +184,11 @@ class Described(System):
         return value
 
     def _flag(self, node: Node, key: str, expression: str) -> bool | None:
-        """Evaluate a boolean expression with a node's settings; None if the expression is empty."""
+        """Return the value of a Jinja expression from the YAML description as a boolean.
+
+        Returns None if no expression is given. ``key`` names the setting in the error for a bad
+        value.
+        """
         if not expression:
             return None
         value = Scope((settings_of(self.description, node),)).evaluate(expression, of_file=True)
@@ -181,14 +198,21 @@ class Described(System):
         return value
 
     def may_begin(self, at: Access, *, timeout: float) -> int | None:
-        """Query a stopped node's position, as defined in `first_start`."""
+        """Return a stopped node's replication position, which decides which node bootstraps the cluster.
+
+        The query is defined under `first_start` in the YAML system description. Returns None if
+        that section is absent or the query yields no position.
+        """
         part = self.description.first_start
         if part is None:
             return None
         return self._client(at).send(part.ask, timeout=timeout).number(part.position)
 
     def begin_command(self, node: Node, service: str) -> str:
-        """Return the command of `first_start`."""
+        """Return the shell command that starts the first node of a fully stopped cluster.
+
+        It comes from `first_start` in the YAML system description, and is "" if that is absent.
+        """
         part = self.description.first_start
         if part is None:
             return ""
@@ -196,7 +220,11 @@ class Described(System):
         return str(scope.template(part.command))
 
     def check_allowed(self, at: Access, *, writes: bool, timeout: float) -> None:
-        """Test permissions with the status queries, a read and a write that has no effect."""
+        """Raise `AuthenticationError` if the node denies any request that a drill would send.
+
+        The status queries are sent. If ``writes`` is set, so are a read and a write that has no
+        effect.
+        """
         until, client, status = (
             time.monotonic() + timeout,
             self._client(at),
@@ -211,21 +239,25 @@ class Described(System):
                 client.check_allowed(ask, {"key": UNUSED_KEY}, timeout=left)
 
     def version(self, at: Access, *, timeout: float) -> str:
-        """Query the node's version, or return "" if the description has no `version`."""
+        """Return the node's product version, or "" if the YAML description has no `version` query."""
         part = self.description.version
         return self._client(at).send(part.ask, timeout=timeout).text(part.value) if part else ""
 
     def data_size(self, at: Access, *, timeout: float) -> int | None:
-        """Return the size that `digest.reached.size` reads, or None if the description has none."""
+        """Return the size of the node's data in bytes, or None if there is no query for it.
+
+        The size is defined by `digest.reached.size` in the YAML system description.
+        """
         part = self.description.digest
         if part is None or not part.size:
             return None
         return self._client(at).send(part.reached.ask, timeout=timeout).number(part.size)
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
-        """Query the node's settings, as defined in `settings`.
+        """Query a running node for its configuration, and return it as inventory variables.
 
-        Only the main query has to succeed. Variables that depend on a failed `also` query are
+        The queries are defined under `settings` in the YAML system description. Only the main query
+        has to succeed. If an additional query (`also`) fails, the variables that depend on it are
         omitted.
         """
         part = self.description.settings
@@ -245,7 +277,11 @@ class Described(System):
         return {name: value for name, value in values.items() if value is not None}
 
     def chosen_on(self, at: Access, *, timeout: float) -> Mapping[str, Sequence[str]]:
-        """Query the addresses of the node's coordinators, as defined in `votes.store`."""
+        """Return the addresses of the external service that elects the leader, by its product name.
+
+        An example is the etcd cluster that Patroni uses. The query is defined under `votes.store`
+        in the YAML system description.
+        """
         part = self.description.votes.store
         if part is None:
             return {}
@@ -254,24 +290,31 @@ class Described(System):
         return {name: tuple(map(str, hosts)) for name, hosts in values.items() if hosts}
 
     def clean_up(self, at: Access, *, timeout: float) -> WriteOutcome:
-        """Run `writes.clean_up`, if the description defines it."""
+        """Remove helper objects of the test writes, such as a table, with the `writes.clean_up` query.
+
+        Does nothing if the YAML system description has no such query.
+        """
         if isinstance(self.writes, DescribedWrites):
             return self.writes.clean_up(at, timeout=timeout)
         return Ack()
 
     def logs_in(self, zone: tzinfo) -> DescribedLogs | None:
-        """Return a log parser for a host in ``zone``, which applies if the description has `zone: host`."""
+        """Return a log parser for a host in the time zone ``zone``, or None if logs are not described.
+
+        ``zone`` is used only if the YAML description says that timestamps are in local time (`zone:
+        host`).
+        """
         part = self.description.logs
         return DescribedLogs(self.description, part, zone) if part else None
 
     def redact(self, text: bytes) -> bytes:
-        """Mask the values of variables whose names mark them as secrets."""
+        """Replace the values of secret inventory variables, such as passwords, in a log or file."""
         for secret in self._secrets:
             text = text.replace(secret.encode(), HIDDEN.encode())
         return text
 
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
-        """Send the status queries once and return the node's local view."""
+        """Query the node once, and return the role, leader and log position that it reports."""
         until, view = time.monotonic() + timeout, self._view(at)
         first, *extra_queries = view.queries
         responses = [at.ask(first, timeout=timeout)]
@@ -283,7 +326,7 @@ class Described(System):
         return {self.name: view.parse_responses(responses)}
 
     def latest_status(self, at: Access, *, timeout: float) -> SeenStatus | None:
-        """Return the next status from the continuous polling on the node's host."""
+        """Wait for and return the node's next status from the poller that runs on its host."""
         view = self._view(at)
         responses = at.latest(view.queries, timeout=timeout)
         asked, answered = (
@@ -316,7 +359,10 @@ class Described(System):
 
 
 def _unreported(status: StatusPart) -> Iterator[str]:
-    """Yield the status fields that the description omits, named as in `checks.evidence.NEEDS`."""
+    """Yield the kinds of status data, such as "terms", that the YAML description cannot provide.
+
+    Checks that need such data are omitted. The names are those of `checks.evidence.NEEDS`.
+    """
     if status.takes_writes:
         yield "leaders"
     if not status.term:

@@ -1,4 +1,4 @@
-"""Renders a description's queries for one node, and evaluates expressions over the responses."""
+"""Sends the queries of a YAML system description to a node, and evaluates the responses."""
 
 from __future__ import annotations
 
@@ -46,7 +46,10 @@ _ONLY_VALUE: Final = ("{{ value }}", "{{value}}")
 
 
 class UnexpectedResponseError(AccessError):
-    """An expression could not be evaluated on a response. ``why`` has its location in the file."""
+    """A node's response did not fit a Jinja expression in the YAML system description.
+
+    ``why`` is the templating error, which includes the expression's file and line.
+    """
 
     def __init__(self, why: TemplatingError) -> None:
         place = f" ({why.mark.file}:{why.mark.line})" if why.mark else ""
@@ -55,7 +58,7 @@ class UnexpectedResponseError(AccessError):
 
 
 class Expressions:
-    """Evaluates expressions over responses and a node's variables.
+    """Evaluates a YAML description's Jinja expressions against a node's response and variables.
 
     An expression that fails for any reason other than an undefined value raises
     `UnexpectedResponseError`.
@@ -128,7 +131,7 @@ def number_of(value: Any) -> int | None:
 
 
 class NodeClient:
-    """Builds and sends a description's queries for one node, using that node's variables."""
+    """Sends the queries of a YAML system description to one node, filling in its variables."""
 
     def __init__(self, description: Description, at: Access) -> None:
         self.at = at
@@ -136,7 +139,7 @@ class NodeClient:
         self._ports = {port.name: port.number for port in ports_of(description, at.node)}
 
     def query(self, ask: Ask, values: Values | None = None) -> Query:
-        """Render a query, with ``values`` quoted as its connection method requires."""
+        """Return the query to send for the template ``ask``, with ``values`` quoted and inserted."""
         values, way = values or {}, ask.way
         if way.kind == "http":
             return self._request(ask, values)
@@ -198,7 +201,10 @@ class NodeClient:
         response: Response,
         more: Mapping[str, Any] | None = None,
     ) -> Expressions:
-        """Return an evaluator for expressions over a response. ``more`` holds additional variables."""
+        """Return an object that evaluates Jinja expressions against a node's response.
+
+        The expressions can also use the node's variables and those in ``more``.
+        """
         return Expressions((response_variables(ask, response), more or {}, self._variables))
 
     def check_allowed(self, ask: Ask, values: Values | None = None, *, timeout: float) -> None:
@@ -226,7 +232,10 @@ class NodeClient:
         return AuthenticationError(f"{self.at.node.name}: access denied: {excerpt}", hint=hint)
 
     def send(self, ask: Ask, values: Values | None = None, *, timeout: float) -> Expressions:
-        """Send a query and return an evaluator for its response. Raises `AccessError`."""
+        """Send a query, and return an object that evaluates Jinja expressions against the response.
+
+        Raises `AccessError` if the node does not respond.
+        """
         response = self.at.ask(self.query(ask, values), timeout=timeout)
         return self.evaluator(ask, response, values)
 
@@ -243,5 +252,5 @@ def _quoted(values: Values, quote: Callable[[str], str]) -> Values:
 
 
 def response_variables(ask: Ask, response: Response) -> ResponseVariables:
-    """Return the variables through which expressions access a response."""
+    """Return a node's response as the Jinja variables `answer`, `json`, `status` and `fields`."""
     return ResponseVariables(response, exact=ask.way.kind == "http")

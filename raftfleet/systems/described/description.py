@@ -1,6 +1,6 @@
-"""The data model of a system description.
+"""The parsed form of a YAML system description, which defines how raftfleet talks to a product.
 
-Most strings are templates or expressions, and carry their location in the YAML file.
+Most strings are Jinja templates or expressions, and carry their location in the YAML file.
 """
 
 from __future__ import annotations
@@ -54,12 +54,18 @@ def prefix_of(name: str) -> str:
 
 
 class Way(Record, frozen=True):
-    """A connection method from a description's `ways`. ``kind`` is program, http or tcp.
+    """A method of sending queries to a node: through a client program, over HTTP or over TCP.
 
-    ``port`` is the name of a port. ``quotes`` selects how values are quoted in queries. ``login``
-    is sent first to every new connection or client program. ``greeting`` matches the end of the
-    banner that precedes the TLS handshake. ``denied`` maps patterns for responses that deny access
-    to hints. ``hosts`` names a variable with the addresses to query instead of the node.
+    It is an entry under `ways` in a YAML system description.
+
+    Attributes:
+        kind: ``program``, ``http`` or ``tcp``.
+        port: The name of the node's port to connect to.
+        quotes: The style in which values are quoted in queries, such as ``sql``.
+        login: Text that is sent first to every new connection or client program.
+        greeting: A pattern for the end of the banner that precedes the TLS handshake.
+        denied: Maps each pattern for an "access denied" response to a hint for the user.
+        hosts: The name of a variable with addresses to query instead of the node.
     """
 
     name: str
@@ -77,9 +83,10 @@ class Way(Record, frozen=True):
 
 
 class Ask(Record, frozen=True):
-    """A query template. ``text`` is the text to send, or the path of an HTTP request.
+    """A template for a query to a node, as written under `ask` in a YAML system description.
 
-    If ``body`` is a mapping, it is sent as JSON.
+    ``text`` is the text to send, or the path of an HTTP request. If ``body`` is a mapping, it is
+    sent as JSON.
     """
 
     way: Way
@@ -90,7 +97,11 @@ class Ask(Record, frozen=True):
 
 
 class SettingsPart(Record, frozen=True):
-    """The `settings` section: queries, and an expression for each variable that they provide."""
+    """How to read a running node's configuration: the `settings` section of a YAML description.
+
+    ``ask`` is the main query, and ``also`` holds additional queries. ``variables`` maps each
+    inventory variable to the expression that extracts its value from the responses.
+    """
 
     ask: Ask
     also: Mapping[str, Ask]
@@ -98,7 +109,11 @@ class SettingsPart(Record, frozen=True):
 
 
 class StatusPart(Record, frozen=True):
-    """The `status` section: queries, and expressions for a node's state. Omitted ones are ""."""
+    """How to read a node's role, term and log position: the `status` section of a YAML description.
+
+    ``ask`` is the main query, and ``also`` holds additional queries. The other fields hold Jinja
+    expressions over the responses, and are empty if the description omits them.
+    """
 
     ask: Ask
     also: Mapping[str, Ask]
@@ -129,7 +144,7 @@ class StatusPart(Record, frozen=True):
 
 
 class WritePart(Record, frozen=True):
-    """A write query, with the expressions that classify its response."""
+    """A write query, with expressions that decide whether the node acknowledged or refused it."""
 
     ask: Ask
     acknowledged: str
@@ -148,11 +163,13 @@ class ReadPart(Record, frozen=True):
 
 
 class DigestPart(Record, frozen=True):
-    """The `digest` section: how to read a node's latest revision and a digest of its data.
+    """How to hash a node's data to compare replicas: the `digest` section of a YAML description.
 
-    ``reached`` reads the revision and ``digest`` reads the digest. ``since`` is an expression over
-    the digest response, for the start of the node's retained history. ``size`` is an expression
-    over the response to ``reached``, for the number of bytes that a digest has to hash.
+    Attributes:
+        reached: The query for the node's latest revision.
+        digest: The query for the hash of the node's data.
+        since: An expression that extracts the oldest retained revision from the hash response.
+        size: An expression that extracts the data size in bytes from the revision response.
     """
 
     reached: ReadPart
@@ -184,10 +201,11 @@ class WritesPart(Record, frozen=True):
 
 
 class MayLosePart(Record, frozen=True):
-    """The acknowledged writes that the configuration allows a failover or power failure to lose.
+    """Which acknowledged writes a product is allowed to lose in a failover or power failure.
 
-    ``why`` is an expression for the reason, and evaluates to empty or none if no loss is allowed.
-    ``within`` restricts the loss to writes that were acknowledged within that time of the failure.
+    ``why`` is an expression for the reason, such as asynchronous replication. It evaluates to empty
+    or none if no loss is allowed. ``within`` restricts the loss to writes that were acknowledged
+    within that time of the failure.
     """
 
     why: str
@@ -212,7 +230,7 @@ class LogsPart(Record, frozen=True):
 
 
 class Seconds(Record, frozen=True):
-    """A template that evaluates to a duration in seconds. ``name`` is its key in the description."""
+    """A Jinja template that evaluates to a number of seconds. ``name`` is its key in the YAML file."""
 
     name: str
     template: str
@@ -220,14 +238,18 @@ class Seconds(Record, frozen=True):
 
 
 class TimingPart(Record, frozen=True):
-    """The `failover` and `stop` sections: the expected times for failovers and shutdowns.
+    """How long failovers and shutdowns should take: `failover` and `stop` in a YAML description.
 
-    ``failover`` is the expected range after the leader exits, and ``silent`` the range after it
-    becomes unresponsive. ``again`` is the time that each additional election attempt adds.
-    ``store`` is the part of both ranges that allows for an election in the DCS. ``hands_over`` is
-    true if a stopping leader transfers leadership first. ``shares_terms`` is an expression for
-    whether terms also count other clusters' elections. ``exit_status`` is the status of a graceful
-    exit.
+    Attributes:
+        failover: The minimum and maximum time to elect a new leader after the old leader exits.
+        silent: The same range for a leader that stops responding without exiting.
+        again: The time that each additional election attempt adds.
+        store: The time within both ranges that is allowed for an election in the external
+            service that chooses the leader, such as Patroni's etcd.
+        hands_over: Whether a leader that is being stopped transfers leadership first.
+        shares_terms: An expression for whether other clusters' elections also increase the term.
+        exits_within: The time limit for a graceful exit.
+        exit_status: The process's exit status after a graceful exit.
     """
 
     failover: tuple[Seconds, Seconds] | None = None
@@ -241,16 +263,22 @@ class TimingPart(Record, frozen=True):
 
 
 class StorePart(Record, frozen=True):
-    """The `votes.store` section: a query, and expressions for coordinator addresses by system name."""
+    """How to find the external service that elects the leader: `votes.store` in a YAML description.
+
+    ``ask`` is the query to send to a node. ``systems`` maps each possible product, such as etcd, to
+    an expression that extracts its addresses from the response.
+    """
 
     ask: Ask
     systems: Mapping[str, str]
 
 
 class VotesPart(Record, frozen=True):
-    """The `votes` section: how the leader is elected, with expressions for the fields of `Votes`.
+    """Who elects the leader and which quorum a write needs: `votes` in a YAML description.
 
-    Omitted expressions are "". ``hosts`` is the name of a variable.
+    ``replicas``, ``max_lag`` and ``failsafe`` are expressions for the fields of `Votes` with the
+    same names, or "" if omitted. ``hosts`` names the inventory variable that lists the addresses of
+    external voters, such as Sentinels.
     """
 
     chosen_by: Chooser = Chooser.NODES
@@ -263,9 +291,9 @@ class VotesPart(Record, frozen=True):
 
 
 class FirstStartPart(Record, frozen=True):
-    """The `first_start` section: how to bootstrap a fully stopped cluster.
+    """How to bootstrap a fully stopped cluster: the `first_start` section of a YAML description.
 
-    The node with the highest ``position`` is started first, with ``command``.
+    The node with the highest replication ``position`` is started first, with ``command``.
     """
 
     ask: Ask
@@ -274,12 +302,16 @@ class FirstStartPart(Record, frozen=True):
 
 
 class Description(Record, frozen=True):
-    """A validated system description. docs/any-system.md documents its keys.
+    """A validated YAML system description. docs/any-system.md documents its keys.
 
-    ``variables`` holds the inventory variables with their defaults. ``beside`` holds the ports of
-    companion processes. ``processes`` lists the node's processes that can outlive each other.
-    ``stop_signal`` requests a graceful exit. ``data`` is a template for the data directory, or "".
-    ``lacks`` gives the reason for each missing part. ``version`` reads the product's version.
+    Attributes:
+        variables: The product's inventory variables, with their defaults.
+        beside: The ports of companion processes on the node's host, such as a Sentinel.
+        processes: The binaries of a node that consists of several independent processes.
+        stop_signal: The signal that stops a node gracefully.
+        data: A template for the data directory, or "".
+        lacks: The explanation for each unsupported feature, such as ``membership``.
+        version: The query for the product's version.
     """
 
     name: str

@@ -1,4 +1,4 @@
-"""Reads digests of a replica's entire data, as defined in a description's `digest` section."""
+"""Reads a hash of a replica's data, using the `digest` queries of a YAML system description."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ __all__ = ["DescribedDigests"]
 
 
 class DescribedDigests:
-    """The `digests` part of a described system. A node that reports no revision is not compared."""
+    """Reads a hash of each replica's data, using the `digest` queries of a YAML system description.
+
+    A node that reports no revision is left out of the comparison of the hashes.
+    """
 
     def __init__(self, part: DigestPart, client_for: Callable[[Access], NodeClient]) -> None:
         self._part = part

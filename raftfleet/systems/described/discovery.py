@@ -1,4 +1,4 @@
-"""Finds the nodes of a described system by the names of their executables."""
+"""Lets `raftfleet init` find a YAML-described product's nodes by the names of their binaries."""
 
 from __future__ import annotations
 
@@ -13,17 +13,20 @@ __all__ = ["DescribedDiscovery"]
 
 
 class DescribedDiscovery:
-    """The `discovery` part of a described system. It identifies processes but reads no settings."""
+    """Provides the binary names by which `raftfleet init` finds a YAML-described product's nodes.
+
+    It reads no settings from their processes.
+    """
 
     def __init__(self, programs: tuple[str, ...]) -> None:
         self.programs = programs
 
     def config_files(self, process: RunningProcess) -> Sequence[str]:
-        """Return no files, because descriptions do not parse configuration files."""
+        """Return no paths, because a YAML system description cannot parse configuration files."""
         del process
         return ()
 
     def variables(self, process: RunningProcess) -> Mapping[str, object]:
-        """Return no variables, because the description provides defaults."""
+        """Return no variables, because a YAML system description derives none from a node's process."""
         del process
         return {}

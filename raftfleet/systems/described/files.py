@@ -1,4 +1,4 @@
-"""Loads descriptions from `systems/NAME.yml` in a user's directories or in raftfleet itself."""
+"""Loads YAML system descriptions (`systems/NAME.yml`), both the user's and the built-in ones."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _FOLDER = "systems"
 
 
 def described_file(name: str, folders: Iterable[Path]) -> Described | None:
-    """Load a system from a user's description file, or return None if there is no such file.
+    """Return the adapter defined by `systems/NAME.yml` under ``folders``, or None if none exists.
 
     Raises `SourceError` if the file is invalid.
     """
@@ -29,12 +29,12 @@ def described_file(name: str, folders: Iterable[Path]) -> Described | None:
 
 
 def shipped_file(name: str) -> Described | None:
-    """Load a system from a built-in description file, or return None if there is no such file."""
+    """Return the adapter defined by the built-in `config/systems/NAME.yml`, or None if none exists."""
     return _read(name, _shipped())
 
 
 def described_names(folders: Iterable[Path]) -> set[str]:
-    """Return the names of all described systems."""
+    """Return the names of all systems defined in YAML files, whether built in or under ``folders``."""
     places = [*(folder / _FOLDER for folder in folders), *_shipped()]
     return {path.stem for place in places for path in place.glob("*.yml")}
 

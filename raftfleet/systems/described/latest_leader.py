@@ -22,7 +22,11 @@ class LatestLeader:
         self._terms: dict[str, int] = {}
 
     def leads(self, node: str, term: int | None) -> int:
-        """Record that a node is leader, and return its term. If ``term`` is None, assign a number."""
+        """Record that a node reports itself as leader, and return its term.
+
+        If the product has no terms (``term`` is None), a new leader gets the next sequence number
+        instead.
+        """
         with self._lock:
             if term is None:
                 term = self._terms.get(node, self._term + 1)
@@ -32,7 +36,7 @@ class LatestLeader:
             return term
 
     def follows(self, node: str, leader: str) -> int | None:
-        """Record that a node is not leader, and return the term of ``leader``, or None if unknown."""
+        """Record that a node follows ``leader``, and return that leader's term, or None if unknown."""
         with self._lock:
             if self._terms.pop(node, None) is not None and node == self.leader and self._terms:
                 # A node with an earlier term may have regained leadership.

@@ -1,4 +1,4 @@
-"""Locates, parses and classifies logs, as defined in a description's `logs` section."""
+"""Locates, parses and classifies logs, as defined under `logs` in a YAML system description."""
 
 from __future__ import annotations
 
@@ -43,7 +43,10 @@ _COMMON_LEVELS: Final[Mapping[str, str]] = MappingProxyType(
 
 
 class DescribedLogs:
-    """The `logs` part of a described system. ``local`` is the host's time zone."""
+    """Locates and parses a node's logs, as defined under `logs` in a YAML system description.
+
+    ``local`` is the host's time zone, which is used if the timestamps are in local time.
+    """
 
     def __init__(self, description: Description, part: LogsPart, local: tzinfo = UTC) -> None:
         self._zone = part.zone or local
@@ -53,20 +56,23 @@ class DescribedLogs:
         self.markers: Mapping[str, str] = part.markers
 
     def files(self, node: Node) -> Sequence[str]:
-        """Return the paths in `logs.files`, where `output` stands for the process's output."""
+        """Return the paths of the node's log files. `OUTPUT` stands for its stdout and stderr."""
         scope = Scope((settings_of(self._description, node),))
         named = (str(scope.template(template)) for template in self._part.files)
         return tuple(dict.fromkeys(OUTPUT if name == OUTPUT_WORD else name for name in named))
 
     def rules(self) -> Sequence[LogRule]:
-        """Return rules for the patterns in `logs.problems` and `logs.harmless`."""
+        """Return the rules that classify log lines as problems or as harmless.
+
+        They come from `logs.problems` and `logs.harmless` in the YAML system description.
+        """
         return (
             *_numbered_rules("problem", LogVerdict.PROBLEM, self._part.problems),
             *_numbered_rules("harmless", LogVerdict.BENIGN, self._part.harmless),
         )
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
-        """Return a record for each line that matches `logs.line`, and skip all other lines."""
+        """Return (Unix time, level, target, message) for each line that matches the `logs.line` pattern."""
         return list(self._records(text.decode("utf-8", "replace")))
 
     def _records(self, text: str) -> Iterator[tuple[float, str, str, str]]:

@@ -1,4 +1,4 @@
-"""Parses and validates a system description, without contacting any host."""
+"""Parses and validates a YAML system description, without contacting any host."""
 
 from __future__ import annotations
 
@@ -135,9 +135,10 @@ _NAME: Final = re.compile(r"[a-z][a-z0-9_-]*")
 
 
 def read_description(given: Any, name: str = "") -> Description:
-    """Validate a description that was loaded from YAML. ``name`` is the stem of its file, if any.
+    """Validate a system description that was loaded from YAML, and return it as a `Description`.
 
-    Raises `SourceError` with the location of the first mistake.
+    ``name`` is the file name without `.yml`, or "" for a description in the inventory. Raises
+    `SourceError` with the location of the first mistake.
     """
     return _Reader(Section(given, "", _KEYS, mark_of(given)), name).description()
 
@@ -266,14 +267,14 @@ class _Reader:
         return replace(way, login=section.template("login", self._known))
 
     def _denied(self, way: Section) -> dict[str, str]:
-        """Read `denied`, which maps patterns for responses that deny access to hints."""
+        """Parse the `denied` key, which maps regular expressions for "access denied" responses to hints."""
         denied = way.names("denied")
         for pattern in denied:
             check_pattern(pattern, denied.where, denied.given.key_mark(pattern))
         return {pattern: denied.template(pattern, self._known) for pattern in denied}
 
     def _ask(self, section: Section, key: str = "ask", values: Collection[str] = ()) -> Ask:
-        """Read a query. ``values`` names the placeholders that it is allowed to use."""
+        """Parse the query template under ``key``. ``values`` names extra variables that it can use."""
         section.need(key)
         if not self._ways:
             raise section.error(key, "needs a connection method, but the description has no ways")
@@ -448,7 +449,11 @@ class _Reader:
     def _change(
         self, writes: Section, key: str, values: Collection[str], more: Collection[str] = ()
     ) -> WritePart:
-        """Read a write operation. Its query must use the placeholders ``values`` and may use ``more``."""
+        """Parse the definition of a write operation, such as `writes.write` or `writes.remove`.
+
+        Its query template must use every variable in ``values``, and can also use those in
+        ``more``.
+        """
         section = writes.section(key, ("ask", *_CHANGE))
         section.need("acknowledged")
         names = (*self._known, *ANSWER, *values, *more)

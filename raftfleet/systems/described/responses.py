@@ -1,4 +1,4 @@
-"""Exposes a response to expressions as text, as parsed JSON and as key-value fields."""
+"""Makes a node's response available to Jinja expressions as text, JSON and key-value fields."""
 
 from __future__ import annotations
 
@@ -23,10 +23,11 @@ _SHOWN: Final = 60
 
 
 class ResponseVariables(Mapping[str, Any]):
-    """A response as the variables ``answer``, ``json``, ``status`` and ``fields``.
+    """A node's response, as the Jinja variables that a YAML system description can use.
 
-    Unless ``exact`` is set, the final line ending is removed, because client programs and text
-    protocols use it only as a terminator.
+    ``answer`` is the text, ``json`` the parsed JSON, ``status`` the HTTP status, and ``fields`` a
+    mapping of its "key: value" lines. Unless ``exact`` is set, the final line ending is removed,
+    because client programs and text protocols use it only as a terminator.
     """
 
     def __init__(self, response: Response, *, exact: bool) -> None:

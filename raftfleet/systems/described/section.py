@@ -1,4 +1,4 @@
-"""Typed access to the YAML mappings of a description, with errors that point to the line."""
+"""Reads typed values from a YAML system description, with errors that give the file and line."""
 
 from __future__ import annotations
 
@@ -51,11 +51,11 @@ class Section:
         return iter(map(str, self.given))
 
     def at(self, key: str) -> Mark | None:
-        """Return the source location of a key's value."""
+        """Return the file and line of a key's value."""
         return self.given.value_mark(key)
 
     def error(self, key: str, problem: str, hint: str | None = None) -> SourceError:
-        """Return an error that points to a key's value."""
+        """Return a `SourceError` that reports a ``problem`` with a key, at the line of its value."""
         return SourceError(f"{self.name_of(key)} {problem}", self.at(key), hint=hint)
 
     def name_of(self, key: str) -> str:

@@ -1,4 +1,4 @@
-"""Computes a node's variables from the inventory and the description's defaults."""
+"""Computes a node's variables from the inventory and the defaults in a YAML system description."""
 
 from __future__ import annotations
 
@@ -24,10 +24,11 @@ _HIGHEST_PORT: Final = 0xFFFF
 
 
 def settings_of(description: Description, node: Node) -> dict[str, Any]:
-    """Return a node's values for the description's variables, plus its name and addresses.
+    """Return the variables that the templates of a YAML system description can use for a node.
 
-    Raises `UsageError` if the inventory sets a variable with the system's prefix that the
-    description does not define.
+    They are the product's variables (from the inventory, or else their defaults), and the node's
+    name and addresses. Raises `UsageError` if the inventory sets a variable with the product's
+    prefix that the description does not define.
     """
     defaults, given = description.variables, node.variables
     prefix = prefix_of(description.name)
@@ -66,7 +67,10 @@ def _coerce(default: object, value: object) -> object:
 
 
 def hosts_in(variable: str, settings: Mapping[str, Any]) -> tuple[str, ...]:
-    """Return the addresses in a variable. Raises `UsageError` unless it is a list of strings."""
+    """Return the list of host addresses in the inventory variable named ``variable``.
+
+    Raises `UsageError` unless its value is a list of strings.
+    """
     value = settings[variable] if variable else []
     if not isinstance(value, list) or not all(
         isinstance(address, str) and address for address in value

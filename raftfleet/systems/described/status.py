@@ -1,4 +1,4 @@
-"""Converts the responses to a description's status queries into a node's local view."""
+"""Extracts a node's role, term and log position from its responses to YAML-defined queries."""
 
 from __future__ import annotations
 
@@ -89,7 +89,10 @@ class StatusView:
         return (self._ids("voters", result.value(self._part.voters)),)
 
     def _ids(self, key: str, value: object) -> tuple[str, ...]:
-        """Resolve the list of nodes that the expression `status.<key>` returned to node ids."""
+        """Convert a list of node names or addresses, extracted from a status response, to node ids.
+
+        ``key`` is the key under `status` that produced the list, and is used in the error message.
+        """
         if not isinstance(value, list):
             raise AccessError(f"status.{key} evaluates to {value!r}, not a list of nodes")
         return tuple(sorted({self._members.find(str(node)) for node in value}))

@@ -1,4 +1,4 @@
-"""Evaluates the expected failover and shutdown times in a description."""
+"""Computes how long failovers and shutdowns should take, from a YAML system description."""
 
 from __future__ import annotations
 
@@ -22,14 +22,17 @@ _DEFAULT_EXIT_LIMIT: Final = 30.0
 
 
 class DescribedTimings:
-    """The `timing` part of a described system."""
+    """Computes how long failovers and shutdowns should take, from a YAML system description."""
 
     def __init__(self, description: Description, part: TimingPart) -> None:
         self._description = description
         self._part = part
 
     def elections(self, node: Node) -> Timing | None:
-        """Evaluate the `failover` section with the node's settings, or return None if it is absent."""
+        """Return how long a failover should take with the node's settings, or None if that is unknown.
+
+        The times come from the `failover` section of the YAML system description.
+        """
         part = self._part
         if part.failover is None:
             return None
@@ -55,7 +58,7 @@ class DescribedTimings:
         return bool(expression and scope.evaluate(expression, of_file=True))
 
     def exits(self, node: Node) -> ExitTimes:
-        """Evaluate the `stop` section with the node's settings."""
+        """Return the time limit and expected exit status for the node's graceful shutdown."""
         within = self._part.exits_within
         bound = self._seconds(node, within) if within else _DEFAULT_EXIT_LIMIT
         return ExitTimes(bound, watchdog=None, status=self._part.exit_status)
@@ -72,7 +75,10 @@ class DescribedTimings:
 
 
 def seconds_of(description: Description, node: Node, given: Seconds) -> float:
-    """Evaluate a duration with a node's settings. Raises `UsageError` unless it is a number >= 0."""
+    """Render a duration template with a node's variables, and return the number of seconds.
+
+    Raises `UsageError` unless the result is a non-negative number.
+    """
     value = Scope((settings_of(description, node),)).template(given.template)
     try:
         seconds = float(value)

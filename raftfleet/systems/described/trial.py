@@ -1,4 +1,4 @@
-"""Tests each section of a description against a running cluster, for `raftfleet check-system`."""
+"""Tests a YAML system description against a running cluster, for `raftfleet check-system`."""
 
 from __future__ import annotations
 
@@ -40,7 +40,11 @@ _SHOWN: Final = 200
 
 
 class Tried(Record, frozen=True):
-    """The result of testing a section: a summary (``understood``) or a ``problem`` with its line."""
+    """One result of `raftfleet check-system`, for the section ``part`` of a YAML system description.
+
+    On success, ``understood`` summarises the values that were read. On failure, ``problem`` is the
+    error, with the line of the YAML file.
+    """
 
     part: str
     understood: str = ""
@@ -48,7 +52,11 @@ class Tried(Record, frozen=True):
 
 
 def try_status(system: Described, accesses: Mapping[str, Access]) -> Iterator[Tried]:
-    """Read every node's status, and check that there is exactly one leader or a writable node."""
+    """Test the YAML description's `status` queries on every node, and yield the results.
+
+    The cluster must have exactly one leader or, in a multi-primary system, a node that accepts
+    writes.
+    """
     part, names = system.description.status, _names(accesses)
     expression = part.takes_writes or part.leader
     leaders, unresponsive = [], []
@@ -92,7 +100,7 @@ def _names(accesses: Mapping[str, Access]) -> dict[str, str]:
 def _describe_status(
     system: Described, at: Access, status: GroupStatus, names: Mapping[str, str]
 ) -> str:
-    """Summarise a parsed status, with the position in the node's own notation."""
+    """Summarise a node's status in one line, such as "follower of n1, term 3, position 0/3000148"."""
     if status.role is None:
         return "no role"
     leader = names.get(status.leader or "", status.leader)
@@ -121,7 +129,10 @@ def _describe_status(
 
 
 def _response_hint(system: Described, at: Access, expression: str = "") -> str:
-    """Return a hint with the node's raw status response and any error in ``expression``."""
+    """Return an error hint that shows the node's raw status response.
+
+    If ``expression`` cannot be evaluated on that response, the hint also gives the reason.
+    """
     ask = system.description.status.ask
     try:
         result = NodeClient(system.description, at).send(ask, timeout=_TIMEOUT)
@@ -136,13 +147,17 @@ def _problem(part: str, where: object, text: str, hint: str = "") -> Tried:
 
 
 def _failed(part: str, where: object, text: str, error: AccessError, hint: str = "", /) -> Tried:
-    """Return a problem at the location in ``error``, or at ``where`` if the error has none."""
+    """Return a failed test result for a query that raised ``error``.
+
+    The result points to the YAML line of the expression that failed, or else to the line of
+    ``where``.
+    """
     named = error.why.mark if isinstance(error, UnexpectedResponseError) else None
     return Tried(part, problem=SourceError(text, named or mark_of(where), hint=hint or None))
 
 
 def try_settings(system: Described, accesses: Mapping[str, Access]) -> Iterator[Tried]:
-    """Read every node's settings, as defined in the description's `settings` section."""
+    """Test the YAML description's `settings` queries on every node, and yield the results."""
     part = system.description.settings
     if part is None:
         return
@@ -157,7 +172,10 @@ def try_settings(system: Described, accesses: Mapping[str, Access]) -> Iterator[
 
 
 def try_writes(system: Described, accesses: Mapping[str, Access], key: str) -> Iterator[Tried]:
-    """Write a value through every node, read it from every node, and remove it."""
+    """Test the YAML description's `writes` queries, and yield the results.
+
+    A value is written through every node, read from every node and removed again.
+    """
     writes, part = system.writes, system.description.writes
     if writes is None or part is None:
         return
@@ -192,7 +210,7 @@ def try_writes(system: Described, accesses: Mapping[str, Access], key: str) -> I
 
 
 def _request_hint(system: Described, at: Access, key: str) -> str:
-    """Return a hint with the rendered write query."""
+    """Return an error hint that shows the exact write query that was sent to the node."""
     part = system.description.writes
     assert part is not None  # noqa: S101 - the caller wrote with it
     query = NodeClient(system.description, at).query(part.write.ask, {"key": key, "value": VALUE})
@@ -273,7 +291,10 @@ def _try_removing(
 
 
 def _await(system: Described, at: Access, key: str, wanted: Callable[[Any], bool]) -> Any:
-    """Poll a key until ``wanted`` accepts it or time runs out. Return the last value or error."""
+    """Read a key repeatedly until ``wanted(value)`` is true, and return the last value or error.
+
+    It gives up after `_REPLICATION_TIMEOUT` seconds.
+    """
     assert system.writes is not None  # noqa: S101 - the caller wrote with them
     until = time.monotonic() + _REPLICATION_TIMEOUT
     while True:
@@ -291,7 +312,7 @@ def _await(system: Described, at: Access, key: str, wanted: Callable[[Any], bool
 
 
 def try_logs(system: Described, name: str, text: bytes) -> Tried:
-    """Parse the latest lines of a node's log, and report how many of them match."""
+    """Parse the end of a node's log, and report how many lines match the `logs.line` pattern."""
     part = system.description.logs
     assert part is not None  # noqa: S101 - there is no text without it
     lines = [line for line in text.splitlines() if line.strip()]
@@ -314,7 +335,7 @@ def try_logs(system: Described, name: str, text: bytes) -> Tried:
 
 
 def try_timing(system: Described, node: Node) -> Iterator[Tried]:
-    """Evaluate the expected failover and shutdown times with a node's settings."""
+    """Yield the failover and shutdown times that the YAML description predicts for a node."""
     if system.timing is None:
         return
     timing = system.timing.elections(node)

@@ -1,4 +1,4 @@
-"""Writes keys and reads a node's local data, as defined in a description's `writes` section."""
+"""Writes and reads keys, using the queries under `writes` in a YAML system description."""
 
 from __future__ import annotations
 
@@ -28,10 +28,10 @@ _ANSWER = "{{ answer }}"
 
 
 class DescribedWrites:
-    """The `writes` and `swaps` parts of a described system.
+    """Writes, reads and compare-and-swaps keys, using the queries of a YAML system description.
 
-    ``leader_for`` resolves the leader named in a refusal to a node id. For "", it returns the most
-    recently observed leader.
+    ``leader_for`` converts the leader name or address in a follower's refusal to a node id. For "",
+    it returns the most recently observed leader.
     """
 
     kinds: tuple[str, ...] = ("register", "create")
@@ -51,19 +51,26 @@ class DescribedWrites:
         self._revisions: dict[tuple[str, str], str] = {}
 
     def write(self, at: Access, kind: str, key: str, value: str, *, timeout: float) -> WriteOutcome:
-        """Write a value. The outcome is unknown unless the response is `acknowledged` or `refused`."""
+        """Write a value to a key through this node, and return `Ack`, `Refused` or `Unknown`.
+
+        The outcome is `Unknown` unless the response meets the YAML description's `acknowledged` or
+        `refused` condition.
+        """
         del kind
         return self._write(at, self._part.write, {"key": key, "value": value}, timeout)
 
     @property
     def replaces(self) -> bool:
-        """Whether the description defines `swap`. If not, keys can only be created."""
+        """Whether compare-and-swap can replace an existing value, as opposed to only creating a key.
+
+        That requires a `writes.swap` query in the YAML system description.
+        """
         return self._part.swap is not None
 
     def swap(
         self, at: Access, key: str, expected: str | None, value: str, *, timeout: float
     ) -> WriteOutcome:
-        """Create a key if ``expected`` is None, and otherwise replace the expected value."""
+        """Set a key if its value is ``expected``, or create it if ``expected`` is None."""
         if expected is None and self._part.create:
             return self._write(at, self._part.create, {"key": key, "value": value}, timeout)
         if expected is not None and self._part.swap:
@@ -86,7 +93,10 @@ class DescribedWrites:
         return self._change(at, self._part.remove, {"key": key}, timeout)
 
     def clean_up(self, at: Access, *, timeout: float) -> WriteOutcome:
-        """Run `clean_up` on the leader. The next write runs `prepare` again."""
+        """Run the `writes.clean_up` query, which removes helper objects such as the test table.
+
+        It is refused if this node is not the leader. The next write creates the objects again.
+        """
         part = self._part.clean_up
         if part is None:
             return Ack()
@@ -98,10 +108,11 @@ class DescribedWrites:
             return self._change(at, part, {}, timeout)
 
     def read(self, at: Access, keys: Sequence[str], *, timeout: float) -> Mapping[str, str | None]:
-        """Read keys from this node, with one query if the description has `read_many`.
+        """Read keys from this node. A missing key maps to None.
 
-        Keys that such a query does not return are read one by one. Only `read` can tell a missing key
-        from an error, so a failed batch never looks like lost writes.
+        The batch query (`writes.read_many`) is tried first, if the YAML description has one. Keys
+        that it does not return are read one by one. Only the single-key query can distinguish a
+        missing key from an error, so a failed batch never looks like lost writes.
         """
         until = time.monotonic() + timeout
         part, client = self._part.read, self._client_for(at)
@@ -126,7 +137,10 @@ class DescribedWrites:
     def read_many(
         self, at: Access, keys: Sequence[str], *, timeout: float
     ) -> dict[str, str | None]:
-        """Return the values that the `read_many` query finds, or nothing if it is undefined or fails."""
+        """Read several keys with the batch query `writes.read_many`, and return those that it finds.
+
+        The result is empty if there is no such query, or if its response cannot be interpreted.
+        """
         part, client = self._part.read_many, self._client_for(at)
         if part is None or len(keys) < 2:
             return {}
@@ -139,7 +153,10 @@ class DescribedWrites:
         return {key: values[key] for key in keys if isinstance(values.get(key), str)}
 
     def _prepare(self, at: Access, timeout: float) -> Refused | None:
-        """Run `prepare` once on the leader. Return a refusal until it has succeeded."""
+        """Run the `writes.prepare` query before the first write, for example to create a table.
+
+        Returns None on success, and `Refused` if the query fails or this node is not the leader.
+        """
         leader = self._leader_for("")
         if leader not in {"", at.node.identity.id}:
             return Refused("prepare must first run on the leader", leader)

@@ -86,7 +86,7 @@ class Etcd(System):
         return settings_of(node).ports
 
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
-        """Return the member's local view of the cluster. This works without a quorum."""
+        """Return the term, role, leader and log indexes that the member reports, even without a quorum."""
         with self._lock:
             view = self._views.get(at)
             if view is None:
@@ -95,7 +95,10 @@ class Etcd(System):
         return {GROUP: view.read(timeout=timeout)}
 
     def check_allowed(self, at: Access, *, writes: bool, timeout: float) -> None:
-        """Test permissions by reading the status and sending a transaction that never writes."""
+        """Raise `AuthenticationError` unless the etcd user can read the status and, optionally, write.
+
+        Write permission is tested with a transaction that changes nothing.
+        """
         until = time.monotonic() + timeout
         self.status(at, timeout=timeout)
         if writes:
@@ -110,7 +113,7 @@ class Etcd(System):
         return read_size(at, timeout=timeout)
 
     def version_to_deploy(self, node: Node) -> str:
-        """Return the version of `etcd_binary`, or "" if the controller cannot run that binary."""
+        """Return the version of the binary in `etcd_binary`, or "" if it cannot run on the controller."""
         return program_version(read_variables(node.name, node.variables).binary)
 
     def no_way_back(self, old: str, new: str) -> str:
@@ -118,7 +121,10 @@ class Etcd(System):
         return downgrade_blocker(old, new)
 
     def allow_way_back(self, at: Access, version: str, *, timeout: float) -> str:
-        """Enable the downgrade of the cluster, as `etcdctl downgrade enable` does."""
+        """Enable a downgrade to ``version``, as `etcdctl downgrade enable` does.
+
+        Returns why the member is not ready for the downgrade yet, or "" once it is.
+        """
         return enable_downgrade(at, version, timeout=timeout)
 
     def check(self, nodes: Sequence[Node]) -> None:
@@ -190,7 +196,7 @@ class _Digests:
 
 class _Timings:
     def elections(self, node: Node) -> Timing | None:
-        """Return the timing given by `etcd_heartbeat_interval` and `etcd_election_timeout`."""
+        """Return the election timing that `etcd_heartbeat_interval` and `etcd_election_timeout` imply."""
         return timing_of(read_variables(node.name, node.variables))
 
     def exits(self, node: Node) -> ExitTimes:
@@ -200,7 +206,7 @@ class _Timings:
 
 class _Deploy:
     def home(self, name: str, variables: Mapping[str, object]) -> PurePosixPath:
-        """Return `etcd_home`."""
+        """Return the node's installation directory, from the inventory variable `etcd_home`."""
         return home_of(name, variables)
 
     def host_check(self, node: Node) -> Command:
@@ -208,12 +214,12 @@ class _Deploy:
         return host_check.host_command(_needs(node), _PROGRAM)
 
     def judge_host(self, node: Node, output: str, *, running: bool = False) -> Sequence[Problem]:
-        """Return the host's problems, including any with `etcd_binary` if that is set."""
+        """Return the reasons why etcd cannot run on the host, given the output of `host_check`."""
         program = next(iter(self.artifacts(node)), None)
         return host_check.problems_of(_needs(node), output, program, running=running)
 
     def artifacts(self, node: Node) -> Sequence[Artifact]:
-        """Return the binary from `etcd_binary`, or nothing if the host's own etcd is used."""
+        """Return the binary to upload (`etcd_binary`), or nothing if the host's installed etcd is used."""
         variables = read_variables(node.name, node.variables)
         if not variables.binary:
             return ()
@@ -226,7 +232,11 @@ class _Deploy:
         return {ENVIRONMENT_FILE: settings_of(node).environment_file(nodes)}
 
     def command(self, node: Node) -> Command:
-        """Return the command that runs etcd. Without data, it bootstraps or joins a cluster."""
+        """Return the shell command that runs etcd in the foreground.
+
+        A member without data bootstraps a new cluster, unless it was added back to an existing
+        cluster.
+        """
         variables = read_variables(node.name, node.variables)
         environment = {str(name): str(value) for name, value in variables.environment.items()}
         program = f"./{_PROGRAM}" if variables.binary else "etcd"
@@ -237,7 +247,10 @@ class _Deploy:
         return Command(line, env=environment, cwd=node.home)
 
     def as_started(self, node: Node, environment: Mapping[str, str]) -> Node:
-        """Return the node with the heartbeat and election timeout from its start environment."""
+        """Return a copy of the node with the timing settings that etcd was actually started with.
+
+        The heartbeat interval and election timeout are taken from the variables in ``environment``.
+        """
         options = {
             "heartbeat_interval": "heartbeat-interval",
             "election_timeout": "election-timeout",
@@ -259,7 +272,10 @@ class _Deploy:
 
 
 def _neighbour(settings: Settings) -> Neighbour:
-    """Return a node's ports and directories. Directories of externally managed nodes are omitted."""
+    """Return the ports and directories that a node uses, to check for conflicts on its machine.
+
+    The directories are omitted if raftfleet did not deploy the node.
+    """
     home, node = f"{PREFIX}home", settings.node
     managed = node.home != node.home.parent
     directories = [(home, node.home), (f"{PREFIX}data_dir", settings.data_dir)] if managed else []

@@ -1,4 +1,4 @@
-"""Derives an externally managed member's settings from its arguments, environment and file.
+"""Reads an existing etcd member's settings from its arguments, environment and config file.
 
 A file given with `--config-file` replaces all other options. Without such a file, the command line
 takes precedence over the environment (`config.parse` in etcd's `etcdmain`).
@@ -47,17 +47,17 @@ _KEPT = ("pre-vote", "log-outputs")
 
 
 class Discovery:
-    """Discovers the settings of an externally managed etcd member."""
+    """Derives inventory variables from the process of an etcd member that raftfleet did not deploy."""
 
     programs: tuple[str, ...] = ("etcd", "k3s-server")  # a k3s server embeds etcd
 
     def config_files(self, process: RunningProcess) -> Sequence[str]:
-        """Return the file of `--config-file`, if there is one."""
+        """Return the path of the member's configuration file (`--config-file`), if it has one."""
         path = _config_file(process)
         return [path] if path else []
 
     def variables(self, process: RunningProcess) -> Mapping[str, object]:
-        """Return name, ports, addresses, data directory, CA and timing of the member."""
+        """Return inventory variables for the member's name, ports, data directory, TLS and timing."""
         options = _options(process)
         # etcd 3.6 can have a separate HTTP listener, and then serves HTTP only there.
         client = _urls(options, "listen-client-http-urls") or _urls(options, "listen-client-urls")
@@ -91,7 +91,10 @@ class Discovery:
 
 
 def _options(process: RunningProcess) -> dict[str, str]:
-    """Return the effective options. Defaults are added only if the full configuration is readable."""
+    """Return the etcd options in effect for a process, by option name.
+
+    etcd's defaults are filled in only if its configuration file or environment could be read.
+    """
     path = _config_file(process)
     if not path:
         options = _process_options(process)
@@ -136,7 +139,10 @@ def _process_options(process: RunningProcess) -> dict[str, str]:
 
 
 def _arguments(words: Sequence[str]) -> Iterator[tuple[str, str]]:
-    """Yield flags in Go's syntax: ``--name value``, ``-name=value`` or a boolean ``--name``."""
+    """Parse an etcd command line into (flag, value) pairs.
+
+    Go's flag syntax is accepted: ``--name value``, ``-name=value`` or a boolean ``--name``.
+    """
     for word, following in pairwise([*words, "-"]):
         if word.startswith("-"):
             name, sets, value = word.lstrip("-").partition("=")
@@ -160,7 +166,10 @@ def _urls(options: Mapping[str, str], name: str) -> list[SplitResult]:
 def _access(
     client: Sequence[SplitResult], peer: Sequence[SplitResult]
 ) -> Iterator[tuple[str, object]]:
-    """Yield the inventory variables for the member's ports and connection method."""
+    """Yield the inventory variables for reaching a member, given its client and peer URLs.
+
+    They set its ports, whether to use TLS, and whether to tunnel through SSH.
+    """
     ports = {name: urls[0] for name, urls in (("client", client), ("peer", peer)) if urls}
     yield from ((f"{PREFIX}{name}_port", url.port) for name, url in ports.items() if url.port)
     if tls := {name: "https" for name, url in ports.items() if url.scheme == "https"}:

@@ -33,7 +33,10 @@ class Locks:
     def take(
         self, at: Access, lock: str, holder: int, *, timeout: float
     ) -> WriteOutcome | CasMismatch:
-        """Grant a lease, then create the lock's key with that lease unless the key exists."""
+        """Try to acquire a lock, by granting a lease and creating the lock's key with that lease.
+
+        Returns `CasMismatch` if the key exists, which means that another client holds the lock.
+        """
         until = time.monotonic() + timeout
         lease = {"ID": str(holder), "TTL": str(int(self.seconds))}
         granted = ask_for_change(at, "lease/grant", lease, msgspec.Raw, timeout)
@@ -47,7 +50,7 @@ class Locks:
     def renew(
         self, at: Access, lock: str, holder: int, *, timeout: float
     ) -> WriteOutcome | CasMismatch:
-        """Renew the lease."""
+        """Renew the lease of a held lock. Returns `CasMismatch` if the lease has expired."""
         del lock
         response = ask_for_change(at, "lease/keepalive", {"ID": str(holder)}, _KeepAlive, timeout)
         if not isinstance(response, _KeepAlive):
@@ -55,7 +58,7 @@ class Locks:
         return Ack() if response.result.seconds else CasMismatch()
 
     def release(self, at: Access, lock: str, holder: int, *, timeout: float) -> WriteOutcome:
-        """Revoke the lease, which also deletes the lock's key."""
+        """Release a lock by revoking its lease, which also deletes the lock's key."""
         del lock
         response = ask_for_change(at, "lease/revoke", {"ID": str(holder)}, msgspec.Raw, timeout)
         return Ack() if isinstance(response, msgspec.Raw) else response

@@ -45,7 +45,10 @@ class _Granted(msgspec.Struct, frozen=True):
 
 
 class _Session:
-    """Holds one node's token: None before the first login, "" if authentication is disabled."""
+    """Caches the authentication token for one etcd member.
+
+    ``token`` is None before the first login, and "" if authentication is disabled.
+    """
 
     def __init__(self) -> None:
         self.token: str | None = None
@@ -53,7 +56,10 @@ class _Session:
         self._lock = threading.Lock()
 
     def renew(self, at: Access, refused: str | None, until: float) -> str:
-        """Return a token to replace the ``refused`` token. Concurrent callers share one login."""
+        """Log in again to replace a token that etcd ``refused``, and return the new token.
+
+        If another thread has already replaced it, that thread's token is returned.
+        """
         if not self._lock.acquire(timeout=_left(until)):
             raise AccessError("another thread is still logging in")
         try:
@@ -82,7 +88,7 @@ _sessions_lock = threading.Lock()
 
 
 def post(at: Access, path: str, body: bytes, *, timeout: float) -> Answer:
-    """Send a POST request to the gateway, authenticated as `etcd_user` if that is set.
+    """Send a POST request to etcd's JSON gateway, authenticated as `etcd_user` if that is set.
 
     Raises `AuthenticationError` if the password is wrong, and `AccessError` if there is no
     response.

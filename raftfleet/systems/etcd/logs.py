@@ -69,7 +69,7 @@ _IGNORED_FIELDS = {"local-member-id", "cluster-id", "stacktrace"}
 
 
 class Logs:
-    """The `logs` part of the etcd adapter. ``zone`` is the time zone of etcd 3.4's text logs."""
+    """Locates and parses etcd's logs. ``zone`` is the time zone of etcd 3.4's text logs."""
 
     markers: Mapping[str, str] = MARKERS
 
@@ -82,7 +82,7 @@ class Logs:
         return tuple(dict.fromkeys(output if "/" in output else OUTPUT for output in named))
 
     def rules(self) -> Sequence[LogRule]:
-        """Return the rules in `config/logs/etcd.yml`."""
+        """Return the rules that classify etcd's log lines, from `config/logs/etcd.yml`."""
         return load_log_rules("etcd")
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
@@ -100,7 +100,10 @@ def parse_log(text: bytes, zone: tzinfo = UTC) -> list[tuple[float, str, str, st
 
 
 def redact(text: bytes) -> bytes:
-    """Mask logged tokens. A token that a restarted member rejects may still be valid on its peers."""
+    """Mask authentication tokens in a log.
+
+    etcd logs the tokens that it rejects, and those may still be valid on other members.
+    """
     return _TOKEN.sub(rb"\1***", text)
 
 
@@ -139,7 +142,11 @@ def _record(line: str, zone: tzinfo) -> tuple[float, str, str, str] | None:
 
 
 class _Fields(msgspec.Struct, frozen=True):
-    """The standard fields of a zap record. ``ts`` is numeric until etcd has read its options."""
+    """The standard fields of a JSON log line from etcd's logger, zap.
+
+    ``ts`` is a Unix time in the first lines after a start, and a date string after etcd has read
+    its options.
+    """
 
     ts: float | str
     level: str
@@ -150,7 +157,7 @@ class _Fields(msgspec.Struct, frozen=True):
 
 
 def _structured(fields: dict[str, Any]) -> tuple[float, str, str, str]:
-    """Convert a zap record, appending its error and extra fields to the message."""
+    """Convert a JSON log line to a log record, appending its error and extra fields to the message."""
     known = msgspec.convert(fields, _Fields)
     timestamp = _unix_time(known.ts) if isinstance(known.ts, str) else known.ts
     message = known.msg.strip(" .")

@@ -96,7 +96,7 @@ class _Members(msgspec.Struct, frozen=True):
 
 
 class _PeerMember(Member, frozen=True):
-    """A member as the peer port lists it."""
+    """An entry in the member list that etcd serves at `/members` on its peer port."""
 
     id: int = 0
 
@@ -125,12 +125,14 @@ def _read_at_peer_port(at: Access, *, timeout: float) -> Sequence[Member]:
 
 
 class NodeView:
-    """Reads one node's status, and caches its member list until another entry is applied.
+    """Reads one etcd member's Raft status and member list.
 
-    The cache is safe because membership changes only through log entries. ``names`` maps member IDs
-    to names. It is shared by all nodes, because a learner's member list is unavailable if its peer
-    port is unreachable. ``by_peer_url`` maps peer URLs to the names of the observed nodes, because
-    etcd has no name for a member before its first start.
+    The member list is cached until the member applies another log entry, because membership changes
+    only through log entries.
+
+    ``names`` maps member IDs to names. It is shared by all nodes, because a learner's member list
+    is unavailable if its peer port is unreachable. ``by_peer_url`` maps peer URLs to the names of
+    the observed nodes, because etcd has no name for a member before its first start.
     """
 
     def __init__(self, at: Access, names: dict[int, str], by_peer_url: Mapping[str, str]) -> None:
@@ -141,7 +143,7 @@ class NodeView:
         self._listed: tuple[tuple[int, int, int], Sequence[Member]] | None = None
 
     def read(self, *, timeout: float) -> GroupStatus:
-        """Return the node's local view. Raises `AccessError` if it does not respond in time."""
+        """Return the member's Raft status. Raises `AccessError` if it does not respond in time."""
         until = time.monotonic() + timeout
         status = self._status(until)
         applied, committed = status.raft_applied_index, status.raft_index
@@ -173,7 +175,11 @@ class NodeView:
         return call(self._at, "maintenance/status", {}, _Status, timeout=_left(until))
 
     def _leadership(self, status: _Status, until: float) -> tuple[int, Role, int]:
-        """Return term, role and leader, from /debug/vars until the status shows the same values."""
+        """Return the member's current term, its role and the ID of its leader.
+
+        The term in etcd's status response can be stale just after an election. The values are
+        therefore read from /debug/vars, unless the status matches what /debug/vars last reported.
+        """
         if status.leader and self._settled == (status.raft_term, status.leader):
             role = Role.LEADER if status.leader == status.header.member_id else Role.FOLLOWER
             return status.raft_term, role, status.leader

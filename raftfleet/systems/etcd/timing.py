@@ -46,8 +46,8 @@ def exit_times_of(variables: Variables) -> ExitTimes:
     """Return the expected duration and exit status of etcd's graceful shutdown.
 
     etcd finishes its pending requests, which can take 5 seconds plus two election timeouts
-    (`ReqTimeout`). It never forces its own exit. Finally it sends the signal to itself again
-    (`HandleInterrupts`), unless it is PID 1 in a container.
+    (`ReqTimeout`). It has no shutdown timeout of its own. It then re-raises SIGTERM
+    (`HandleInterrupts`), so its exit status is 143 unless it is PID 1 in a container.
     """
     bound = 5 + 2 * variables.election_timeout / 1000
     return ExitTimes(bound, watchdog=None, status=128 + SIGTERM)

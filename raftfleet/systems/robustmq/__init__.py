@@ -11,5 +11,8 @@ __all__ = ["Adapter", "demo_variables"]
 
 
 def demo_variables(era: str) -> dict[str, str]:
-    """Return the inventory variables that make a host run a simulated node."""
+    """Return the inventory variables that make a host run the RobustMQ simulator.
+
+    ``era`` names the election timing preset, such as ``fast``.
+    """
     return {"robustmq_binary": "simulator", "robustmq_era": era}

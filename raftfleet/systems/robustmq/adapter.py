@@ -51,10 +51,10 @@ _DEFECTS = "RAFTFLEET_SIMULATOR_DEFECTS"
 class RobustMQ(System):
     """The RobustMQ adapter. Each node runs several openraft groups, three by default.
 
-    The adapter has no `membership` part. An empty node joins as a voter automatically when it
-    starts, but only while a single node is the leader of every Raft group. A node that a drill
-    removed might never rejoin, because restarting the two remaining voters to align the leaders
-    would break the quorum.
+    Membership changes are not supported, because a removed node might never rejoin. An empty node
+    joins automatically when it starts, but only while a single node is the leader of every Raft
+    group. Aligning the leaders would require restarting the two remaining voters, which breaks the
+    quorum.
 
     The adapter caches admin API tokens. Everything else is computed from the nodes passed to it.
     """
@@ -77,11 +77,11 @@ class RobustMQ(System):
         self.discovery = Discovery()
 
     def ports(self, node: Node) -> Sequence[Port]:
-        """Return all ports of the node's roles. raftfleet itself uses ``grpc`` and ``http``."""
+        """Return the ports that the node listens on, which depend on its RobustMQ roles."""
         return [port for _, port in settings_of(node).ports()]
 
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
-        """Return the node's local view, read over gRPC-web or, if that fails, over HTTP."""
+        """Return the node's status for each Raft group, read over gRPC-web or, if that fails, HTTP."""
         return read_status(at, self.admins.of(at), timeout=timeout)
 
     def version(self, at: Access, *, timeout: float) -> str:
@@ -89,14 +89,20 @@ class RobustMQ(System):
         return program_version(at, timeout=timeout)
 
     def is_simulated(self, at: Access, *, timeout: float) -> bool:
-        """Return whether the node identifies as the simulator. If it is down, use `robustmq_binary`."""
+        """Return whether the node runs the simulator instead of the real broker.
+
+        If the node does not respond, the inventory variable `robustmq_binary` decides.
+        """
         with suppress(AccessError):
             if name := program_name(at, timeout=timeout):
                 return name == SIMULATOR_NAME
         return at.node.variables.get(f"{PREFIX}binary") == SIMULATOR
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
-        """Return `robustmq_era`, which selects the election timing, if the node's version implies it."""
+        """Return the variable `robustmq_era` (the election timing preset) for the node's version.
+
+        The result is empty if no preset is known for that version.
+        """
         era = era_of_version(program_version(at, timeout=timeout))
         return {f"{PREFIX}era": era} if era else {}
 
@@ -109,11 +115,11 @@ class RobustMQ(System):
         check_cluster(nodes)
 
     def redact(self, text: bytes) -> bytes:
-        """Mask passwords, the token-signing secret and the API tokens for language models."""
+        """Mask the secrets in a RobustMQ log or configuration file, such as passwords and API tokens."""
         return logs.redact(text)
 
     def recording(self, folder: Path) -> Recording | None:
-        """Load the recording in a directory, or return None if it has no `events.jsonl`."""
+        """Load a recorded drill for `raftfleet import`, or return None if there is no `events.jsonl`."""
         from .recording import find  # noqa: PLC0415 - only to import recordings
 
         return find(folder)
@@ -135,7 +141,11 @@ class _Admins:
 
 
 class _Writes:
-    """Writes to RobustMQ. Only the leader sets registers, but any node forwards tenant creation."""
+    """Sends test writes to RobustMQ's meta service.
+
+    A ``register`` write sets a key, which only the leader accepts. A ``create`` write creates a
+    tenant, which any node forwards to the leader.
+    """
 
     kinds: tuple[str, ...] = ("register", "create")
     log_keeps: int | None = 1000
@@ -197,7 +207,7 @@ class _Logs:
         return (f"{shown}/server.*.log",)
 
     def rules(self) -> Sequence[LogRule]:
-        """Return the rules in `config/logs/robustmq.yml`."""
+        """Return the rules that classify RobustMQ's log lines, from `config/logs/robustmq.yml`."""
         return load_log_rules("robustmq")
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
@@ -206,17 +216,24 @@ class _Logs:
 
 class _Timings:
     def elections(self, node: Node) -> Timing | None:
-        """Return the timing from `robustmq_era` and `robustmq_timing`, or None if neither is set."""
+        """Return the node's election timing, or None if the inventory does not specify it.
+
+        It comes from the preset that `robustmq_era` names and the values in `robustmq_timing`.
+        """
         return timing_of(node)
 
     def exits(self, node: Node) -> ExitTimes:
-        """Return `robustmq_exit_bound` and `robustmq_watchdog`, with defaults from `robustmq_era`."""
+        """Return how long a graceful shutdown may take, and when the broker forces its own exit.
+
+        The variables `robustmq_exit_bound` and `robustmq_watchdog` override the defaults of the
+        `robustmq_era` preset.
+        """
         return exit_times_of(node)
 
 
 class _Deploy:
     def home(self, name: str, variables: Mapping[str, object]) -> PurePosixPath:
-        """Return `robustmq_home`."""
+        """Return the node's installation directory, from the inventory variable `robustmq_home`."""
         return home_of(name, variables)
 
     def host_check(self, node: Node) -> Command:
@@ -224,7 +241,7 @@ class _Deploy:
         return host_command(settings_of(node), PROGRAM)
 
     def judge_host(self, node: Node, output: str, *, running: bool = False) -> Sequence[Problem]:
-        """Return the host's problems, including any with the binary if the inventory specifies it."""
+        """Return the reasons why the broker cannot run on the host, given the output of `host_check`."""
         settings = settings_of(node)
         named = settings.variables.binary or settings.variables.release
         program = self.artifacts(node)[0] if named else None
@@ -251,9 +268,10 @@ class _Deploy:
         return Command(f"exec ./{PROGRAM} -c {SERVER}", env=preset | environment, cwd=node.home)
 
     def as_started(self, node: Node, environment: Mapping[str, str]) -> Node:
-        """Return a simulated node with the timing preset from its start environment.
+        """Return a copy of the node with the election timing preset that it was started with.
 
-        The real broker's timing is compiled in, so a real node is returned unchanged.
+        Only the simulator reads a preset from its ``environment``. The real broker's timing is
+        compiled in, so a real node is returned unchanged.
         """
         era = environment.get(PRESET)
         if era not in ERAS:

@@ -22,16 +22,17 @@ __all__ = ["host_command", "problems_of"]
 
 
 def host_command(settings: Settings, program: PurePosixPath) -> Command:
-    """Return the read-only command that checks the node's host."""
+    """Return a read-only shell command that prints the host's used ports, disk space and tools."""
     return host_check.host_command(_needs(settings), program)
 
 
 def problems_of(
     settings: Settings, output: str, program: Artifact | None, *, running: bool
 ) -> list[Problem]:
-    """Return the problems in the output of `host_command`, most serious first.
+    """Return the reasons why the broker cannot run on its host, most serious first.
 
-    ``program`` is the binary that will be installed, or None if the node will only be started.
+    ``output`` is the output of `host_command`. ``program`` is the binary that will be installed, or
+    None if the node will only be started.
     """
     needs = _needs(settings, installs=program is not None)
     return host_check.problems_of(needs, output, program, running=running)

@@ -63,7 +63,7 @@ def _logger(settings: Settings) -> Table:
 
 
 def _nested(values: Mapping[str, Value]) -> Table:
-    """Turn dotted keys into tables."""
+    """Convert a flat mapping with dotted keys, such as ``log.log_path``, to nested TOML tables."""
     root: dict[str, object] = {}
     for name, value in values.items():
         *sections, last = name.split(".")

@@ -1,4 +1,4 @@
-"""Derives the settings of an externally managed RobustMQ node from its server.toml."""
+"""Reads the settings of a RobustMQ node that raftfleet did not deploy from its server.toml."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ PRESET: Final = "RAFTFLEET_SIMULATOR_PRESET"
 
 
 class Discovery:
-    """Discovers the settings of an externally managed RobustMQ node."""
+    """Derives inventory variables from the process of a RobustMQ node that raftfleet did not deploy."""
 
     programs: tuple[str, ...] = ("broker-server",)
 
@@ -73,7 +73,11 @@ def _home(path: str, environment: Mapping[str, str]) -> PurePosixPath:
 
 
 def _config(server_toml: Mapping[str, Any], home: PurePosixPath) -> dict[str, Any]:
-    """Return the value for `robustmq_config`. Keys absent from the file get the broker's default."""
+    """Return the settings in a node's server.toml that differ from those raftfleet would write.
+
+    The result is the value for the variable `robustmq_config`. A key that the file omits counts as
+    having the broker's default value.
+    """
     config: dict[str, Any] = {}
     for key in server_keys().values():
         if key.fixed:

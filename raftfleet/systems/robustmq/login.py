@@ -51,10 +51,11 @@ class Login:
         self._until = 0.0
 
     def token(self, *, timeout: float) -> str:
-        """Return a valid token. Over loopback, return "" until the node rejects a request without one.
+        """Return a valid admin API token, logging in if necessary.
 
-        Raises `AuthenticationError` if the password is wrong, and `AccessError` if there is no
-        response.
+        Requests from the node's own host normally need no token, so "" is returned for them until
+        the node rejects one. Raises `AuthenticationError` if the password is wrong, and
+        `AccessError` if there is no response.
         """
         with _held(self._lock, timeout):
             if self._clock() < self._until:
@@ -115,5 +116,8 @@ def _held(lock: threading.Lock, timeout: float) -> Iterator[None]:
 
 
 def _sendable(token: str) -> bool:
-    """Return whether a token is a valid header value. http.client's error would leak a bad token."""
+    """Return whether a token can be sent in an HTTP header.
+
+    This is checked in advance because http.client's error message would include the token.
+    """
     return token.isascii() and token.isprintable() and " " not in token and token != ""

@@ -50,7 +50,7 @@ class Settings(Record, frozen=True):
         return value
 
     def path(self, value: Value) -> PurePosixPath:
-        """Resolve a configured path against the node's home."""
+        """Return a configured path as an absolute path, relative to the node's installation directory."""
         return PurePosixPath(_normal(self.node.home / str(value)))
 
     @property
@@ -117,7 +117,10 @@ def _meta_addrs(nodes: Sequence[Node]) -> dict[str, str]:
 def _flat(
     node: str, overlay: Mapping[str, object], prefix: str = ""
 ) -> Iterator[tuple[Key, object, Mark | None]]:
-    """Yield the key, value and source location of each setting. Unknown keys raise `UsageError`."""
+    """Yield the dotted key, value and source location of each setting in `robustmq_config`.
+
+    Raises `UsageError` for a key that server.toml does not have.
+    """
     known = server_keys()
     for word, value in overlay.items():
         name = f"{prefix}{word}"

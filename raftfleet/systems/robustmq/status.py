@@ -83,10 +83,10 @@ _INFO = msgspec.json.Decoder(_Info)
 
 
 def read_status(at: Access, admin: Admin, *, timeout: float) -> dict[str, GroupStatus]:
-    """Return a node's local view from the best source that responds within ``timeout`` seconds.
+    """Return a node's status for each Raft group, from gRPC-web or else from its HTTP endpoints.
 
-    Raises `AccessError` with the error from each source, or `AuthenticationError` if the admin API
-    rejects the password.
+    Raises `AccessError` with the error from each endpoint if none responds within ``timeout``
+    seconds. Raises `AuthenticationError` if the admin API rejects the password.
     """
     until = time.monotonic() + timeout
     try:
@@ -102,7 +102,7 @@ def read_status(at: Access, admin: Admin, *, timeout: float) -> dict[str, GroupS
 def _without_cluster_status(
     at: Access, admin: Admin, first: AccessError, until: float
 ) -> dict[str, GroupStatus]:
-    """Read the status from the fallback sources.
+    """Read a node's status from `/api/info` or `/metrics` after the gRPC-web request has failed.
 
     `/api/info` is used only if gRPC-web is unsupported, because it makes the nodes query each
     other.
@@ -126,7 +126,10 @@ def _left(until: float) -> float:
 
 
 def cluster_status(at: Access, *, timeout: float) -> dict[str, GroupStatus]:
-    """Call ClusterStatus. Raises `AccessError` unless the node returns its own complete view."""
+    """Return the node's status for each Raft group, from the gRPC method ClusterStatus.
+
+    Raises `AccessError` if the response is invalid, is empty or describes another node.
+    """
     response = at.request(
         "grpc", "POST", _CLUSTER_STATUS, timeout=timeout, body=frame(), headers=HEADERS
     )
@@ -185,7 +188,7 @@ def _status(metrics: _RaftMetrics) -> GroupStatus:
 def _members(
     configs: tuple[tuple[int, ...], ...], nodes: tuple[str, ...]
 ) -> tuple[tuple[tuple[str, ...], ...], tuple[str, ...]]:
-    """Return the sets of voters, and the learners."""
+    """Return the voter sets (two during joint consensus) and the learners of an openraft membership."""
     voters = tuple(tuple(map(str, sorted(config))) for config in configs)
     learners = set(nodes).difference(*voters)
     return voters, tuple(sorted(learners, key=lambda node_id: (len(node_id), node_id)))
@@ -207,7 +210,10 @@ def info_view(response: Answer, node_id: str) -> dict[str, GroupStatus] | None:
 
 
 def metrics_view(response: Answer) -> dict[str, GroupStatus]:
-    """Return the log indices in `/metrics`, which are up to a second old, without term or role."""
+    """Return each Raft group's log indexes from a `/metrics` response.
+
+    The values are up to a second old, and include neither term nor role.
+    """
     if response.status != 200:
         raise AccessError(f"/metrics returned HTTP status {response.status}")
     indices: dict[str, dict[str, int]] = {}

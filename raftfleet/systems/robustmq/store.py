@@ -1,4 +1,4 @@
-"""Writes registers and reads a node's local data through the meta service's gRPC-web API.
+"""Writes keys and reads a node's local data through the meta service's gRPC-web API.
 
 ``Set`` and ``Delete`` are writes to the first Raft group, and only its leader accepts them. Any
 other node returns status 13 and ``has to forward request to: Some(1), ...`` without writing
@@ -39,12 +39,12 @@ _LONGEST_NAME = 4 * 128
 
 
 def set_register(at: Access, key: str, value: str, *, timeout: float) -> WriteOutcome:
-    """Set a register through this node, which must be the leader."""
+    """Write a value to a key in the meta service. The node must be the leader."""
     return _write(at, "Set", encoded(key, value), timeout)
 
 
 def delete_register(at: Access, key: str, *, timeout: float) -> WriteOutcome:
-    """Delete a register through this node, which must be the leader."""
+    """Delete a key from the meta service. The node must be the leader."""
     return _write(at, "Delete", encoded(key), timeout)
 
 
@@ -64,7 +64,7 @@ def _write(at: Access, method: str, message: bytes, timeout: float) -> WriteOutc
 
 
 def read_registers(at: Access, keys: Sequence[str], *, timeout: float) -> dict[str, str | None]:
-    """Read registers from the node's local data. A missing or empty register maps to None."""
+    """Read keys from the node's local data. A missing key or an empty value maps to None."""
     until = time.monotonic() + timeout
     values: dict[str, str | None] = {}
     for key in keys:

@@ -56,7 +56,7 @@ class Era(Record, frozen=True):
 
     @property
     def timing(self) -> Timing:
-        """The timing of elections; `timing_of` explains how lease and tick are derived."""
+        """The preset's election timing, including openraft's leader lease and timer interval."""
         return Timing(
             _IMPLEMENTATION,
             self.heartbeat,
@@ -124,7 +124,7 @@ def timing_of(node: Node) -> Timing | None:
 
 
 def exit_times_of(node: Node) -> ExitTimes:
-    """Return the time limits for the node's graceful and forced exit."""
+    """Return how long a graceful shutdown may take, and when the broker forces its own exit."""
     variables = read_variables(node.name, node.variables)
     era = _era(node, variables) or _UNKNOWN_EXITS
     return ExitTimes(

@@ -150,7 +150,10 @@ def _checked(node: str, name: str, variables: Mapping[str, object]) -> object:
 
 
 def _defects(node: str, name: str, variables: Mapping[str, object]) -> list[str]:
-    """Validate a list of simulator defects. On the command line it is a comma-separated string."""
+    """Validate `robustmq_simulator_defects`, the product bugs that the simulator should reproduce.
+
+    On the command line, the list is given as a comma-separated string.
+    """
     value = variables[name]
     given = value.split(",") if isinstance(value, str) else value
     mark = mark_at(variables, name, of_value=True)

@@ -1,8 +1,8 @@
-"""Converts a recording of a real RobustMQ cluster into a raftfleet journal.
+"""Converts a drill that another tool recorded on a real RobustMQ cluster into a journal.
 
-A recording is a directory with the recorder's actions and observations (`events.jsonl`), each
-node's status (`status.jsonl.gz`), the logs, and the drill declaration (`drill.json`). Only actions,
-statuses, writes, reads and logs are imported. The recorder's own conclusions are ignored.
+A recording is a directory with that tool's actions and observations (`events.jsonl`), each node's
+status (`status.jsonl.gz`), the logs, and the drill's settings (`drill.json`). Only actions,
+statuses, writes, reads and logs are imported. The tool's own conclusions are ignored.
 """
 
 from __future__ import annotations
@@ -35,7 +35,10 @@ def find(folder: Path) -> RobustMQRecording | None:
 
 
 class RobustMQRecording:
-    """A recording that is loaded eagerly, so that errors occur before a run directory is created."""
+    """A RobustMQ drill that another tool recorded, converted to journal events for `raftfleet import`.
+
+    All files are read in the constructor, so that errors occur before a run directory is created.
+    """
 
     def __init__(self, folder: Path) -> None:
         """Read the directory. Raises `SourceError`, with file and line, if it is invalid."""

@@ -30,12 +30,12 @@ _CHAIN = re.compile(
 
 
 def actions_of(recording: Recording) -> list[ev.Event]:
-    """Return the actions of a recording, in the order of its events."""
+    """Return journal events for the node starts, stops, wipes and faults in an imported recording."""
     return list(_Actions(recording).run())
 
 
 class _Actions:
-    """Tracks the nodes' processes while it converts the recorder's events in order."""
+    """Converts an imported recording's node starts, stops and faults to journal events, in order."""
 
     def __init__(self, recording: Recording) -> None:
         self._recording = recording
@@ -59,9 +59,9 @@ class _Actions:
         yield from self._unlogged()
 
     def _unlogged(self) -> Iterator[ev.Event]:
-        """Yield ready events for nodes whose log is missing, based on their own status.
+        """Yield `NodeReady` for running nodes whose log is missing, if they list themselves as voters.
 
-        The listening ports of such nodes are unknown.
+        Readiness is normally taken from the log line that a node writes when its last port opens.
         """
         logged = {
             name
@@ -101,7 +101,7 @@ class _Actions:
                 yield from self._process_check(raw, t)
 
     def _new_generation(self, t: float) -> Iterator[ev.Event]:
-        """Start a new cluster generation after the recorder has killed and wiped all nodes."""
+        """Yield the events for a cluster that the recording tool wiped and created again from scratch."""
         if not self._incarnations:
             return
         for node in sorted(self._incarnations):
@@ -124,7 +124,7 @@ class _Actions:
         return ev.NodeStarted(t=t, node=node, incarnation=self._incarnations[node], at=at)
 
     def _listeners(self, until: float) -> Iterator[ev.Event]:
-        """Yield a ready event for each node that has logged the start of its last listener."""
+        """Yield `NodeReady` for each node that had logged by time ``until`` that all its ports are open."""
         while self._listening and self._listening[0][0] <= EPOCH + until:
             t, node = self._listening.pop(0)
             if node in self._alive and t >= self._started_at[node] - _SLACK:
@@ -185,7 +185,7 @@ class _Actions:
         )
 
     def _process_check(self, raw: dict[str, Any], t: float) -> Iterator[ev.Event]:
-        """Convert the recorder's check of which processes were running."""
+        """Convert a recorded check of which node processes were running to `NodeFound` events."""
         for number, alive in sorted(raw["alive"].items()):
             node = self._recording.name(number)
             if node not in self._incarnations:

@@ -1,4 +1,4 @@
-"""Converts the logs in a recording into marker events and per-rule line counts."""
+"""Converts an imported recording's node logs to journal events: key lines and line counts."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _LONGEST_MESSAGE = 2000
 
 
 class _Log(Record, frozen=True):
-    """The readable part of a node's log, and why the rest is missing."""
+    """The readable content of a node's log file. ``problem`` explains why it is incomplete, if it is."""
 
     path: str
     content: bytes
@@ -60,7 +60,7 @@ def log_problem(recording: Recording, node: str) -> str:
 
 
 def listening_times(recording: Recording) -> list[tuple[float, str]]:
-    """Return when each node logged that its last listener was up, on the journal's clock."""
+    """Return (journal time, node) for each log line that shows that a node has opened all its ports."""
     times = [
         (recording.of_wall(stamp), node.name)
         for node in recording.nodes
@@ -71,7 +71,10 @@ def listening_times(recording: Recording) -> list[tuple[float, str]]:
 
 
 def log_events(recording: Recording) -> Iterator[ev.Event]:
-    """Yield the events that collecting the logs at the end of the recording would have produced."""
+    """Yield journal events for an imported recording's logs: lifecycle messages and line counts.
+
+    They are the events that a live drill writes when it collects the logs at its end.
+    """
     t = EPOCH + recording.end
     rules = load_log_rules("robustmq")
     for node in recording.nodes:

@@ -32,7 +32,10 @@ E = TypeVar("E", bound=ev.Event)
 
 
 class Declared(msgspec.Struct, frozen=True):
-    """The drill declaration, as under `drill:` in a play. ``from_t`` is the drill's start time."""
+    """The settings of a recorded drill, from `drill.json`. The keys are those of a play's `drill:`.
+
+    ``from_t`` is the drill's start time within the recording.
+    """
 
     id: str
     expects: tuple[str, ...]
@@ -47,7 +50,10 @@ class Declared(msgspec.Struct, frozen=True):
 
 @dataclass(frozen=True)
 class Recording:
-    """The parsed files of a recording. Every ``t`` in them is in seconds since the setup event."""
+    """The parsed files of a RobustMQ drill that another tool recorded.
+
+    Every time ``t`` in them is in seconds since the recording's first event.
+    """
 
     folder: Path
     events: list[dict[str, Any]]
@@ -73,7 +79,7 @@ class Recording:
         return {node.id: node.name for node in self.nodes}
 
     def name(self, number: object) -> str:
-        """Return a node's name; an unknown id becomes ``#9``."""
+        """Return the name of the node with this id. An unknown id, such as 9, is returned as ``#9``."""
         return self.names.get(str(number), f"#{number}")
 
     @property
@@ -92,7 +98,7 @@ class Recording:
         return float(self.setup.get("poll_gap_s", 0.05))
 
     def wall(self, t: float) -> float:
-        """Convert a recording time to Unix time."""
+        """Convert seconds on the recording's own clock to Unix time."""
         return float(self.setup["wall"]) + t - self.begin
 
     def of_wall(self, wall: float) -> float:
@@ -104,7 +110,10 @@ class Recording:
         return replace(event, wall=round(self.wall(event.t - EPOCH), 4))
 
     def described(self) -> ev.ClusterDescribed:
-        """Return the event that describes the cluster, using the current log rules."""
+        """Return the journal's `ClusterDescribed` event, with the recorded cluster's nodes and timing.
+
+        It contains the log rules of this version of raftfleet.
+        """
         era = ERAS.get(self.setup.get("era", "head"))
         event = ev.ClusterDescribed(
             t=EPOCH + self.begin,

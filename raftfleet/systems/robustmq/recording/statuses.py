@@ -1,4 +1,4 @@
-"""Converts a recording's status polls into status events and observation coverage."""
+"""Converts an imported recording's status polls to journal events and per-second poll counts."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def _status(recording: Recording, raw: dict[str, Any]) -> GroupStatus:
 
 
 def ticks_of(recording: Recording) -> Iterator[ev.Event]:
-    """Yield one coverage sample per second, with the polls and missed polls of each node.
+    """Yield one event per second that counts each node's status polls and unanswered polls.
 
     A recording omits polls that show no change, but has a line at least every two seconds for a
     responsive node. A node whose last line is a response is therefore assumed to have responded

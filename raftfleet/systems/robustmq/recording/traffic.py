@@ -25,7 +25,7 @@ _NOT_SENT = ("ConnectionRefusedError",)
 
 
 def traffic_of(recording: Recording) -> list[ev.Event]:
-    """Return the writes and reads of a recording."""
+    """Return journal events for the writes and reads in an imported recording."""
     return [*_writes(recording), *_reads(recording)]
 
 
@@ -43,7 +43,11 @@ def _writes(recording: Recording) -> Iterator[ev.Event]:
 
 
 def _write(recording: Recording, raw: dict[str, Any]) -> ev.WriteEnded:
-    """Convert one write. A write without an acknowledgement may still have been applied."""
+    """Convert a recorded write to a `WriteEnded` event.
+
+    An unacknowledged write has the outcome ``unknown`` unless the connection was refused, because
+    it may still have been applied.
+    """
     via, name, reason = recording.name(raw["node"]), str(raw["name"]), str(raw.get("err") or "")
     outcome = "ok" if raw["ok"] else "refused" if reason.startswith(_NOT_SENT) else "unknown"
     return ev.WriteEnded(
