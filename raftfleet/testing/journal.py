@@ -79,13 +79,14 @@ __all__ = [
 
 
 class Story:
-    """Builds the journal of a scripted scenario on a simulated cluster of three nodes by default.
+    """Builds a drill's journal for a test, by scripting what happens to a simulated cluster.
 
     Most methods record events and return the story, so calls can be chained. Time advances only in
     `let` and in methods for actions that take time, such as `stop` and `start`.
 
-    ``n1`` is the leader of every Raft group in term 1 until `elect` is called. Every running node
-    responds to every status poll, unless it is in ``silent``.
+    By default there are three nodes. ``n1`` is the leader of every Raft group in term 1 until
+    `elect` is called. Every running node responds to every status poll, unless it is in
+    ``silent``.
     """
 
     def __init__(
@@ -148,12 +149,12 @@ class Story:
         return self.let(1.0)
 
     def found(self, node: str) -> None:
-        """Record a process check on a node's host, which finds the process if the node is up."""
+        """Add an event that reports whether the node's process is running, as a check on its host would."""
         shown = self.lives[node] if node in self.up else None
         self.record(NodeFound(node=node, incarnation=shown))
 
     def drill(self, *expects: str, **declared: Any) -> Self:
-        """Record the start of a drill that expects these checks, and advance the clock by 1 s."""
+        """Record the start of a drill that evaluates the checks ``expects``, and advance the clock by 1 s."""
         started = DrillStarted(drill="told", expects=expects)
         self.record(replace(started, **declared))
         return self.let(1.0)
@@ -171,7 +172,7 @@ class Story:
         return self
 
     def let(self, seconds: float) -> Self:
-        """Advance the clock, recording polling coverage and CPU usage once per second."""
+        """Advance the fake clock by ``seconds``, adding poll counts and CPU samples once per second."""
         while seconds > 1e-9:
             step = min(seconds, 1.0 - self._since_tick)
             self.clock.advance(step)
@@ -183,7 +184,7 @@ class Story:
         return self
 
     def tick(self) -> None:
-        """Record the polling coverage and CPU usage of the past second."""
+        """Record how many status polls each node missed in the past second, and its CPU usage."""
         unresponsive = {name for name in self.nodes if name not in self.up or name in self.silent}
         polls = dict.fromkeys(self.nodes, 50)
         misses = {name: 50 if name in unresponsive else 0 for name in self.nodes}
@@ -193,7 +194,10 @@ class Story:
             self._sample(name)
 
     def _sample(self, node: str) -> None:
-        """Record a node's CPU usage since the last tick, at the rates in ``cpu`` and ``waited``."""
+        """Record a node's CPU time and run queue wait since its previous sample.
+
+        The rates per second come from ``self.cpu`` and ``self.waited``.
+        """
         life = self.lives.get(node)
         before = self._sampled.get(node)
         if life is not None and before is not None and node not in self.silent:
@@ -219,7 +223,11 @@ class Story:
         status: int | None = 0,
         lines: Iterable[str] = GRACEFUL,
     ) -> Self:
-        """Record that a node is signalled, logs the markers in ``lines`` and exits after ``took`` s."""
+        """Record that a node receives a signal and exits ``took`` seconds later.
+
+        ``lines`` names the lifecycle messages that it logs first. The default is those of a
+        graceful exit.
+        """
         self.signal(node, signal)
         for marker in lines:
             self.log(node, marker)
@@ -325,7 +333,7 @@ class Story:
         last: float = 0.0,
         count: int = 1,
     ) -> Self:
-        """Add ``count`` identical log lines to a node, from ``first`` to ``last`` seconds from now."""
+        """Add ``count`` identical lines to a node's log, between ``first`` and ``last`` seconds from now."""
         spell = LineBurst(self.now + first, self.now + last, count)
         self._tallies.append(
             LogTally(
@@ -342,7 +350,10 @@ class Story:
         return self
 
     def log(self, node: str, marker: str) -> None:
-        """Add the log line for a lifecycle marker to a node. `collect` records it later."""
+        """Add a lifecycle message, such as ``shutdown_requested``, to a node's simulated log.
+
+        It enters the journal when `collect` is called.
+        """
         at = Interval(self.now - 0.001, self.now + 0.001)
         line = LogLine(
             node=node, marker=marker, level="INFO", target="told", message=MARKERS[marker], at=at
@@ -371,7 +382,7 @@ class Story:
         return self
 
     def end(self, *, aborted: str = "", missing: Iterable[str] = ()) -> Self:
-        """Check all processes once more, collect the logs and end the drill."""
+        """Record the end of the drill, after a final check of each node's process and log collection."""
         for name in self.nodes:
             self.found(name)
         self.collect(missing=missing)
@@ -402,7 +413,11 @@ class Story:
         return self
 
     def undo(self, kind: str, node: str, *, by: str = "us") -> Story:
-        """Record that a fault is undone. ``by="deadman"`` means that the host's timer undid it."""
+        """Record that a fault is undone.
+
+        ``by="deadman"`` means that the host undid it by itself, after losing contact with
+        raftfleet.
+        """
         at = Interval(self.now, self.now + 0.001)
         self.record(FaultUndone(fault=f"{kind}-{node}", at=at, by=by))
         if node in self.silent:
@@ -471,7 +486,7 @@ class Story:
         return self
 
     def share(self, via: str) -> Story:
-        """Record a compare-and-swap on a shared key, and the acquisition and release of a lock."""
+        """Record a successful compare-and-swap, lock acquisition and lock release through node ``via``."""
         sent = self.now
         self.let(0.01)
         used = SharedKeyUsed(
@@ -488,7 +503,7 @@ class Story:
     def listing(
         self, node: str, *, missing: Sequence[str] = (), extra: Sequence[str] = ()
     ) -> Story:
-        """Record a node's key listing, which omits the keys in ``missing`` and adds those in ``extra``."""
+        """Record the keys that a node's API lists: its data without ``missing`` and with ``extra``."""
         count = len(self.stored[node]) - len(missing) + len(extra)
         shown = ListingRead(
             node=node,

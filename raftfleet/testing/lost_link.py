@@ -46,7 +46,7 @@ _LOGS = (ev.LogCollected, ev.LogLine, ev.LogTally)
 
 
 class Cut(Record, frozen=True):
-    """A loss of the controller's connection to the hosts of ``nodes``, from time ``lo`` to ``hi``."""
+    """A period from ``lo`` to ``hi`` in which the controller cannot reach the hosts of ``nodes``."""
 
     lo: float
     hi: float
@@ -122,12 +122,16 @@ class _Rewriter:
             self._lists.pop(event.node, None)
 
     def _lost_at(self) -> list[float]:
-        """Return the times of `HostLost` events. A drill checks every host again before it ends."""
+        """Return the times at which raftfleet would report a disconnected host as lost.
+
+        It does so when the connection times out, and again if a drill ends during the
+        disconnection.
+        """
         first = min(self._cut.lo + _HOST_TIMEOUT, self._cut.hi)
         return sorted({min([first, *self._ends]), *self._ends})
 
     def _overlaps_cut(self, event: ev.Event) -> bool:
-        """Return whether an event covers a time span on an unreachable host that overlaps the loss."""
+        """Return whether an event is a write, read or CPU sample that the disconnection would interrupt."""
         if _node_of(event) not in self._cut.nodes:
             return False
         since = {ev.NodeBusy: "since", ev.WriteEnded: "sent", ev.StoreRead: "sent"}
@@ -135,7 +139,11 @@ class _Rewriter:
         return name is not None and getattr(event, name) < self._cut.hi and event.t >= self._cut.lo
 
     def _unseen(self, event: ev.Event) -> Iterator[ev.Event]:
-        """Yield the replacement for an event on an unreachable host: a late copy, a miss or nothing."""
+        """Yield what raftfleet would have recorded instead of an event on a disconnected host.
+
+        A process event is delayed until the host is reachable again. A read or log collection
+        fails. Status responses are dropped.
+        """
         if isinstance(event, ev.NodeStarted):
             yield ev.NodeStartIntent(node=event.node, t=event.t)  # Recordings contain no intents.
         if isinstance(event, _PROCESS_EVENTS) and self._cut.hi + _BACK < self._end:
@@ -168,7 +176,10 @@ class _Rewriter:
             yield event
 
     def _unseen_writes(self) -> Iterator[ev.Event]:
-        """Yield the writes that overlap the loss as timed out, although the replicas applied them."""
+        """Yield the writes sent through disconnected hosts, changed to have timed out.
+
+        The replicas still contain those writes, as if only the acknowledgement was lost.
+        """
         for event in self._events:
             if isinstance(event, ev.WriteEnded) and self._overlaps_cut(event):
                 ended = min(event.sent + _WRITE_TIMEOUT, self._end)

@@ -96,8 +96,8 @@ class FleetProject:
     """A project directory in which a test runs raftfleet commands.
 
     ``files`` maps relative paths to contents, and the constructor writes them with `write`.
-    Commands
-    connect to the real hosts of the inventory, except for hosts that were replaced with `fake`.
+    Commands connect to the real hosts of the inventory, except for hosts that were replaced with
+    `fake`.
     """
 
     folder: Path
@@ -138,8 +138,8 @@ class FleetProject:
         """Run a raftfleet command in the project directory and return its result.
 
         If the command needs ``-i`` or ``--runs`` and they are not given, the project's inventory
-        (such as
-        ``inventory/`` or ``hosts.yml``) and ``runs/`` are used. Call this from the main thread.
+        (such as ``inventory/`` or ``hosts.yml``) and ``runs/`` are used. Call this from the main
+        thread.
         """
         argv = self._argv([str(word) for word in words])
         out, err = io.StringIO(), io.StringIO()

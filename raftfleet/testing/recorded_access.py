@@ -16,15 +16,14 @@ __all__ = ["RecordedAccess"]
 
 
 class RecordedAccess:
-    """A fake `Access` that looks up HTTP responses by port name and path.
+    """A fake connection to a node's API, which looks up HTTP responses by port name and path.
 
     A value in ``answers`` is a response, an exception to raise, or a list with one response per
     request. A request without an entry fails as if the connection were refused. Requests are
-    recorded
-    in ``requests``, ``headers`` and ``timeouts``.
+    recorded in ``requests``, ``headers`` and ``timeouts``.
 
-    The function ``said`` handles the queries of `ask` and `latest`, and can raise an exception.
-    Queries are recorded in ``questions``.
+    The callback ``said`` returns the response to each query sent with `ask` or `latest`, and can
+    raise an exception. Queries are recorded in ``questions``.
     """
 
     def __init__(
@@ -54,7 +53,10 @@ class RecordedAccess:
         body: bytes = b"",
         headers: Mapping[str, str] | None = None,
     ) -> Answer:
-        """Record the request, and return or raise the response for its port and path."""
+        """Store the request for the test to inspect, and return the scripted response for it.
+
+        If the entry for this port and path is an exception, it is raised.
+        """
         self.headers.append(headers or {})
         self.requests.append((port, method, path, body))
         self.timeouts.append(timeout)
@@ -66,7 +68,10 @@ class RecordedAccess:
         return answer
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Record the query and pass it to ``said``. Without ``said``, the connection is refused."""
+        """Store the query for the test to inspect, and return the response from the test's callback.
+
+        If the test provided no callback (``said``), this fails as if the connection were refused.
+        """
         self.questions.append(question)
         self.timeouts.append(timeout)
         if self.said is None:
@@ -74,5 +79,5 @@ class RecordedAccess:
         return self.said(question)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Call `ask` for each query and return the responses."""
+        """Return the scripted response to each query immediately, instead of polling a host."""
         return [self.ask(query, timeout=timeout) for query in questions]

@@ -56,7 +56,10 @@ class RunningCluster:
 
 @contextlib.contextmanager
 def recorded(system: System, accesses: Iterable[Access]) -> Iterator[RunningCluster]:
-    """Provide a cluster whose ``accesses`` replay responses recorded from healthy, idle nodes."""
+    """Provide a cluster for adapter tests that replays recorded responses instead of using live nodes.
+
+    ``accesses`` are fake connections, with responses that were recorded from healthy, idle nodes.
+    """
     yield RunningCluster(system, {at.node.name: at for at in accesses})
 
 
@@ -78,11 +81,10 @@ def reached(system: System, hosts: Mapping[str, Mapping[str, object]]) -> Iterat
 def started(
     system: System, hosts: Mapping[str, Mapping[str, object]], folder: Path
 ) -> Iterator[RunningCluster]:
-    """Install and start a cluster on this machine, and kill its nodes on exit.
+    """Install and start a cluster on this machine, and kill its nodes when the `with` block ends.
 
     The adapter must implement ``deploy``. ``hosts`` maps inventory host names to their variables.
-    Give
-    each node a home directory under ``folder`` and separate ports (see `free_ports`).
+    Give each node a home directory under ``folder`` and separate ports (see `free_ports`).
     """
     local = {
         name: {"ansible_connection": "local", "raft_cluster": "contract", **variables}
@@ -125,7 +127,7 @@ def _cluster(
 
 
 def install(system: System, transport: Transport, node: Node, nodes: Sequence[Node]) -> None:
-    """Install a node on its host: directories with raftfleet's marker, binary and configuration."""
+    """Create a node's directories on its host, and upload its binary and configuration files."""
     deploy = needed(system.deploy, "deploy", system)
     for directory in deploy.directories(node):
         transport.run(Command(f"mkdir -p '{directory}'"), timeout=_TIMEOUT)

@@ -1,4 +1,4 @@
-"""The fictional product in the journals that `Story` builds: its timing, log markers and rules."""
+"""The election timing, log messages and log rules of the fictional product in test journals."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def story_cluster(
     timing: Timing | None,
     vote_order: VoteOrder = VoteOrder.TERM,
 ) -> ClusterDescribed:
-    """Return the `ClusterDescribed` event for a cluster of the fictional product."""
+    """Return the journal event that describes a synthetic test cluster: its nodes, ports and timing."""
     return ClusterDescribed(
         system="told",
         nodes=tuple(NodeIdentity(name, name[1:], "127.0.0.1", name) for name in nodes),

@@ -47,8 +47,7 @@ def toy_node(name: str, number: int, home: Path | PurePosixPath, port: int, **mo
 
     ``more`` sets its variables, without the ``toy_`` prefix: ``exit_delay``, ``exit_status``,
     ``ignore`` (signal names), ``dies`` (exit with this status at startup), ``extra_ports``,
-    ``status``,
-    ``address`` and ``python``.
+    ``status``, ``address`` and ``python``.
     """
     address = str(more.pop("address", "127.0.0.1"))
     identity = NodeIdentity(name, str(number), address, f"{address}:22")
@@ -109,7 +108,7 @@ class FakeSystem(System):
         self.deploy = ToyDeploy(groups)
 
     def ports(self, node: Node) -> Sequence[Port]:
-        """Return the port of the status page and the ports in `toy_extra_ports`."""
+        """Return the toy node's HTTP status port and the additional ports in `toy_extra_ports`."""
         number = node.variables["toy_port"]
         extra = node.variables.get("toy_extra_ports", ())
         assert isinstance(number, int)  # noqa: S101 - `toy_node` made it
@@ -120,7 +119,10 @@ class FakeSystem(System):
         )
 
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
-        """Return the status page, or the result of the function in ``answers``."""
+        """Return the status that the toy node serves over HTTP, unless the test has overridden it.
+
+        A test overrides it by putting a function into ``answers`` under the node's name.
+        """
         if at.node.name in self.answers:
             return self.answers[at.node.name]()
         answer = at.request("status", "GET", "/status", timeout=timeout)
@@ -210,21 +212,21 @@ class ToyPeers:
 
 
 class ToyMembership:
-    """Changes voters and learners on the status page of one node."""
+    """Fakes membership changes by editing the voters and learners that one toy node reports."""
 
     def __init__(self, system: FakeSystem) -> None:
         self._system = system
 
     def add_learner(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Make the status page of ``at`` list ``node`` as a learner."""
+        """Make the toy node behind the connection ``at`` report ``node`` as a learner."""
         return self._show(at, node, timeout, voter=False, learner=True)
 
     def promote(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Make the status page of ``at`` list ``node`` as a voter."""
+        """Make the toy node behind the connection ``at`` report ``node`` as a voter."""
         return self._show(at, node, timeout, voter=True, learner=False)
 
     def remove(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Remove ``node`` from the voters and learners on the status page of ``at``."""
+        """Make the toy node behind the connection ``at`` stop reporting ``node`` as a member."""
         return self._show(at, node, timeout, voter=False, learner=False)
 
     def _show(
@@ -285,7 +287,7 @@ class ToyTimings:
         return Timing("toy", 0.05, 0.1, 0.2)
 
     def exits(self, node: Node) -> ExitTimes:
-        """Return the time limit for a graceful exit. The toy has no shutdown watchdog."""
+        """Return the time limit for a graceful exit. A toy node never forces its own exit."""
         del node
         return ExitTimes(bound=self._bound, watchdog=None)
 
@@ -297,7 +299,7 @@ class ToyDeploy:
         self._groups = groups
 
     def home(self, name: str, variables: Mapping[str, object]) -> PurePosixPath:
-        """Return `toy_home`."""
+        """Return the node's installation directory, from the inventory variable `toy_home`."""
         return PurePosixPath(str(variables.get("toy_home", f"/opt/toy-{name}")))
 
     def host_check(self, node: Node) -> Command:
@@ -311,7 +313,7 @@ class ToyDeploy:
         return ()
 
     def artifacts(self, node: Node) -> Sequence[Artifact]:
-        """Return the toy's script, with `toy_python` as its interpreter."""
+        """Return the script to upload as the node's executable, with `toy_python` in its shebang line."""
         python = node.variables.get("toy_python", "/usr/bin/python3")
         text = f"#!{python}\n".encode() + PROGRAM.read_bytes()
         digest = hashlib.sha256(text).hexdigest()
@@ -319,7 +321,10 @@ class ToyDeploy:
         return (Artifact(text, target, 0o755, len(text), digest, interpreted=True),)
 
     def files(self, node: Node, nodes: Sequence[Node]) -> Mapping[PurePosixPath, str]:
-        """Return `toy.json`. The node with the lowest ID is leader, unless `toy_status` is set."""
+        """Return the node's configuration file, `toy.json`, which includes the status to report.
+
+        The node with the lowest ID is reported as leader, unless the variable `toy_status` is set.
+        """
         node_id = int(node.identity.id)
         ids = sorted(int(peer.identity.id) for peer in nodes)
         view = toy_status(ids[0], 1, ids, node_id)

@@ -116,12 +116,9 @@ class FakeTransport:
         """Set the result of commands that match ``pattern``. The newest matching rule applies.
 
         A string is a glob that must match the whole command line. A compiled regular expression can
-        match
-        any part of it. The ``answers`` are returned in order, and the last one repeats. Without
-        any, the
-        command succeeds with no output. ``lasting`` is the command's duration in seconds, or
-        `math.inf` if
-        it never ends.
+        match any part of it. The ``answers`` are returned in order, and the last one repeats.
+        Without any, the command succeeds with no output. ``lasting`` is the command's duration in
+        seconds, or `math.inf` if it never ends.
         """
         if isinstance(pattern, str):
             wanted = pattern
@@ -147,9 +144,9 @@ class FakeTransport:
             self._changed.notify_all()
 
     def lose(self, reason: str = "the host closed the connection") -> None:
-        """Drop the connection of the open streams or, if none is open, of the next command or transfer.
+        """Simulate one lost connection, which breaks all commands that are streaming output.
 
-        Later calls work again.
+        If there are none, the next command or file transfer fails instead. Later calls work again.
         """
         for stream in self._streams:
             stream.lose(reason)
@@ -160,11 +157,14 @@ class FakeTransport:
         self._refusal = error
 
     def lines(self, name: str = "run") -> list[str]:
-        """Return the command lines that were passed to the method ``name``: ``run`` or ``open``."""
+        """Return the command lines that were run on the fake host.
+
+        Pass ``name="open"`` for the commands that were started as streams instead.
+        """
         return [call.line for call in self.calls if call.name == name]
 
     def connect(self, *, timeout: float) -> None:
-        """Record the call. Raise `UnreachableError` after `freeze` or `refuse`."""
+        """Simulate connecting. Raises `UnreachableError` if the test has made the host unreachable."""
         self.calls.append(Call("connect"))
         self._reach(timeout)
 
@@ -184,7 +184,10 @@ class FakeTransport:
         return reason
 
     def run(self, command: Command, *, timeout: float, stdin: bytes = b"") -> Outcome:
-        """Return the result that `on` set for a command. Raise `AssertionError` if none matches."""
+        """Simulate a command, and return the result that the test scripted with `on`.
+
+        Raises `AssertionError` if no result was scripted for it.
+        """
         self.calls.append(Call("run", command, stdin=stdin))
         began = self.clock.monotonic()
         outcome = self._ran(command, timeout, stdin)
@@ -209,7 +212,7 @@ class FakeTransport:
         return outcome
 
     def answer(self, command: Command, stdin: bytes) -> Outcome:
-        """Return the result that `on` set for a command, without recording a call or passing time."""
+        """Look up a command's scripted result, without adding to ``calls`` or advancing the clock."""
         return self._answer(command, stdin)[0]
 
     def _answer(self, command: Command, stdin: bytes) -> tuple[Outcome, float]:
@@ -225,7 +228,7 @@ class FakeTransport:
         )
 
     def open(self, command: Command, *, timeout: float) -> FakeStream:
-        """Return a stream of the output that `on` set for a command.
+        """Simulate starting a command, and return a stream of the output scripted with `on`.
 
         If the command keeps its input open, each `FakeStream.send` produces the next result.
         """
@@ -250,7 +253,10 @@ class FakeTransport:
         become: str | None = None,
         progress: Progress | None = None,
     ) -> Transfer:
-        """Store a file in memory. The result is unchanged if the file already has this content."""
+        """Simulate an upload by storing the file in memory.
+
+        The result has ``changed=False`` if the file already had this content.
+        """
         self.calls.append(Call("put", path=target, become=become))
         what = Source.of(source)
         data = source if isinstance(source, bytes) else source.read_bytes()
@@ -294,14 +300,21 @@ class FakeTransport:
             raise UnreachableError(f"{self.name}: connection lost, {path} is not there: {reason}")
 
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:  # noqa: ARG002
-        """Return the entry in ``endpoints`` for a host and port, or that address itself."""
+        """Simulate SSH port forwarding, and return the address to connect to for a host and port.
+
+        That is the address that the test put into ``endpoints``, or else the host and port
+        themselves.
+        """
         self.calls.append(Call("forward"))
         if self._refusal is not None:
             raise self._refusal
         return self.endpoints.get((host, port), Endpoint(host, port, lambda: None))
 
     def tunnel(self, host: str, port: int, *, timeout: float) -> SocketTunnel:
-        """Connect to the entry in ``endpoints`` for a host and port, or to that address itself."""
+        """Simulate an SSH tunnel to a host and port with a direct TCP connection.
+
+        If the test put a substitute address into ``endpoints``, that address is used.
+        """
         self.calls.append(Call("tunnel"))
         if self._refusal is not None:
             raise self._refusal
@@ -375,7 +388,7 @@ class FakeStream:
             self._final = self._then
 
     def outcome(self, *, timeout: float) -> Outcome:
-        """Return the outcome, or `TimedOut` if the command takes longer."""
+        """Wait for the fake command to end and return its result, or `TimedOut` after ``timeout``."""
         self._settle()
         if self._final is None or self._transport.frozen:
             self._transport.wait(min(timeout, self._remaining))

@@ -38,7 +38,10 @@ Part = TypeVar("Part")
 
 
 def breach(rule: str, message: str) -> NoReturn:
-    """Fail the test, and point to ``rule``, the class or method in `protocol.py` that was violated."""
+    """Fail an adapter test, with a reference to the requirement in `protocol.py` that was violated.
+
+    ``rule`` is the name of the class or method that documents the requirement.
+    """
     pytest.fail(
         f"{message}\n  See {rule} in raftfleet/systems/protocol.py for the required behaviour.",
         pytrace=False,
@@ -46,7 +49,7 @@ def breach(rule: str, message: str) -> NoReturn:
 
 
 def part(implementation: Part | None, name: str, system: System) -> Part:
-    """Return an optional part of an adapter, or skip the test if the adapter omits it."""
+    """Return an optional adapter component, such as `system.logs`, or skip the test if it is None."""
     if implementation is None:
         pytest.skip(f"the adapter of {system.name} does not implement `{name}`")
     return implementation
@@ -59,9 +62,9 @@ def require_live_nodes(cluster: RunningCluster) -> None:
 
 
 def wait_until_ok(cluster: RunningCluster, problem: Callable[[], str], rule: str) -> None:
-    """Poll ``problem`` until it returns "". After the timeout, fail with its last message.
+    """Call ``problem`` until it returns no error message, and fail the test if that takes too long.
 
-    Recorded nodes are checked only once, because their responses never change.
+    A cluster of recorded responses is checked only once, because they never change.
     """
     until = time.monotonic() + (SETTLING if cluster.cluster else 0.0)
     while message := problem():
@@ -86,9 +89,10 @@ class ContractBase:
 
     @classmethod
     def running(cls, folder: Path) -> AbstractContextManager[RunningCluster]:
-        """Return the cluster to test. Override this to call `started`, `reached` or `recorded`.
+        """Return a context manager that provides the cluster to test. Subclasses must override this.
 
-        ``folder`` is an empty temporary directory.
+        Use one of the helpers `started` (start a local cluster), `reached` (connect to a running
+        cluster) or `recorded` (replay responses). ``folder`` is an empty temporary directory.
         """
         del folder
         pytest.skip(f"{cls.__name__} does not override the method `running`")

@@ -68,19 +68,19 @@ class MeasuredAccess:
         body: bytes = b"",
         headers: Mapping[str, str] | None = None,
     ) -> Answer:
-        """Record an HTTP request and forward it."""
+        """Store an HTTP request's timeout and content, then send it over the wrapped connection."""
         self.timeouts.append(timeout)
         self.sent.append(path.encode() + body)
         return self.inner.request(port, method, path, timeout=timeout, body=body, headers=headers)
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Record a query and forward it."""
+        """Store a query's timeout and content, then send it over the wrapped connection."""
         self.timeouts.append(timeout)
         self.sent.append(repr(question).encode())
         return self.inner.ask(question, timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Call `ask` for each query and return the responses."""
+        """Send each query once and return the responses, instead of polling on the node's host."""
         return [self.ask(query, timeout=timeout) for query in questions]
 
     def carried(self, key: str) -> bool:
@@ -110,7 +110,10 @@ def broken_node(system: System, node: Node, answer: bytes) -> Iterator[MeasuredA
 
 
 def _serve(server: socket.socket, answer: bytes, over: threading.Event) -> None:
-    """Send ``answer`` to each connection. For `SILENCE`, hold the connections open instead."""
+    """Accept connections and send ``answer`` to each, until the event ``over`` is set.
+
+    If ``answer`` is `SILENCE`, the connections are held open without a response.
+    """
     with contextlib.ExitStack() as kept:
         while True:
             connection, _ = server.accept()

@@ -28,7 +28,10 @@ _ROUNDING = 0.01
 
 
 class Call:
-    """An adapter method with its arguments. ``rule`` is the method's name in `protocol.py`."""
+    """An adapter method with its test arguments, ready to be called against a broken node.
+
+    ``rule`` is the method's name in `protocol.py`, for failure messages.
+    """
 
     def __init__(self, rule: str, method: Callable[..., Any], *given: object) -> None:
         self.rule = rule

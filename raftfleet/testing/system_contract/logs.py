@@ -41,9 +41,8 @@ class LogContract(ContractBase):
     def exit_log(cls, cluster: RunningCluster) -> bytes:
         """Return the log of a node that started and then exited gracefully.
 
-        With `started`, this stops a node, collects its log and restarts it. With `reached` or
-        `recorded`,
-        override this method to return a saved log.
+        If the test started the cluster, this stops a node, collects its log and restarts it. For an
+        existing cluster or recorded responses, override this method to return a saved log.
         """
         part(cluster.system.logs, "logs", cluster.system)
         if cluster.cluster is None or cluster.folder is None:
@@ -60,7 +59,7 @@ class LogContract(ContractBase):
     @pytest.fixture(scope="class")
     @classmethod
     def log(cls, cluster: RunningCluster) -> bytes:
-        """Provide the result of `exit_log`, which all tests of the class share."""
+        """Provide the log of a node that started and exited gracefully, shared by all tests of the class."""
         return cls.exit_log(cluster)
 
     def test_a_log_is_parsed_into_records(self, cluster: RunningCluster, log: bytes) -> None:
@@ -98,7 +97,10 @@ class LogContract(ContractBase):
                 breach("Logs.parse", f"parsing or redacting {text[:80]!r} raised {error!r:.200}")
 
     def test_a_graceful_exit_is_marked(self, cluster: RunningCluster, log: bytes) -> None:
-        """Check that a graceful exit logs the shutdown markers. Without them, it counts as forced."""
+        """Check that the log of a graceful exit has the shutdown messages that the adapter declares.
+
+        Without them, a drill reports the exit as forced.
+        """
         system = cluster.system
         markers = part(system.logs, "logs", system).markers
         ends_itself = system.timing and system.timing.exits(cluster.nodes[0]).watchdog is not None

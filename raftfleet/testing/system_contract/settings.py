@@ -30,7 +30,10 @@ class SettingsContract(ContractBase):
     """Tests the adapter methods that raftfleet calls before it contacts any host."""
 
     def test_settings_are_pure(self, cluster: RunningCluster) -> None:
-        """Check that these methods are deterministic and do not contact a host."""
+        """Check that the adapter's ports, timing and deployment methods are pure functions.
+
+        They must return the same result twice, without opening a connection or starting a process.
+        """
         system = cluster.system
         for node in cluster.nodes:
             _check_deterministic("System.ports", system.ports, node)
@@ -43,7 +46,10 @@ class SettingsContract(ContractBase):
                     _check_deterministic(f"Deploy.{name}", getattr(deploy, name), node)
 
     def test_a_misspelt_variable_is_refused(self, cluster: RunningCluster) -> None:
-        """Check that the adapter rejects an unknown variable with its prefix, as only it can."""
+        """Check that the adapter rejects an unknown variable that starts with the product's name.
+
+        Only the adapter has the list of such variables, so nothing else would detect the typo.
+        """
         system = cluster.system
         if type(system).check is System.check:
             pytest.skip(f"the adapter of {system.name} does not implement `check`")
@@ -59,7 +65,10 @@ class SettingsContract(ContractBase):
             )
 
     def test_timing_is_sane(self, cluster: RunningCluster) -> None:
-        """Check that the timing is plausible. Drills derive their timeouts and limits from it."""
+        """Check that the adapter's election and shutdown times are positive, ordered and in seconds.
+
+        Drills derive their timeouts and limits from them.
+        """
         timing = part(cluster.system.timing, "timing", cluster.system)
         for node in cluster.nodes:
             exits, elections = timing.exits(node), timing.elections(node)
@@ -77,7 +86,10 @@ class SettingsContract(ContractBase):
                 )
 
     def test_files_lie_where_raftfleet_puts_them(self, cluster: RunningCluster) -> None:
-        """Check that files are relative to the node's home directory and directories are absolute."""
+        """Check that the adapter returns relative paths for files and absolute paths for directories.
+
+        Files must be below the node's installation directory.
+        """
         deploy = part(cluster.system.deploy, "deploy", cluster.system)
         for node in cluster.nodes:
             artifacts = deploy.artifacts(node)
@@ -100,7 +112,10 @@ class SettingsContract(ContractBase):
                 )
 
     def test_programs_are_what_they_say(self, cluster: RunningCluster) -> None:
-        """Check each artifact's size and digest, which decide whether a host's copy is up to date."""
+        """Check that the declared size and SHA-256 of each file to install match its content.
+
+        They decide whether a host's copy is up to date.
+        """
         deploy = part(cluster.system.deploy, "deploy", cluster.system)
         for node in cluster.nodes:
             for artifact in deploy.artifacts(node):

@@ -132,7 +132,7 @@ class StatusContract(ContractBase):
 def _by_group(
     by_node: Mapping[str, Mapping[str, GroupStatus]],
 ) -> dict[str, dict[str, GroupStatus]]:
-    """Regroup statuses from node and Raft group to Raft group and node."""
+    """Convert statuses indexed as ``[node][Raft group]`` to ``[Raft group][node]``."""
     groups = {group for view in by_node.values() for group in view}
     return {
         group: {name: view.get(group, GroupStatus()) for name, view in by_node.items()}

@@ -54,7 +54,7 @@ class Entries:
 
     @property
     def kinds(self) -> list[str]:
-        """The kinds of writes that the adapter can both perform and read back."""
+        """The kinds of write (``register``, ``create``) that the adapter can both perform and read back."""
         kinds, system = self.writes.kinds, self.cluster.system
         if not kinds or {*kinds} - {"register", "create"}:
             breach(
@@ -85,7 +85,11 @@ class Entries:
         return self.client.remove(self.nodes[0], kind, key, timeout=write_timeout(kind)).outcome
 
     def stored(self, at: Access, key: str) -> str | None:
-        """Return a key's value in a node's local data. A ``create`` key has its name as its value."""
+        """Return a key's value in a node's local data, or None if the key is absent.
+
+        For a write-once key (kind ``create``), only existence is checked and the key itself is
+        returned.
+        """
         try:
             if self.made[key] == "register":
                 return self.writes.read(at, [key], timeout=TIMEOUT)[key]
@@ -119,7 +123,7 @@ class WriteContract(ContractBase):
 
     @pytest.fixture
     def entries(self, cluster: RunningCluster) -> Iterator[Entries]:
-        """Provide an `Entries`, and remove its keys after the test."""
+        """Provide a helper that writes test keys, and remove those keys after the test."""
         require_live_nodes(cluster)
         made = Entries(cluster, part(cluster.system.writes, "writes", cluster.system))
         yield made
@@ -134,7 +138,7 @@ class WriteContract(ContractBase):
                 entries.await_everywhere(key, via)
 
     def test_a_register_has_its_last_value(self, entries: Entries) -> None:
-        """Check that a register holds the last value written, and that an unwritten key is None."""
+        """Check that an overwritten key has the last value written, and that a missing key reads as None."""
         if "register" not in entries.kinds:
             pytest.skip("the adapter does not support register writes")
         for value in ("1", "2", "3"):
