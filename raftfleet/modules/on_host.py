@@ -100,6 +100,7 @@ class OnHost:
             label=line,
         )
         seconds = self.left if within is None else min(within, self.left)
+        limit = seconds if seconds == within else context.deadline
         deadline = Deadline.after(seconds, context.clock)
         for attempt in attempts(deadline):
             left = seconds if attempt == 1 else deadline.left
@@ -109,9 +110,9 @@ class OnHost:
             self.retries += 1
         if isinstance(outcome, (Exited, Signalled)):
             return outcome
-        raise self._unfinished(outcome, seconds)
+        raise self._unfinished(outcome, seconds, limit)
 
-    def _unfinished(self, outcome: Outcome, seconds: float) -> Exception:
+    def _unfinished(self, outcome: Outcome, seconds: float, limit: float) -> Exception:
         name = self.transport.host
         if isinstance(outcome, Lost):
             return UnreachableError(
@@ -119,9 +120,9 @@ class OnHost:
                 hint="the command may or may not have completed on the host",
             )
         if isinstance(outcome, TimedOut) and not outcome.ended_remote:
-            return UnreachableError(f"{name} did not respond within {seconds:g} s")
+            return UnreachableError(f"{name} did not respond within {round(seconds, 2):g} s")
         return TaskError(
-            f"the command timed out after {seconds:g} s and was stopped",
+            f"the command timed out after {limit:g} s and was stopped",
             hint="give the task a longer `timeout:`",
         )
 

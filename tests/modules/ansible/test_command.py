@@ -266,7 +266,8 @@ class TestWhatMayHappenToAConnection:
 
     def test_a_really_overdue_command_is_ended(self, bench: Bench, tmp_path: Path) -> None:
         bench.deadline = 0.3
-        assert "and was stopped" in bench.failure("shell", f"sleep 30; touch {tmp_path}/late")
+        message = bench.failure("shell", f"sleep 30; touch {tmp_path}/late")
+        assert "timed out after 0.3 s and was stopped" in message
         assert not (tmp_path / "late").exists()
 
     def test_user_and_environment_reach_the_command(
