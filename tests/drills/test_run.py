@@ -228,7 +228,8 @@ def test_a_failed_precheck_ends_the_drill_before_any_change() -> None:
 
     with pytest.raises(TaskError, match="not with who is up"):
         run_drill(DRILL, cast("Control", scene), scene.stops("n1"), refuse)
-    assert not [call for call in scene.did if call.startswith(("write", "stop", "steady"))]
+    assert not [call for call in scene.did if call.startswith(("write", "tasks", "restart"))]
+    assert not scene.recorder.journal().of(DrillStarted)
 
 
 def test_the_observation_period_defaults_to_the_systems_reaction_time() -> None:
