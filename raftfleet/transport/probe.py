@@ -16,6 +16,7 @@ from msgspec.structs import asdict
 from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.record import Record
 from raftfleet.transport.protocol import Command, Exited
+from raftfleet.transport.retry import NO_SESSION
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -140,7 +141,7 @@ def _one_session(transport: Transport) -> bool:
         try:
             return not transport.run(Command(":"), timeout=_SECOND_SESSION_TIMEOUT).ok
         except UnreachableError as error:
-            return "does not open a session" in error.message
+            return NO_SESSION in error.message
 
 
 def _clock(transport: Transport) -> tuple[float, float] | None:

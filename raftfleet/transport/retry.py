@@ -15,10 +15,12 @@ if TYPE_CHECKING:
     from raftfleet.clock import Deadline
     from raftfleet.transport.protocol import Outcome
 
-__all__ = ["ATTEMPTS", "CLOSED", "attempts", "interrupted"]
+__all__ = ["ATTEMPTS", "CLOSED", "NO_SESSION", "attempts", "interrupted"]
 
 ATTEMPTS = 8
 _MAX_BACKOFF_ATTEMPT = 20  # the backoff stops growing at this attempt
+NO_SESSION = "does not open a session"
+"""The part of an error message that shows that sshd refused a session."""
 CLOSED = "the connection was closed by raftfleet"
 
 

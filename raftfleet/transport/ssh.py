@@ -21,7 +21,7 @@ from raftfleet.transport.commands import CommandTransport
 from raftfleet.transport.connect import connect
 from raftfleet.transport.forward import Forwarder
 from raftfleet.transport.resumable_command import ResumableRunner
-from raftfleet.transport.retry import CLOSED
+from raftfleet.transport.retry import CLOSED, NO_SESSION
 from raftfleet.transport.running_command import Broken, Prohibited, Refused
 from raftfleet.transport.ssh_command import SshCommand
 from raftfleet.transport.ssh_connection import GRACE
@@ -126,7 +126,7 @@ class SshTransport(CommandTransport):
 
     def _no_session(self, error: Refused) -> UnreachableError:
         return UnreachableError(
-            f"{self._host} does not open a session: {error}",
+            f"{self._host} {NO_SESSION}: {error}",
             hint="check MaxSessions in the host's sshd_config",
         )
 
