@@ -53,7 +53,7 @@ class FaultPlan(Record, frozen=True):
         kind: The kind of fault, and the prefix of its ID.
         shown: The kind that is recorded in the journal.
         targets: The target nodes.
-        functions: A shell script that defines ``fault_lacks`` (prints ``lacks`` and each missing
+        functions: A shell script that defines ``fault_check`` (prints ``missing`` and each missing
             prerequisite), ``fault_inject``, ``fault_holds`` (tests whether the fault is in effect)
             and ``fault_undo`` (must be idempotent).
         variables: The shell variables for these functions, by target node.
@@ -67,7 +67,7 @@ class FaultPlan(Record, frozen=True):
         rights: The root commands that are needed on externally managed hosts, as keys of
             `ExternalSupervisor.root_commands` and `ExternalSupervisor.fault_commands`.
         concurrently: All hosts inject the fault at the boot-clock time ``moment`` and report the
-            actual time as ``struck``. Such a fault ends the nodes, so the hosts also receive the
+            actual time as ``cut_at``. Such a fault ends the nodes, so the hosts also receive the
             variables of `NodeProcess.start_again`. Logs are collected first, because their last
             lines may be lost.
         reboots: The fault resets the hosts, which then boot again.
@@ -117,8 +117,8 @@ class HostFaults:
         confirmed.
         """
         problems = []
-        for node, reply in self._on_each(plan, "lacks").items():
-            missing = reply.all("lacks")
+        for node, reply in self._on_each(plan, "check").items():
+            missing = reply.all("missing")
             if refused := [
                 privilege
                 for privilege in self._missing_privileges(node)
@@ -226,7 +226,7 @@ class HostFaults:
     def _injected_at(self, node: str, reply: Reply) -> Interval:
         """Return when a host injected the fault, on the controller's clock."""
         shell = self._cluster.process(node).shell
-        return self._cluster.clocks.ours(shell, Interval(*reply.pair("struck")))
+        return self._cluster.clocks.ours(shell, Interval(*reply.pair("cut_at")))
 
     def _on_each(
         self, plan: FaultPlan, act: str, fault: str = "", moments: Mapping[str, float] = _NO_MOMENTS
@@ -243,7 +243,7 @@ class HostFaults:
                 variables |= self._cluster.process(node).start_again(by)
             if act == "arm":
                 variables |= shell.arming(f"{plan.functions}\nfault_undo", by, **variables)
-            ask = shell.ask if act in {"lacks", "holds"} else shell.change
+            ask = shell.ask if act in {"check", "holds"} else shell.change
             return ask("fault.sh", timeout=_TIMEOUT, act=act, functions=plan.functions, **variables)
 
         return _in_parallel(plan.targets, step)

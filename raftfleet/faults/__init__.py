@@ -5,7 +5,7 @@ from __future__ import annotations
 from .clock_jump import ClockJump
 from .cpu_load import CpuLoad
 from .disk import Disk
-from .fault import Fault, inject, injected, injected_by, stalls_nodes, strikes, undo
+from .fault import Fault, inject, injected, injected_by, injects_faults, stalls_nodes, undo
 from .fill_disk import FillDisk
 from .kill_process import KillProcess
 from .lose_store import LoseStore
@@ -36,8 +36,8 @@ __all__ = [
     "inject",
     "injected",
     "injected_by",
+    "injects_faults",
     "stalls_nodes",
-    "strikes",
     "undo",
     "undo_first",
     "undo_residue",

@@ -5,14 +5,14 @@ clocks() {
   as_root python3 -S -E -c "$program" "$act" "$by" $(family "$life_pid")
 }
 
-fault_lacks() {
+fault_check() {
   if [ "$life_pid" = 0 ]; then
-    echo "lacks a running node"
+    echo "missing a running node"
   elif ! command -v python3 >/dev/null; then
-    echo "lacks python3, which is needed to shift a clock: apt-get install python3"
+    echo "missing python3, which is needed to shift a clock: apt-get install python3"
   else
-    problem=$(clocks lacks 0 2>&1) && [ -z "$problem" ] ||
-      echo "lacks ${problem:-a kernel that supports shifting the clock of a single process}"
+    problem=$(clocks check 0 2>&1) && [ -z "$problem" ] ||
+      echo "missing ${problem:-a kernel that supports shifting the clock of a single process}"
   fi
 }
 

@@ -3,13 +3,13 @@
 # Inputs: $fault, $cores (number of cores; empty means all), $percent (share of each core).
 cores=${cores:-$(nproc)}
 
-fault_lacks() {
+fault_check() {
   if ! command -v chrt >/dev/null; then
-    echo "lacks chrt, which is needed to set real-time priority: apt-get install util-linux"
+    echo "missing chrt, which is needed to set real-time priority: apt-get install util-linux"
   elif ! with_right sys_nice chrt -r 1 true 2>/dev/null; then
-    echo "lacks the privilege to set real-time priority: log in as root, or allow chrt in sudo"
+    echo "missing the privilege to set real-time priority: log in as root, or allow chrt in sudo"
   elif [ "$cores" -gt "$(nproc)" ]; then
-    echo "lacks $cores cores: it has $(nproc)"
+    echo "missing $cores cores: it has $(nproc)"
   fi
 }
 

@@ -7,4 +7,4 @@ sleep($left) if $left > 0;
 my $before = clock_gettime(7);
 kill 'STOP', @pids;
 ioctl($disk, 0x8004587D, pack('L', 2)) or die "$folder: $!\n";
-printf "struck %.6f %.6f\n", $before, clock_gettime(7);
+printf "cut_at %.6f %.6f\n", $before, clock_gettime(7);

@@ -29,7 +29,7 @@ def main(folder: str, moment: str, *pids: str) -> None:
             os.kill(int(pid), signal.SIGSTOP)
     fcntl.ioctl(disk, SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
     after = time.clock_gettime(time.CLOCK_BOOTTIME)
-    sys.stdout.write(f"struck {before:.6f} {after:.6f}\n")
+    sys.stdout.write(f"cut_at {before:.6f} {after:.6f}\n")
 
 
 if __name__ == "__main__":

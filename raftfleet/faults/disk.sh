@@ -16,11 +16,11 @@ may_trace() {
   [ "$scope" = 0 ] || { [ "$scope" != 3 ] && { [ "$(id -u)" = 0 ] || [ -n "$sudo" ]; }; }
 }
 
-fault_lacks() {
-  if [ "$life_pid" = 0 ]; then echo "lacks a running node"
-  elif ! command -v strace >/dev/null; then echo "lacks strace, which is needed to intercept disk syncs: apt-get install strace"
-  elif ! may_trace; then echo "lacks the privilege to trace processes: log in as root, or set kernel.yama.ptrace_scope to 0"
-  elif tracers | grep -qv '^0$'; then echo "lacks exclusive ptrace access to the node: detach the debugger or tracer that is attached to it"
+fault_check() {
+  if [ "$life_pid" = 0 ]; then echo "missing a running node"
+  elif ! command -v strace >/dev/null; then echo "missing strace, which is needed to intercept disk syncs: apt-get install strace"
+  elif ! may_trace; then echo "missing the privilege to trace processes: log in as root, or set kernel.yama.ptrace_scope to 0"
+  elif tracers | grep -qv '^0$'; then echo "missing exclusive ptrace access to the node: detach the debugger or tracer that is attached to it"
   fi
 }
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control
 
-__all__ = ["Fault", "inject", "injected", "injected_by", "stalls_nodes", "strikes", "undo"]
+__all__ = ["Fault", "inject", "injected", "injected_by", "injects_faults", "stalls_nodes", "undo"]
 
 
 class Fault(Protocol):
@@ -113,7 +113,7 @@ def injected_by(modules: Collection[str]) -> list[type[HostFault]]:
     return [kind for kind in hosts if f"raft_{kind.kind.replace('-', '_')}" in modules]
 
 
-def strikes(modules: Collection[str]) -> bool:
+def injects_faults(modules: Collection[str]) -> bool:
     """Return whether any of the named playbook modules stops, kills or otherwise disrupts a node.
 
     Membership changes do not count.

@@ -61,21 +61,21 @@ stays_full() {
   fi
 }
 
-fault_lacks() {
-  command -v fallocate >/dev/null || { echo "lacks fallocate, which is needed to fill a disk: apt-get install util-linux"; return; }
+fault_check() {
+  command -v fallocate >/dev/null || { echo "missing fallocate, which is needed to fill a disk: apt-get install util-linux"; return; }
   node_inode=$(stat -L -c %d:%i -- "/proc/$life_pid/root$data" 2>/dev/null)
   if [ -z "$folder" ]; then
-    echo "lacks a volume for $data: the container's own file system is on a disk that all containers share"
+    echo "missing a volume for $data: the container's own file system is on a disk that all containers share"
   elif [ "$seen" != "$folder" ] && [ -x "$seen" ]; then
-    echo "lacks the data directory $data: set the correct path in the inventory"
+    echo "missing the data directory $data: set the correct path in the inventory"
   elif [ -n "$node_inode" ] && [ "$(stat -L -c %d:%i -- "$folder")" != "$node_inode" ]; then
-    echo "lacks access to the node's data directory $data: the node runs in a container, where that path is a different directory"
+    echo "missing access to the node's data directory $data: the node runs in a container, where that path is a different directory"
   elif [ "$(device "$seen")" = "$(device /)" ] && [ "$root_disk" != yes ]; then
-    echo "lacks a dedicated disk for $data: filling the root disk would affect the whole host. Set root_disk: true to fill it anyway"
+    echo "missing a dedicated disk for $data: filling the root disk would affect the whole host. Set root_disk: true to fill it anyway"
   elif [ "$(device "$seen")" = "$(device "${state%/clusters/*}")" ]; then
-    echo "lacks a separate disk for raftfleet's undo records, which would be on the same disk as $data: log in as root"
+    echo "missing a separate disk for raftfleet's undo records, which would be on the same disk as $data: log in as root"
   elif [ "$(room)" -le "$free" ]; then
-    echo "lacks free space above free_mb: only $(($(room) / 1048576)) MB are left on the disk of $data"
+    echo "missing free space above free_mb: only $(($(room) / 1048576)) MB are left on the disk of $data"
   fi
 }
 

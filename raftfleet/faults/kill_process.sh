@@ -12,10 +12,10 @@ top_level_processes() {
   done
 }
 
-fault_lacks() {
-  [ "$life_pid" != 0 ] || { echo "lacks a running node"; return; }
+fault_check() {
+  [ "$life_pid" != 0 ] || { echo "missing a running node"; return; }
   matches=$(top_level_processes | wc -l)
-  [ "$matches" = 1 ] || echo "lacks a unique $process process in the node's cgroup: it has $matches"
+  [ "$matches" = 1 ] || echo "missing a unique $process process in the node's cgroup: it has $matches"
 }
 fault_inject() {
   top_level_processes >"$state/killed-$fault"

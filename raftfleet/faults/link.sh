@@ -39,9 +39,9 @@ rules() {
   done
 }
 
-firewall_lacks() {
-  command -v nft >/dev/null || { echo "lacks nft, which is needed to add firewall rules: apt-get install nftables"; return; }
-  as_net_admin nft list tables >/dev/null 2>&1 || echo "lacks the privilege to change its firewall: log in as root, or allow nft in sudo"
+firewall_check() {
+  command -v nft >/dev/null || { echo "missing nft, which is needed to add firewall rules: apt-get install nftables"; return; }
+  as_net_admin nft list tables >/dev/null 2>&1 || echo "missing the privilege to change its firewall: log in as root, or allow nft in sudo"
 }
 
 # delete_table FAMILY

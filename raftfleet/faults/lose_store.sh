@@ -1,6 +1,6 @@
 # Drops the traffic from this host to the DCS port, or the traffic between the node and Sentinels on other hosts.
 # Inputs: those of link.sh, where $peers are the Sentinels (if any), and $store (the DCS port, if any).
-fault_lacks() { firewall_lacks; }
+fault_check() { firewall_check; }
 
 watchers() { [ -z "$peers" ] || peer_addresses | rules "$1" 'counter drop'; }
 

@@ -1,6 +1,6 @@
 # Drops the traffic between a node and its peers.
 # Inputs: those of link.sh, and $drops (the directions to block: in, out or both words).
-fault_lacks() { firewall_lacks; }
+fault_check() { firewall_check; }
 
 fault_inject() {
   as_net_admin nft -f - <<END

@@ -23,7 +23,7 @@ is_paused() {
   case $2 in T | t) ;; *) frozen "$1" ;; esac
 }
 
-fault_lacks() { [ "$life_pid" != 0 ] || echo "lacks a running node"; }
+fault_check() { [ "$life_pid" != 0 ] || echo "missing a running node"; }
 fault_inject() { [ "$life_pid" != 0 ] && before_pause && signal_all STOP "$pause_command"; }
 fault_holds() {
   [ "$life_pid" != 0 ] || return

@@ -67,30 +67,30 @@ unrelated_processes() {
   done
 }
 
-fault_lacks() {
-  [ "$life_pid" != 0 ] || { echo "lacks a running node"; return; }
-  [ "$(id -u)" = 0 ] || { echo "lacks root privileges, which are needed to simulate a power loss: log in as root"; return; }
-  command -v findmnt >/dev/null || { echo "lacks findmnt: apt-get install mount"; return; }
-  command -v python3 >/dev/null || perl -MTime::HiRes -e 1 2>/dev/null || { echo "lacks python3 or perl"; return; }
-  [ -d "$folder" ] || { echo "lacks the data directory $data"; return; }
+fault_check() {
+  [ "$life_pid" != 0 ] || { echo "missing a running node"; return; }
+  [ "$(id -u)" = 0 ] || { echo "missing root privileges, which are needed to simulate a power loss: log in as root"; return; }
+  command -v findmnt >/dev/null || { echo "missing findmnt: apt-get install mount"; return; }
+  command -v python3 >/dev/null || perl -MTime::HiRes -e 1 2>/dev/null || { echo "missing python3 or perl"; return; }
+  [ -d "$folder" ] || { echo "missing the data directory $data"; return; }
   disk_of "$folder"
   case $place in
-    / | /boot | /etc | /usr | /var) echo "lacks a dedicated disk for $data: it is on the system mount $place. Use the drill host-reset to reset the whole host instead"; return ;;
+    / | /boot | /etc | /usr | /var) echo "missing a dedicated disk for $data: it is on the system mount $place. Use the drill host-reset to reset the whole host instead"; return ;;
   esac
-  case $kind in ext4 | xfs) ;; *) echo "lacks ext4 or xfs for $data: $place is $kind"; return ;; esac
+  case $kind in ext4 | xfs) ;; *) echo "missing ext4 or xfs for $data: $place is $kind"; return ;; esac
   others=$(findmnt -n -r -o TARGET -S "$source"; findmnt -n -r -R -o TARGET "$place")
   others=$(echo "$others" | grep -vxF -e "$place" | tr '\n' ' ')
-  if [ "$part" != / ] || ! [ -b "$source" ]; then echo "lacks a dedicated disk for $data: $place is a bind mount or is not backed by a block device"
-  elif [ -n "$others" ]; then echo "lacks a dedicated disk for $data: these mounts share the device of $place or are below it: $others"
+  if [ "$part" != / ] || ! [ -b "$source" ]; then echo "missing a dedicated disk for $data: $place is a bind mount or is not backed by a block device"
+  elif [ -n "$others" ]; then echo "missing a dedicated disk for $data: these mounts share the device of $place or are below it: $others"
   elif others=$(unrelated_processes $(users) | tr '\n' ' ') && [ -n "$others" ]; then
-    echo "lacks a disk that only the node uses: these processes have files open on $place: $others"
+    echo "missing a disk that only the node uses: these processes have files open on $place: $others"
   elif others=$(unrelated_processes $(other_mounts) | tr '\n' ' ') && [ -n "$others" ]; then
-    echo "lacks a disk that only the node uses: $place is also mounted in the mount namespace of ${others% }, so it could not be mounted again after the power loss. Stop that process first"
+    echo "missing a disk that only the node uses: $place is also mounted in the mount namespace of ${others% }, so it could not be mounted again after the power loss. Stop that process first"
   fi
 }
 
 fault_inject() {
-  fault_lacks >"$running" # the host may have changed since the prerequisite check
+  fault_check >"$running" # the host may have changed since the prerequisite check
   [ ! -s "$running" ] || return
   for user_pid in $(users); do
     ! runs_as "$user_pid" "$state/waiter" && { read -r stat <"/proc/$user_pid/stat"; } 2>/dev/null || continue

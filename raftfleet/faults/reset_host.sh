@@ -9,19 +9,19 @@ has_own_machine() {
     [ "$(readlink /proc/self/ns/net)" = "$(readlink /proc/1/ns/net)" ]
 }
 
-fault_lacks() {
+fault_check() {
   now
-  if [ "$boot" = "$controller" ]; then echo "lacks a machine of its own: raftfleet runs on it, too"
-  elif [ "$(id -u)" != 0 ]; then echo "lacks root privileges, which are needed for a reset: log in as root"
-  elif ! has_own_machine; then echo "lacks a machine of its own: it is a container"
-  elif ! [ -w /proc/sysrq-trigger ]; then echo "lacks /proc/sysrq-trigger, which is needed for a reset"
+  if [ "$boot" = "$controller" ]; then echo "missing a machine of its own: raftfleet runs on it, too"
+  elif [ "$(id -u)" != 0 ]; then echo "missing root privileges, which are needed for a reset: log in as root"
+  elif ! has_own_machine; then echo "missing a machine of its own: it is a container"
+  elif ! [ -w /proc/sysrq-trigger ]; then echo "missing /proc/sysrq-trigger, which is needed for a reset"
   elif [ -z "$unit" ] || ! systemctl is-enabled --quiet -- "$unit"; then
-    echo "lacks a systemd unit that starts $node at boot${unit:+: systemctl enable $unit}"
+    echo "missing a systemd unit that starts $node at boot${unit:+: systemctl enable $unit}"
   fi
 }
 
 fault_inject() {
-  [ -z "$(fault_lacks)" ] || return # the host may have changed since the prerequisite check
+  [ -z "$(fault_check)" ] || return # the host may have changed since the prerequisite check
   now
   left=$((${moment%.*}${moment#*.} / 10000 - now))
   [ "$left" -gt 0 ] || left=0

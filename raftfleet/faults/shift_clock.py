@@ -156,10 +156,10 @@ def missing_prerequisite(pids: list[int]) -> str:
 def main(act: str, seconds: int, pids: list[int]) -> None:
     """Run one action on ``pids``.
 
-    ``lacks`` prints the missing prerequisite. ``shift`` sets the clock offset to ``seconds``.
+    ``check`` prints the missing prerequisite. ``shift`` sets the clock offset to ``seconds``.
     ``is`` exits with status 1 unless every process has that offset.
     """
-    if act == "lacks":
+    if act == "check":
         sys.stdout.write(missing_prerequisite(pids))
         return
     ours = vdso("self")[1]

@@ -4,11 +4,11 @@
 # Inputs: those of link.sh, $program (the source of slow_queue.py), $delay and $jitter (seconds), $loss (percent).
 interface=raftfleet-$(printf %.5s "${fault##*-}")
 
-fault_lacks() {
-  firewall_problem=$(firewall_lacks)
+fault_check() {
+  firewall_problem=$(firewall_check)
   if [ -n "$firewall_problem" ]; then echo "$firewall_problem"
   elif ! command -v python3 >/dev/null && ! has_netem; then
-    echo "lacks python3, which is needed to delay packets on a kernel without netem: apt-get install python3"
+    echo "missing python3, which is needed to delay packets on a kernel without netem: apt-get install python3"
   fi
 }
 

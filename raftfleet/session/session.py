@@ -300,9 +300,9 @@ class Session:
         drills = list(filter(_is_drill, playbooks))
         if not (drills and self.fleet.system.says_when_stuck):
             return None
-        from raftfleet.faults import strikes  # noqa: PLC0415 - only for drills
+        from raftfleet.faults import injects_faults  # noqa: PLC0415 - only for drills
 
-        if not strikes(frozenset().union(*(drill.modules for drill in drills))):
+        if not injects_faults(frozenset().union(*(drill.modules for drill in drills))):
             return None
         control = self.control()
         control.cluster.describe()

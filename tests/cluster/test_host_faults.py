@@ -103,7 +103,7 @@ def test_what_is_to_happen_at_once_does_so_within_10_ms(
     recorder: Recorder, last: float, failed: str
 ) -> None:
     struck = {"n1": (5.0, 5.002), "n2": (5.001, 5.003), "n3": (last, last + 0.001)}
-    replies = {f"inject_{node}": f"struck {lo} {hi}" for node, (lo, hi) in struck.items()}
+    replies = {f"inject_{node}": f"cut_at {lo} {hi}" for node, (lo, hi) in struck.items()}
     hosts = Hosts(recorder, **replies)
     assert hosts.faults.inject(msgspec.structs.replace(plan(), concurrently=True)) is not bool(
         failed
@@ -167,14 +167,14 @@ def test_what_the_deadman_undid_is_put_down_to_it(recorder: Recorder) -> None:
 
 
 def test_what_a_host_lacks_is_named(recorder: Recorder) -> None:
-    hosts = Hosts(recorder, lacks_n2="lacks nft")
+    hosts = Hosts(recorder, check_n2="missing nft")
     assert hosts.faults.missing_prerequisites(plan()) == "n2: its host lacks nft"
 
 
 def test_a_right_that_sudo_does_not_give_is_named_with_its_line(
     recorder: Recorder, tmp_path: Path
 ) -> None:
-    hosts = Hosts(recorder, lacks_n1="lacks nft")
+    hosts = Hosts(recorder, check_n1="missing nft")
     toy, theirs = toy_node("n1", 1, tmp_path, 7000), {"raft_service": "db", "ansible_become": True}
     hosts.cluster.system, hosts.nodes["n1"] = FakeSystem(), replace(toy, variables=theirs)
     allowed = "".join(f"allowed.{number} /usr/bin/any\n" for number in (0, 1, 2, 3))

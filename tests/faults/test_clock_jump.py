@@ -42,7 +42,7 @@ def process() -> Iterator[subprocess.Popen[str]]:
     command = [sys.executable, "-S", "-c", TELLS]
     pipe = subprocess.PIPE
     with subprocess.Popen(command, stdin=pipe, stdout=pipe, text=True) as made:
-        if missing := shift("lacks", 0, made.pid)[1]:
+        if missing := shift("check", 0, made.pid)[1]:
             made.kill()
             pytest.skip(f"this machine is missing {missing}")
         yield made
@@ -69,7 +69,7 @@ def test_only_the_time_of_day_of_one_process_is_shifted(process: subprocess.Pope
         assert shift("shift", seconds, pid) == (0, "")
         assert ahead(process) == [seconds, seconds, 0]
         assert shift("is", seconds, pid)[0] == 0
-        assert "already shifted" in shift("lacks", 0, pid)[1]
+        assert "already shifted" in shift("check", 0, pid)[1]
     assert shift("shift", 0, pid) == (0, "")
     assert ahead(process) == [0, 0, 0]
     assert shift("is", 3600, pid)[0] == 1

@@ -34,13 +34,13 @@ def on_host(state: Path, *lines: str) -> str:
 
 def test_the_named_process_is_killed_unless_there_are_several(tmp_path: Path) -> None:
     program = Path(shutil.copy(shutil.which("sleep") or "", tmp_path / NAME))
-    assert on_host(tmp_path, "fault_lacks").endswith("it has 0\n")
+    assert on_host(tmp_path, "fault_check").endswith("it has 0\n")
     with ExitStack() as running:
         first, second = (running.enter_context(subprocess.Popen([program, "60"])) for _ in range(2))
-        assert on_host(tmp_path, "fault_lacks").endswith("it has 2\n")
+        assert on_host(tmp_path, "fault_check").endswith("it has 2\n")
         second.kill()
         second.wait()
-        assert on_host(tmp_path, "fault_lacks") == ""
+        assert on_host(tmp_path, "fault_check") == ""
         output = on_host(tmp_path, "fault_inject && fault_holds && echo holds", "fault_undo")
         assert output == "holds\n"
         assert first.wait() == -9

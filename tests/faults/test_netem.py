@@ -65,7 +65,7 @@ for round in silent busy lossy; do
   [ $round = silent ] || { far python3 /measure talk & talks=$!; }
   network >/run/before
   cp /$round-armed "$state/armed/$(cat /$round-name)"
-  for act in lacks inject holds; do near sh /$round-$act | sed "s/^/$round /"; done
+  for act in check inject holds; do near sh /$round-$act | sed "s/^/$round /"; done
   [ $round = silent ] || kill $talks
   near nft list tables | sed -n "s/^table \\(.*\\) raftfleet_.*/$round by \\1/p"
   far python3 /measure measure $round
@@ -99,7 +99,7 @@ def steps(name: str, loss: float) -> dict[str, str]:
     shell = HostShell(nodes["n1"], "raft", cast("Any", SimpleNamespace(host="n1", run=run)))
     number = list(ROUNDS).index(name)
     given = {**plan.variables["n1"], "fault": f"{plan.kind}-{number:08x}"}
-    for act in ("lacks", "inject", "holds", "undo"):
+    for act in ("check", "inject", "holds", "undo"):
         shell.ask("fault.sh", timeout=9, act=act, functions=plan.functions, **given)
     undo = shell.arming(f"{plan.functions}\nfault_undo", "", **given)["undo_script"]
     return {**did, f"{name}-armed": undo, f"{name}-name": given["fault"]}

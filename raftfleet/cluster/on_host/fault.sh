@@ -5,7 +5,7 @@ case $act in
   inject | undo) exec 9>"$state/undoing" && flock 9 || exit 1 ;; # serialized, also with deadman.sh
 esac
 case $act in
-  lacks) fault_lacks ;;
+  check) fault_check ;;
   arm) arm "$fault" && echo armed ;;
   inject)
     # Skip the injection if deadman.sh has already disarmed the fault, because nothing would undo it.
