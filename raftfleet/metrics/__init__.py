@@ -1,4 +1,4 @@
-"""Prometheus metrics, computed from a run's judgement and journal.
+"""Prometheus metrics, computed from a run's journal and from the results of its checks.
 
 `names` defines all metrics. Journals, live cluster state and state files each provide their
 values as `MetricValues`. A `Collector` converts those to Prometheus metric families. It is not

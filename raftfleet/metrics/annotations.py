@@ -40,7 +40,7 @@ class Annotation(Record, frozen=True):
 
 
 def marks(judgement: Judgement, journal: Journal) -> tuple[Annotation, ...]:
-    """Return a run's annotations in chronological order, each tagged with the run's name."""
+    """Return the Grafana annotations of a run in chronological order, tagged with the run's name."""
     events = journal.events
     if not events:
         return ()
@@ -68,7 +68,10 @@ def _drills(judgement: Judgement) -> Iterator[Annotation]:
 
 
 def _faults(events: Sequence[Event]) -> Iterator[Annotation]:
-    """Yield annotations for signals (until the exit), crashes, and faults (until the undo)."""
+    """Yield a Grafana annotation for each stop signal, crash and injected fault.
+
+    A signal's annotation lasts until the process exited, and a fault's until it was undone.
+    """
     signals: dict[str, NodeSignalled] = {}
     faults: dict[str, tuple[FaultIntent, float | None]] = {}
     for event in events:
@@ -104,7 +107,7 @@ def _fault(intent: FaultIntent, begin: float | None, end: float | None) -> Itera
 
 
 def _elections(judgement: Judgement, events: Sequence[Event]) -> Iterator[Annotation]:
-    """Yield an annotation whenever a leader has a higher vote than all earlier leaders."""
+    """Yield a Grafana annotation for each election of a leader, except a Raft group's first leader."""
     measured = {
         (failover.group, failover.new_term): failover
         for drill in judgement.drills
@@ -129,7 +132,7 @@ def _elections(judgement: Judgement, events: Sequence[Event]) -> Iterator[Annota
 
 
 def _after(failover: Failover | None) -> str:
-    """Return text with the failover's duration, or "" if it was not measured."""
+    """Return a suffix such as ", 1.20 s after the exit of n1", or "" if the time was not measured."""
     if failover is None or failover.elected is None or failover.unobserved:
         return ""
     seconds = failover.elected.middle

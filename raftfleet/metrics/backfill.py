@@ -49,7 +49,7 @@ def write_openmetrics(judgement: Judgement, journal: Journal, path: Path) -> Pat
 
 
 def _pieces(judgement: Judgement, journal: Journal, folder: Path) -> Iterator[bytes]:
-    """Yield the file's content: each metric family that has samples, in the order of `METRICS`."""
+    """Yield the OpenMetrics file in chunks, one metric family after another."""
     with Spool(folder) as spool:
         events = journal.events
         if events:
@@ -66,7 +66,7 @@ def _pieces(judgement: Judgement, journal: Journal, folder: Path) -> Iterator[by
 
 
 def _seconds(spool: Spool, journal: Journal, seconds: range, offset: float) -> None:
-    """Add samples of the cluster state to the spool, once per second."""
+    """Replay the journal, and add one sample of each cluster state metric per second to ``spool``."""
     live_series = _LiveSeries(spool)
     cluster_state, progress, position = ClusterState(), DrillProgress(), 0
     events = journal.events
@@ -82,7 +82,10 @@ def _seconds(spool: Spool, journal: Journal, seconds: range, offset: float) -> N
 
 
 class _LiveSeries:
-    """Adds live series to a spool, marks their ends, and drops states that never occurred."""
+    """Collects the per-second samples of the cluster state, and ends each time series with a NaN.
+
+    The series of a role or process state that a node never had are dropped.
+    """
 
     def __init__(self, spool: Spool) -> None:
         self._spool = spool
@@ -90,7 +93,7 @@ class _LiveSeries:
         self._held: set[tuple[str, Labels]] = set()
 
     def add(self, name: str, labels: Labels, value: float, second: int) -> None:
-        """Add a series' value at a given second, and mark the start of any gap before it."""
+        """Add a time series' value at this second. If the series was interrupted, put a NaN in the gap."""
         last = self._last.get((name, labels), second)
         if second > last + 1:
             self._mark(name, labels, last + 1)
@@ -100,7 +103,7 @@ class _LiveSeries:
             self._held.add((name, labels))
 
     def end(self) -> None:
-        """Mark the end of every series, and drop the series of states that never occurred."""
+        """End every time series with a NaN, and drop those of roles and states that were always 0."""
         for (name, labels), last in self._last.items():
             if name in _STATES and (name, labels) not in self._held:
                 self._spool.drop(name, labels)
@@ -113,7 +116,10 @@ class _LiveSeries:
 
 
 def _results(spool: Spool, judgement: Judgement, journal: Journal, seconds: range) -> None:
-    """Add each measurement from the time at which it was taken. Counters start at 0."""
+    """Add the run's results, such as failover times, to ``spool`` at the time each was measured.
+
+    Counters and histograms get an initial sample of 0 at the start of the run.
+    """
     live = {sample.metric for sample in live_samples(ClusterState(), DrillProgress(), 0.0)}
     live |= spool.names
     reported = [sample for sample in samples(judgement, journal) if sample.metric not in live]
@@ -138,7 +144,7 @@ def _results(spool: Spool, judgement: Judgement, journal: Journal, seconds: rang
 
 
 def _snapshot(spool: Spool, metric_values: MetricValues, shown: MetricValues, second: int) -> None:
-    """Add the current values of the series that ``shown`` contains."""
+    """Add one sample to ``spool`` for each time series in ``shown``, valued from ``metric_values``."""
     for name, values in shown.values.items():
         for labels in values:
             spool.add(name, labels, metric_values.values[name][labels], second)

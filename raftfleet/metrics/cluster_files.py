@@ -19,7 +19,9 @@ def file_name(cluster: str) -> str:
 
 
 def file_of_cluster(plain: Path, cluster: str, owner: Callable[[Path], str | None]) -> Path:
-    """Return the path ``plain``, or a variant with a hash suffix if another cluster uses it.
+    """Return the path of a cluster's metrics file, avoiding the file of a similarly named cluster.
+
+    The result is ``plain``, or that path with a hash suffix if another cluster already uses it.
 
     ``owner`` returns the cluster that a file belongs to, or None if it is missing or unreadable.
     """

@@ -66,7 +66,7 @@ class Collector:
 
 
 def make_registry(*sources: Source) -> CollectorRegistry:
-    """Return a new registry that holds only these sources."""
+    """Return a new Prometheus registry that exports only the metrics returned by these functions."""
     registry = CollectorRegistry(auto_describe=False)
     registry.register(Collector(*sources))
     return registry

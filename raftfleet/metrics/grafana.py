@@ -46,7 +46,7 @@ class Grafana:
             )
 
     def annotate(self, marks: Iterable[Annotation], run: str) -> str:
-        """Send the annotations of a run that Grafana does not have yet, and return a status text.
+        """Send those of a run's annotations that Grafana does not have yet. Return a summary to print.
 
         Raises `UsageError` if a request fails.
         """
@@ -98,7 +98,7 @@ def _body(mark: Annotation) -> dict[str, Any]:
 
 
 def _address(url: str) -> str:
-    """Return the base address for requests; raise `UsageError` for an invalid one."""
+    """Return Grafana's URL without a trailing slash. Raise `UsageError` if the URL is invalid."""
     try:
         parts = urlsplit(url)
         good = parts.scheme in {"http", "https"} and parts.hostname and (parts.port or 1)

@@ -1,4 +1,4 @@
-"""Metric samples of the current cluster state, for a scrape or for one second of a backfill."""
+"""Metric samples of the cluster's state at one moment, such as each node's role and term."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _RECENT = 3.0
 
 
 class DrillProgress:
-    """Tracks the active drills, the current drill phase and the latest polling coverage.
+    """Tracks which drill is running, whether it has injected a fault, and how many polls succeed.
 
     One thread adds events while other threads read, so containers are replaced, never mutated.
     """
@@ -39,7 +39,7 @@ class DrillProgress:
         self._broken = False
 
     def take(self, event: Event, cluster_state: ClusterState) -> None:
-        """Apply an event. ``cluster_state`` is the state after that event."""
+        """Update the drill's progress from a journal event. ``cluster_state`` is the state after it."""
         if isinstance(event, CoverageSampled):
             self.coverage = event
         elif isinstance(event, DrillStarted):
@@ -50,7 +50,7 @@ class DrillProgress:
         self._broken = self._broken or _is_broken(cluster_state)
 
     def phase(self, cluster_state: ClusterState) -> str:
-        """Return the phase of the drill: steady, broken or healed."""
+        """Return "steady" before the first fault, "broken" during a fault, and "healed" afterwards."""
         if _is_broken(cluster_state):
             return "broken"
         return "healed" if self._broken else "steady"
@@ -61,7 +61,7 @@ def _is_broken(cluster_state: ClusterState) -> bool:
 
 
 class Live:
-    """The live metrics of a run in progress. `metric_values` is a source for a `Collector`."""
+    """Provides the current cluster state as metrics, for Prometheus scrapes during a run."""
 
     def __init__(self, recorder: Recorder, clock: Clock) -> None:
         self._recorder = recorder
@@ -81,7 +81,7 @@ class Live:
 def live_samples(
     cluster_state: ClusterState, progress: DrillProgress, now: float
 ) -> Iterator[Sample]:
-    """Yield the cluster state's samples at ``now``. Unresponsive nodes have no Raft metrics."""
+    """Yield metric samples of the cluster state at ``now``. Unresponsive nodes get no Raft metrics."""
     yield Sample("raftfleet_build", (__version__,), 1)
     if cluster_state.cluster is None:
         return

@@ -71,7 +71,7 @@ class Metric(Record, frozen=True):
 
     @property
     def bounds(self) -> tuple[float, ...]:
-        """The bucket bounds, rounded to four significant digits."""
+        """The upper bounds of the histogram's buckets, rounded to four significant digits."""
         return _rounded(self.buckets)
 
     @property

@@ -48,7 +48,10 @@ class Pushgateway:
         self._timeout = timeout
 
     def push(self, metric_values: MetricValues, cluster: str) -> str:
-        """Replace a cluster's metrics group and return a status text. Raise `UsageError` on failure."""
+        """Replace a cluster's metrics on the Pushgateway, and return a summary to print.
+
+        Raises `UsageError` if the request fails.
+        """
         from prometheus_client import push_to_gateway  # noqa: PLC0415 - slow
 
         from .collector import make_registry  # noqa: PLC0415
@@ -56,7 +59,10 @@ class Pushgateway:
         return self._send(push_to_gateway, cluster, registry=make_registry(lambda: metric_values))
 
     def delete(self, cluster: str) -> str:
-        """Delete a cluster's metrics group and return a status text. Raise `UsageError` on failure."""
+        """Delete a cluster's metrics from the Pushgateway, and return a summary to print.
+
+        Raises `UsageError` if the request fails.
+        """
         from prometheus_client import delete_from_gateway  # noqa: PLC0415 - slow
 
         return self._send(delete_from_gateway, cluster)

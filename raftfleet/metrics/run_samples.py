@@ -1,4 +1,4 @@
-"""Compute the metric samples of a whole run from its judgement and journal."""
+"""Compute the metric samples of a whole run from its journal and the results of its checks."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def run_metrics(judgement: Judgement, journal: Journal) -> MetricValues:
 
 
 def samples(judgement: Judgement, journal: Journal) -> Iterator[Sample]:
-    """Yield all samples of a run."""
+    """Yield all metric samples of a finished run, including those of each of its drills."""
     yield Sample("raftfleet_build", (__version__,), 1)
     described = journal.of(ClusterDescribed)[-1:]
     cluster = cluster_of(journal)
@@ -103,7 +103,7 @@ def _status(event: TaskResult) -> str:
 
 
 def _left_down(journal: Journal, cluster: str) -> Iterator[Sample]:
-    """Yield for each node whether a drill stopped it and wrongly left it down.
+    """Yield a sample per node that is 1 if a drill stopped it and failed to start it again.
 
     Nodes that were already down and that this run did not touch are omitted, because the run
     that stopped them has reported them.

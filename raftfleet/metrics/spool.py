@@ -33,7 +33,7 @@ _HISTOGRAM = 40
 
 
 class _Series(Record):
-    """A series' buffered samples, and the (offset, size) of its earlier text in the file."""
+    """One time series' samples in memory, and where its earlier samples are in the temporary file."""
 
     held: list[tuple[float | Histogram, int]] = field(default_factory=list)
     spans: list[tuple[int, int]] = field(default_factory=list)
@@ -61,7 +61,7 @@ class Spool:
 
     @property
     def names(self) -> set[str]:
-        """The names of all metrics that have received a sample, including dropped series."""
+        """The names of all metrics that have received a sample, even if it was later discarded."""
         return set(self._series)
 
     def has(self, name: str, labels: Labels) -> bool:

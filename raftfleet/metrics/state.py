@@ -42,7 +42,7 @@ _RETRY_EVERY = 0.02
 
 
 def state_path(project: Path, cluster: str) -> Path:
-    """Return the path of a cluster's metrics state file in the project directory."""
+    """Return the path of the file in which a cluster's metrics accumulate over all its runs."""
     return file_of_cluster(
         project / "metrics" / f"{file_name(cluster)}.json", cluster, stored_cluster
     )
@@ -73,7 +73,9 @@ class MetricsState:
         return metric_values
 
     def begin(self, described: ClusterDescribed, drill: str) -> MetricValues | None:
-        """Initialize a drill's missing counters to 0. Return all metrics, or None if none changed.
+        """Create a starting drill's counters with the value 0, unless they already exist.
+
+        Return all accumulated metrics, or None if no counter had to be created.
 
         Raises the same errors as `absorb`.
         """
@@ -185,13 +187,19 @@ def _try_lock(held: int) -> bool:
 
 
 def _sweep(path: Path) -> None:
-    """Remove temporary files of killed writers. This is safe because the caller holds the lock."""
+    """Remove temporary files left by processes that were killed while writing the metrics file.
+
+    The caller must hold the file's lock, so that no other process is writing.
+    """
     for part in path.parent.glob(f".{path.name}-*"):
         part.unlink(missing_ok=True)
 
 
 def _is_older_than_remembered(run: str, runs: tuple[str, ...]) -> bool:
-    """Return whether a run predates all remembered runs. Run names start with a timestamp."""
+    """Return whether a run is too old for the list of counted runs to show if it was counted.
+
+    That list keeps only the newest runs. Run names start with a timestamp, so they sort by age.
+    """
     return len(runs) >= REMEMBERED and run < runs[0]
 
 
@@ -229,14 +237,18 @@ def add_run(before: MetricValues, run: MetricValues, nodes: Iterable[str]) -> Me
 
 
 def scope(metric: Metric, labels: Labels) -> Labels:
-    """Return the labels that identify a series' scope: (cluster, drill), or only (cluster,)."""
+    """Return the label values that say whose time series this is: (cluster, drill) or (cluster,)."""
     return labels[: 2 if "drill" in metric.labels else 1]
 
 
 def _values_to_add(
     name: str, run: MetricValues, before: MetricValues, newer: set[Labels]
 ) -> dict[Labels, float]:
-    """Return a run's values to merge for one metric: all counter values, but only newer gauges."""
+    """Return the values of one metric that a run contributes to the accumulated metrics.
+
+    Counters always contribute. Gauges contribute only if the run is the newest of its drill or
+    cluster, and timestamps never decrease.
+    """
     metric, series = METRICS[name], run.values[name]
     if metric.kind is Kind.COUNTER:
         return dict(series)

@@ -1,4 +1,4 @@
-"""The JSON format of the metrics state file, and its validation.
+"""The JSON format of the file in which a cluster's metrics accumulate over runs.
 
 A file that cannot be parsed is never overwritten, and the user has to inspect it. Overwriting it
 would reset the counters to 0 and lose weeks of observations.
@@ -38,7 +38,11 @@ class Value(msgspec.Struct, frozen=True):
 
 
 class Buckets(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A stored histogram. Counts are by upper bound, and an exemplar is (run, value, time)."""
+    """A histogram as stored in the metrics state file.
+
+    ``counts`` and ``exemplars`` are keyed by the bucket's upper bound. An exemplar is (run name,
+    value, Unix time).
+    """
 
     metric: str
     labels: tuple[str, ...]
@@ -48,7 +52,7 @@ class Buckets(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class StateFile(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The content of a state file: the cluster, the runs already counted, and the metric values."""
+    """A cluster's accumulated metrics as stored on disk, with the names of the runs they include."""
 
     format: str = FORMAT
     version: int = VERSION
@@ -73,7 +77,7 @@ class StateFile(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
 
 
 class _Head(msgspec.Struct):
-    """The part that identifies a state file, whatever else it holds."""
+    """The fields that identify a metrics state file, which can be read even if the rest is invalid."""
 
     format: str = ""
     version: int = 0
@@ -83,7 +87,7 @@ class _Head(msgspec.Struct):
 def encode(
     metric_values: MetricValues, *, cluster: str, nodes: tuple[str, ...], runs: tuple[str, ...]
 ) -> bytes:
-    """Return the content of a state file."""
+    """Return a cluster's accumulated metrics as the JSON content of its metrics state file."""
     kept = StateFile(
         cluster=cluster,
         nodes=nodes,
@@ -103,7 +107,7 @@ def stored_cluster(path: Path) -> str | None:
 
 
 def load(path: Path) -> StateFile:
-    """Read and validate a state file.
+    """Read and validate the file that holds a cluster's accumulated metrics.
 
     Raises `UsageError` if the file is unreadable, is damaged or is not a metrics state file.
     """

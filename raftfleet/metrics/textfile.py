@@ -95,7 +95,7 @@ def _text(path: Path) -> str:
 
 
 def _exists(path: str) -> bool:
-    """Return whether a state file still exists. If that cannot be checked, assume that it does."""
+    """Return whether a file exists. If that cannot be checked, assume that it does."""
     try:
         return Path(path).exists()
     except OSError:
