@@ -33,7 +33,10 @@ _WORST_FIRST: Final = (Verdict.FAIL, Verdict.INCONCLUSIVE, Verdict.PASS)
 
 
 class Difference(Record, frozen=True):
-    """A difference between two runs of a drill. ``worse`` is None if it is not significant."""
+    """A difference between two runs of a drill, such as a changed verdict or a slower failover.
+
+    ``worse`` is None if a difference in duration is not statistically significant.
+    """
 
     drill: str
     text: str
@@ -52,7 +55,7 @@ def why_incomparable(old: ClusterDescribed | None, new: ClusterDescribed | None)
 
 
 def not_compared(old: Judgement, new: Judgement) -> Iterator[str]:
-    """Yield the drills and measurements that only one of the runs has."""
+    """Yield a message for each drill or measurement that only one of the two runs has."""
     for drill in dict.fromkeys(judged.drill for judged in (*old.drills, *new.drills)):
         before, after = (
             [judged for judged in run.drills if judged.drill == drill] for run in (old, new)
@@ -95,7 +98,7 @@ def _verdicts(
 
 
 def _problems(drills: Sequence[DrillJudgement]) -> dict[str, str]:
-    """Return the first violation or warning of each check."""
+    """Return the message of each check's first violation or warning, keyed by the check's name."""
     messages: dict[str, str] = {}
     for drill in drills:
         for finding in drill.findings:
@@ -165,7 +168,10 @@ def _change(old: Sequence[Interval], new: Sequence[Interval]) -> float:
 
 
 def _splits(values: Sequence[int], size: int) -> list[int]:
-    """Return the sums of all subsets of ``size`` values, or of a random sample if too many exist."""
+    """Return the sum of every subset of ``size`` values, for a permutation test.
+
+    If there are too many subsets, a reproducible random sample of them is used.
+    """
     if math.comb(len(values), size) <= _MAX_PERMUTATIONS:
         return [sum(group) for group in combinations(values, size)]
     chance = random.Random(0)  # noqa: S311 - seeded, so that a comparison is reproducible

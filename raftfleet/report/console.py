@@ -241,7 +241,7 @@ def recap_lines(hosts: Mapping[str, Mapping[str, int]]) -> Iterator[list[tuple[s
 
 
 class ClusterLines:
-    """Prints the events that concern drills, nodes, waits and the cluster lock."""
+    """Prints progress during a drill: node starts and exits, new leaders, waits and lock changes."""
 
     def __init__(self, terminal: Terminal, *, verbose: int = 0) -> None:
         self._terminal = terminal

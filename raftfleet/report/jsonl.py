@@ -22,8 +22,8 @@ __all__ = ["JsonLines"]
 class JsonLines:
     """Prints a run's events as JSON lines. Pass it to `Recorder.subscribe` as a listener.
 
-    A closed pipe is ignored. `finish` writes the last line:
-    ``{"event": "recap", "hosts": {HOST: counters}, "exit_code": N}``.
+    A closed pipe is ignored. `finish` writes the last line: ``{"event": "recap", "hosts": {HOST:
+    counters}, "exit_code": N}``.
     """
 
     def __init__(self, file: IO[str] | None = None) -> None:
@@ -43,7 +43,7 @@ class JsonLines:
         self._write(encode(event).decode("utf-8", "backslashreplace"))
 
     def error(self, error: RunError) -> None:
-        """Print an error that was raised outside a run, unless it was already printed as an event."""
+        """Print an error as a JSON line, unless the same error was already printed as a journal event."""
         if (error.message, error.where) not in self._errors:
             self(error)
 
@@ -53,7 +53,7 @@ class JsonLines:
         self._write(json.dumps(line, ensure_ascii=False, default=str, separators=(",", ":")))
 
     def finish(self, code: ExitCode | int) -> None:
-        """Print the recap with the exit code. Further calls do nothing."""
+        """Print the final JSON line, with the play recap and the exit code. Later calls do nothing."""
         if not self._finished:
             self.more("recap", hosts=self._recap.plain(), exit_code=int(code))
         self._finished = True

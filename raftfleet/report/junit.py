@@ -261,7 +261,10 @@ def _judged_case(name: str, seconds: float, verdict: Verdict, findings: Sequence
 
 
 def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> _Suite:
-    """Return a drill's suite, with a case for each check that it declares or that did not pass."""
+    """Return a drill's JUnit test suite, with a test case for each check.
+
+    It includes the checks that the drill lists, and any other check that did not pass.
+    """
     suite = _Suite(f"drill {drill.drill}", drill.start, started.wall, drill.end)
     kinds = {severity: (kind, verdict) for verdict, (kind, severity) in _BAD.items()}
     not_passed = [finding.check for finding in drill.findings if finding.severity in kinds]

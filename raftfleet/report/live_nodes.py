@@ -36,7 +36,7 @@ class LiveNodes:
         self._drawn = 0.0
 
     def __call__(self, event: ev.Event) -> None:
-        """Apply an event, and redraw the display if it was erased or is out of date."""
+        """Update the node states from a journal event, and redraw them if they were erased or are stale."""
         self._cluster_state = advance(self._cluster_state, event)
         if isinstance(event, ev.TaskStarted):
             self._task = event
@@ -91,7 +91,7 @@ class LiveNodes:
         )
 
     def _step(self, now: float) -> str:
-        """Return the status line: the current wait with its remaining time, or else the current task."""
+        """Return the bottom line of the display: what the drill is waiting for, or else its current task."""
         drill = self._cluster_state.drill
         head = f"{one_line(drill.drill)}, {now - drill.t:.0f} s" if drill else ""
         if self._waits:

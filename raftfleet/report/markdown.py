@@ -59,7 +59,10 @@ def _lines(summary: VerdictSummary) -> Iterator[str]:
 def _table(
     head: Sequence[str], rows: Sequence[Sequence[str]], marks: Sequence[str] = ()
 ) -> Iterator[str]:
-    """Yield the lines of a table. ``marks`` has the emphasis markers for each row's last cell."""
+    """Yield the lines of a Markdown table.
+
+    ``marks`` holds, for each row, the emphasis (such as ``**``) to put around its last cell.
+    """
     yield f"| {' | '.join(head)} |"
     yield f"|{'---|' * len(head)}"
     for number, row in enumerate(rows):

@@ -82,7 +82,7 @@ def headline(series: Series) -> str:
 
 
 class Spread(Record, frozen=True):
-    """One formatted row of a distribution of durations: a percentile, or the worst run."""
+    """One row of a repeated drill's table of durations: a percentile, or the worst run."""
 
     name: str
     seconds: str
@@ -90,7 +90,10 @@ class Spread(Record, frozen=True):
 
 
 def spread(series: Series, what: str) -> Iterator[Spread]:
-    """Yield the percentiles and the maximum of each run's longest ``failover`` or ``outage``."""
+    """Yield table rows with the percentiles and the worst case of a duration over repeated runs.
+
+    ``what`` is ``failover`` or ``outage``. Each run contributes its longest one.
+    """
     for percentile in series.percentiles(what):
         name, limit = f"p{percentile.percent:g}", _limit(series, what, percentile)
         if percentile.known:

@@ -28,7 +28,10 @@ def show_closing(out: Terminal, journal: Journal, folder: Path | None) -> None:
 
 
 def _show_source(out: Terminal, journal: Journal) -> None:
-    """Print how the time was spent, or which recording was imported."""
+    """Print how long the run took and how much of that was waiting for the cluster.
+
+    For a run created by `raftfleet import`, print the imported directory instead.
+    """
     recording = next((event.recording for event in journal.of(RunStarted)), "")
     if recording:
         out.line(f"imported from: {one_line(recording)}")

@@ -64,7 +64,7 @@ class Terminal:
 
     @property
     def covered(self) -> bool:
-        """Whether the temporary lines printed by `below` are absent and have to be drawn again."""
+        """Whether the live display is currently not on the screen, for example after other output."""
         return not self._below
 
     @property
@@ -112,7 +112,7 @@ class Terminal:
         self._below = len(shown)
 
     def clear(self) -> None:
-        """Remove the temporary lines."""
+        """Erase the temporary progress line and the live display from the terminal."""
         if self._below:
             self._write("\x1b[J")
             self._below = 0
@@ -121,7 +121,7 @@ class Terminal:
             self._shown = 0
 
     def _styled(self, text: str, style: str) -> str:
-        """Apply a style to escaped text. A style is a space-separated colour, "bold" or "dim"."""
+        """Return text with ANSI codes for a style such as "bold red", or unchanged if colours are off."""
         if not (style and text and self._coloured):
             return text
         words = set(style.split())

@@ -49,7 +49,7 @@ class ResultRow(NamedTuple):
 
 
 def format_verdict(drill: DrillSummary) -> str:
-    """Return the verdict in upper case, followed by any lost writes if the drill did not fail."""
+    """Return a drill's verdict as text, such as "FAIL" or "PASS, 3 writes lost as configured"."""
     text, lost = str(drill.verdict).upper(), max(drill.lost.values(), default=0)
     if drill.verdict is Verdict.FAIL or not lost + drill.lost_as_configured:
         return text
@@ -150,7 +150,7 @@ def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
 
 
 def _hidden_failover(drill: DrillSummary) -> str:
-    """Return why a failover may have gone unobserved; empty if none can have."""
+    """Return why it is unknown whether a failover took place, or "" if it is known."""
     for failover in drill.not_replaced:
         if failover.unobserved:
             return f"an observation gap hides whether another node replaced {failover.victim}"
@@ -171,7 +171,10 @@ def _why_none(whole: DrillSummary) -> str:
 
 
 def _expected(whole: DrillSummary) -> tuple[str, Verdict]:
-    """Compare the slowest failover with the expected range and with the user's limit."""
+    """Return text and a verdict on whether the slowest failover took as long as it should.
+
+    It is compared with the range that the election timeouts predict, and with the user's limit.
+    """
     slowest = whole.slowest
     assert slowest is not None  # noqa: S101 - checked by the caller
     expected = f"{seconds(slowest.predicted)} from the configuration"
@@ -201,7 +204,10 @@ def _expected(whole: DrillSummary) -> tuple[str, Verdict]:
 
 
 def _with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, Verdict]:
-    """Append whether the user's limit was met, and the counted duration if time was excluded."""
+    """Return a result's text and verdict, extended by whether the user's time limit was met.
+
+    If time without a quorum was excluded, the text also gives the duration that counts.
+    """
     if limit is None:
         return text, verdict
     how = {
@@ -341,7 +347,7 @@ def _lost_cell(drill: DrillSummary) -> str:
 
 
 def table_cells(drill: DrillSummary) -> dict[str, str]:
-    """Return a drill's cells in the table that summarizes several drills, by column name."""
+    """Return a drill's row in the table that summarizes several drills, as text by column name."""
     expected = outage = failover = exits = "-"
     if drill.slowest and drill.slowest.elected:
         expected = {Verdict.PASS: "yes", Verdict.FAIL: "no"}.get(_expected(drill)[1], "unknown")

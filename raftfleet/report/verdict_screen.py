@@ -126,7 +126,10 @@ def _lines(answer: ResultRow, *, most: int = 2) -> list[ResultRow]:
 
 
 def _look_at(findings: Sequence[Finding], room: int) -> list[ResultRow]:
-    """Return the most important findings in at most ``room`` lines, one finding per check."""
+    """Return the screen's "look at" section: the most important findings, in at most ``room`` lines.
+
+    At most one finding per check is shown.
+    """
     firsts = {finding.check: finding for finding in reversed(findings)}
     chosen = [finding for finding in findings if finding is firsts[finding.check]][:_FINDINGS]
     lines: list[ResultRow] = []
@@ -185,7 +188,10 @@ def _again(argv: Sequence[str]) -> list[ResultRow]:
 
 
 def _table(drills: Sequence[DrillSummary], room: int) -> list[tuple[str, Verdict]]:
-    """Return the table of drills and a blank line. Passed drills are dropped first to fit ``room``."""
+    """Return the lines of the table of drills, in at most ``room`` lines.
+
+    If not all drills fit, those that passed are omitted first.
+    """
     order = (Verdict.FAIL, Verdict.INCONCLUSIVE, Verdict.PASS)
     room -= 2
     most = len(drills) if len(drills) <= room else room - 1

@@ -45,7 +45,7 @@ _FIRST = (
 
 
 class Limit(Record, frozen=True):
-    """A limit that the user set, and whether it was met (pass), exceeded (fail) or is undecided."""
+    """A user's limit on failover or outage time, and whether it was met, exceeded or is undecided."""
 
     seconds: float
     verdict: Verdict
@@ -124,7 +124,7 @@ class VerdictSummary(Record, frozen=True):
 
 
 def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
-    """Return the key results of a run, computed from its judgement and journal alone."""
+    """Return a run's key results, such as its verdict, slowest failover and lost writes."""
     began = journal.of(DrillStarted)
     drills = tuple(
         summarize_drill(drill, declared)
@@ -148,13 +148,13 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
 
 
 def product_of_run(journal: Journal) -> str:
-    """Return the product and version that the journal recorded last, or "" if it has none."""
+    """Return the name and version of the product that a run tested, or "" if they are not recorded."""
     clusters = journal.of(ClusterDescribed)
     return clusters[-1].product if clusters else ""
 
 
 def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSummary:
-    """Return the key results of one drill."""
+    """Return a drill's key results, such as its verdict, slowest failover and lost writes."""
     failovers = tuple(
         failover
         for failover in drill.failovers
@@ -247,7 +247,7 @@ def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSumm
 
 
 def _worst_changes(drills: Sequence[DrillSummary]) -> tuple[AppliedChanges, ...]:
-    """Return for each API server the drill in which it failed longest."""
+    """Return each Kubernetes API server's `kubectl apply` result from the drill where it was worst."""
     worst: dict[str, AppliedChanges] = {}
     for changes in (changes for drill in drills for changes in drill.applied_changes):
         known = worst.get(changes.server)
@@ -277,7 +277,7 @@ def _longest(outages: Iterable[Outage | None]) -> Outage | None:
 
 
 def _limit(drill: DrillJudgement, declared: DrillStarted, name: str, check: str) -> Limit | None:
-    """Return the user's limit ``name`` with its verdict, or None if the user did not set it."""
+    """Return the user's ``failover`` or ``outage`` limit and whether it was met, or None if unset."""
     if name not in declared.stated:
         return None
     about = [finding for finding in drill.findings if finding.stated and finding.check == check]
@@ -288,7 +288,10 @@ def _limit(drill: DrillJudgement, declared: DrillStarted, name: str, check: str)
 
 
 def _worst_limit(limits: Iterable[Limit | None]) -> Limit | None:
-    """Combine limits: the lowest limit that has the worst verdict, and the longest durations."""
+    """Merge the time limits of several drills into one, or return None if no drill has a limit.
+
+    The result has the worst verdict, the lowest limit with that verdict, and the longest durations.
+    """
     given = [limit for limit in limits if limit]
     if not given:
         return None
@@ -302,7 +305,10 @@ def _worst_limit(limits: Iterable[Limit | None]) -> Limit | None:
 
 
 def _without_consequences(drill: DrillJudgement) -> Iterator[Finding]:
-    """Yield an aborted drill's findings, without missing evidence that follows from the abort."""
+    """Yield an aborted drill's findings, keeping only the first of those about missing evidence.
+
+    The others are consequences of the abort.
+    """
     first = next(iter(drill.of(Severity.GAP)), None)
     yield from (
         finding
@@ -312,7 +318,7 @@ def _without_consequences(drill: DrillJudgement) -> Iterator[Finding]:
 
 
 def _by_importance(findings: Iterable[Finding]) -> tuple[Finding, ...]:
-    """Return findings without the notes, the most important first."""
+    """Return the findings, most important first, omitting those that are only informational notes."""
 
     def weight(finding: Finding) -> tuple[int, int]:
         place = _FIRST.index(finding.check) if finding.check in _FIRST else len(_FIRST)

@@ -1,4 +1,4 @@
-"""The failover table of the HTML report: each failover's phases and its expected range."""
+"""The failover table of the HTML report: each failover's phases and its predicted duration."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class FailoverRow(Record, frozen=True):
 
     @property
     def until(self) -> float:
-        """The extent of the row's chart, in seconds after the leader was lost."""
+        """How many seconds after the loss of the leader the chart of this failover has to cover."""
         expected = self.failover.predicted.hi if self.failover.predicted else 0.0
         known = [phase.end for phase in self.phases] + [expected, _elected(self.failover)]
         return max(end for end in known if math.isfinite(end))
@@ -80,7 +80,7 @@ def _phases(failover: Failover, timelines: Sequence[Timeline]) -> Iterator[Phase
 
 
 def _ends(timeline: Timeline, moved: GroupMoved) -> Iterator[tuple[str, str, Interval | None]]:
-    """Yield each phase's CSS class, description and end time (None if it was not observed)."""
+    """Yield (CSS class, label, end time) for each phase of a failover. An unobserved end is None."""
     writes = [first.hi for first in timeline.first_writes.values() if first is not None]
     yield "wait", "until an election starts", moved.raised
     yield "election", "election", moved.elected

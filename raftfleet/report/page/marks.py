@@ -1,4 +1,4 @@
-"""The data model of the HTML timeline: horizontal lanes, and the marks drawn on them.
+"""The data model of the HTML timeline: horizontal lanes, and the bars and points (marks) on them.
 
 The page's script draws all lanes in the same way. A mark's meaning is conveyed only by its
 ``kind``, which is a CSS class, and by its text.
@@ -47,7 +47,7 @@ class Lane(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 def in_rows(marks: list[Mark]) -> list[Mark]:
-    """Sort marks by start time and assign rows to them so that no two marks overlap."""
+    """Sort the bars of a timeline lane by start time, and spread them over rows so that none overlap."""
     ends: list[float] = []
     placed = []
     for mark in sorted(marks, key=lambda mark: mark.start.lo):

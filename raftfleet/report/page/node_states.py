@@ -1,4 +1,4 @@
-"""Timeline marks for injected faults and node states: starting, down, paused or partitioned."""
+"""Bars on the HTML timeline for faults, and for nodes that are starting, stopping or down."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ __all__ = ["NodeStates"]
 
 
 class NodeStates:
-    """Builds timeline marks from a run's node processes, faults and membership changes."""
+    """Builds the HTML timeline's bars for node starts, downtimes, faults and membership changes."""
 
     def __init__(self, journal: Journal) -> None:
         self._processes = processes_of(journal.notable)
@@ -32,7 +32,7 @@ class NodeStates:
         self._members = journal.of(ev.MemberChanged)
 
     def of_node(self, node: str, over: Interval) -> Iterator[Mark]:
-        """Yield marks for the periods in which a node was starting, stopping, down or under a fault.
+        """Yield a timeline bar for each period in which a node was starting, stopping, down or faulted.
 
         A period that was still in progress when the run ended lasts until ``over``.
         """
@@ -46,7 +46,10 @@ class NodeStates:
                 yield Mark(kind, *_span(fault, over), text=_described(fault), label=fault.kind)
 
     def faults(self, over: Interval) -> list[Mark]:
-        """Return marks for all faults, stops, kills and membership changes, arranged in rows."""
+        """Return timeline bars for all faults, stops, kills and membership changes, arranged in rows.
+
+        A fault that was still active when the run ended lasts until ``over``.
+        """
         marks = [
             Mark("fault", *_span(fault, over), text=_described(fault), label=_short(fault))
             for fault in self._faults
@@ -76,7 +79,7 @@ class NodeStates:
 
 
 def _life(process: NodeProcess, following: NodeProcess | None, over: Interval) -> Iterator[Mark]:
-    """Yield marks for a process's startup, its shutdown, and the downtime until the next start."""
+    """Yield timeline bars for a process's startup, its shutdown, and the downtime that followed."""
     node, pid = process.node, process.incarnation.pid
     if process.started is not None:
         up = ready_at(process) or _gone(process) or over

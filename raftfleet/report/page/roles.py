@@ -1,4 +1,4 @@
-"""Timeline marks for each node's role in each Raft group, as the node itself reported it."""
+"""Bars on the HTML timeline for the role that each node reported in each Raft group."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _COLOURS: Final = 8
 
 
 def leader_kind(position: int) -> str:
-    """Return the CSS classes that colour the node at this position while it is leader."""
+    """Return the CSS classes that give a leader its colour. ``position`` is its index in the node list."""
     return f"leader by-{position % _COLOURS}"
 
 
@@ -58,7 +58,7 @@ class Roles(Record):
         self._silent.setdefault(event.node, Interval(event.since, event.since))
 
     def saw(self, event: ev.StatusSeen) -> None:
-        """Record a status response, which reports a change or ends an observation gap."""
+        """Record a node's status response, which may change its role or end a period without responses."""
         changed = Interval(event.since, event.t)
         silent = self._silent.pop(event.node, None)
         if silent is not None and event.t - silent.lo > _SHORTEST_GAP:
@@ -87,7 +87,7 @@ class Roles(Record):
             terms.append((term, node, changed))
 
     def finish(self) -> None:
-        """Record that nodes that were not responding when the journal ended never responded again."""
+        """Add an open-ended gap for each node that was still not responding when the journal ended."""
         for node, silent in self._silent.items():
             self.silences.append((node, silent, None))
             for key in [key for key in self._now if key[0] == node]:
@@ -99,7 +99,7 @@ class Roles(Record):
         return sorted({held.group for held in self.held})
 
     def of_node(self, node: str, over: Interval) -> Iterator[Mark]:
-        """Yield a node's roles in each Raft group. Roles held at the end last until ``over``."""
+        """Yield a timeline bar for each role that a node held. The last roles end at ``over``."""
         for held in self.held:
             if held.node == node:
                 yield Mark(
@@ -111,7 +111,7 @@ class Roles(Record):
                 )
 
     def of_group(self, group: str, over: Interval) -> Iterator[Mark]:
-        """Yield marks for a Raft group's successive leaders and for each new term.
+        """Yield a timeline bar for each leader of a Raft group, and a point for each new term.
 
         A stale leader that returns with an older term is not shown as leader.
         """
@@ -139,7 +139,7 @@ class Roles(Record):
             yield Mark(kind="term", start=seen, text=f"election: term {term}, first seen at {node}")
 
     def _kind(self, held: _HeldRole) -> str:
-        """Return a mark's CSS classes. A leader's colour depends on the node."""
+        """Return the CSS classes of a role's timeline bar. Each node has its own colour as leader."""
         if held.role is not Role.LEADER or held.node not in self.nodes:
             return str(held.role)
         return leader_kind(self.nodes.index(held.node))

@@ -42,7 +42,7 @@ _LEGEND: Final = (
 
 
 def run_page(judgement: Judgement, journal: Journal) -> str:
-    """Return the HTML report of a run, computed from its judgement and journal alone."""
+    """Return the HTML report of a run, computed only from its journal and the results of its checks."""
     summary = summarize_verdict(judgement, journal)
     drawn = timeline(judgement, journal)
     rows = failover_rows(judgement)
@@ -94,7 +94,7 @@ def _logs(journal: Journal) -> dict[str, list[str]]:
 
 
 def _by_severity(findings: Sequence[Finding]) -> list[Finding]:
-    """Return findings without the notes, the most severe first."""
+    """Return the findings, most severe first, omitting those that are only informational notes."""
     weights = list(Severity)
     shown = [finding for finding in findings if finding.severity is not Severity.NOTE]
     return sorted(shown, key=lambda finding: weights.index(finding.severity))

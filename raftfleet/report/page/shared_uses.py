@@ -34,7 +34,10 @@ _OUTCOMES: Final = {
 
 
 def shared_uses(findings: Iterable[Finding], journal: Journal) -> Iterator[Lane]:
-    """Yield a lane for each client of a key or lock that has a violation."""
+    """Yield timeline lanes with the client operations around each linearizability or lock violation.
+
+    There is one lane for each affected key or lock and each node through which it was accessed.
+    """
     wrong = {(finding.node, finding.t) for finding in findings if finding.check in _CHECKS}
     if not wrong:
         return

@@ -1,4 +1,4 @@
-"""Build the data for the HTML report's timeline from a run's journal and judgement."""
+"""Build the data for the HTML report's timeline from a run's journal and check results."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _LOGS: Final = "logs-clean"
 
 
 class Timeline(msgspec.Struct, frozen=True):
-    """The data that the timeline's script draws.
+    """The data from which `timeline.js` draws the timeline in the HTML report.
 
     All times are seconds since ``zero``, the start of the first drill on the controller's clock.
     ``wall`` is the same instant in Unix time. ``whole`` is the time span of the run, and
@@ -46,7 +46,7 @@ class Timeline(msgspec.Struct, frozen=True):
 
 
 def timeline(judgement: Judgement, journal: Journal) -> Timeline:
-    """Return the timeline of a run."""
+    """Return the data for the HTML report's timeline: faults, leaders, nodes, writes and findings."""
     began = min(journal.times, default=0.0)
     ended = max(journal.times, default=0.0)
     zero = judgement.drills[0].start if judgement.drills else began
@@ -69,7 +69,7 @@ def timeline(judgement: Judgement, journal: Journal) -> Timeline:
 
 
 def _traffic(journal: Journal, nodes: list[str]) -> tuple[Roles, WriteRuns]:
-    """Collect roles and writes in a single pass, because a long journal is read from disk."""
+    """Return the nodes' roles and the client writes, reading a possibly large journal only once."""
     roles, writes = Roles(nodes), WriteRuns()
     for event in journal.events:
         match event:
@@ -141,7 +141,7 @@ def _drill(drill: DrillJudgement) -> Mark:
 
 
 def _failover(failover: Failover, drill_end: float) -> Iterator[Mark]:
-    """Yield marks for the time without a leader and for the expected range of the election."""
+    """Yield timeline bars for a failover: the time without a leader, and the predicted election time."""
     cause = f"{failover.cause} of {failover.victim}"
     if failover.outcome is Outcome.ELECTED and failover.elected is not None:
         took, end = failover.elected, _later(failover.counted_from, failover.elected)
@@ -173,12 +173,12 @@ def _failover(failover: Failover, drill_end: float) -> Iterator[Mark]:
 
 
 def _later(start: Interval, passed: Interval) -> Interval:
-    """Return the instant that is ``passed`` after ``start``; the inverse of `Interval.minus`."""
+    """Return the time ``start`` plus the duration ``passed``. This is the inverse of `Interval.minus`."""
     return Interval(passed.lo + start.hi, passed.hi + start.lo)
 
 
 def _length(seconds: float) -> tuple[str, str]:
-    """Format a duration as a mark's full label and its brief label."""
+    """Return a duration as a long and a short label for a timeline bar, such as "1.25 s" and "1.2 s"."""
     return f"{seconds:.2f} s", f"{seconds:.0f} s" if seconds >= 10 else f"{seconds:.1f} s"
 
 

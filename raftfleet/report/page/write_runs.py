@@ -1,4 +1,4 @@
-"""Timeline marks for writes. Consecutive writes with the same outcome are merged into one mark."""
+"""Bars on the HTML timeline for writes. Consecutive writes with the same outcome share one bar."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ class WriteRuns(Record):
         return sorted(self._writes)
 
     def through(self, via: str) -> Iterator[Mark]:
-        """Yield marks for the writes sent to a node, in the order in which they were sent."""
+        """Yield timeline bars for the writes sent to the node ``via``, one per streak of equal outcomes."""
         for run in _runs(sorted(self._writes[via])):
             writes = "1 write" if run.count == 1 else f"{run.count} writes"
             became = _WORDS.get(run.outcome, "not sent")
