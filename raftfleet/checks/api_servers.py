@@ -1,4 +1,4 @@
-"""`api-servers`: `kubectl apply` must recover, and must not fail beyond the outage limit.
+"""`api-servers`: `kubectl apply` must work again after a fault, within the user's outage limit.
 
 Shorter failures are only notes, because an API server cannot apply changes while its local node
 is down.

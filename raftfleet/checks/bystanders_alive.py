@@ -49,7 +49,10 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _killed_by_supervisor(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
-    """Report a kill by a supervisor. It is a violation unless an injected fault provoked it."""
+    """Yield a finding for a process that systemd or the kubelet killed during the drill.
+
+    It is a warning if an injected fault provoked the kill, and otherwise a violation.
+    """
     if not window.inside(max(process.exited_index, process.vanished_index)):
         return
     earliest, latest = _end_of(process)
@@ -115,7 +118,7 @@ def _is_bystander(window: DrillFacts, process: NodeProcess) -> bool:
 
 
 def _ended_under_strain(window: DrillFacts, process: NodeProcess) -> bool:
-    """Return whether a process exited under a degrading fault, such as a full disk."""
+    """Return whether a process exited while a fault such as a full disk or power cut affected it."""
     if process.exited is not None:
         at = process.exited.at
         return window.strained(at.lo, process.node) or window.without_power(process.node, at.hi)
@@ -144,7 +147,7 @@ def _end(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
 
 
 def _unexplained_starts(window: DrillFacts) -> Iterator[Finding]:
-    """Report startup lines in the logs that belong to no process that raftfleet started."""
+    """Yield a violation for each process start in a node's log that raftfleet did not cause."""
     begun = [
         line
         for line in window.run.journal.of(ev.LogLine)
@@ -168,7 +171,11 @@ def _unexplained_starts(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _is_explained(window: DrillFacts, line: ev.LogLine) -> bool:
-    """Return whether a reboot, a supervisor or an unconfirmed start explains a startup line."""
+    """Return whether a process start that a node logged has a legitimate cause.
+
+    Such causes are a reboot, a restart by systemd or the kubelet, and a start by raftfleet whose
+    confirmation was lost.
+    """
     restarts = (
         _end_of(process)
         for process in window.processes.get(line.node, ())

@@ -63,7 +63,11 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _proven(window: DrillFacts, disagreement: Disagreement, settles: float) -> bool:
-    """Return whether a disagreement persisted between responsive, connected nodes."""
+    """Return whether a disagreement between nodes is certain enough to count as a violation.
+
+    It must have lasted more than ``settles`` seconds, while the Raft group had a leader and the
+    nodes were responding and not partitioned.
+    """
     cluster_state = window.after
     known = {
         name

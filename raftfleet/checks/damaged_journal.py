@@ -1,4 +1,4 @@
-"""Turn findings that a damaged journal's missing events could explain into evidence gaps."""
+"""Make a drill inconclusive, instead of failed, if a damaged journal could explain its findings."""
 
 from __future__ import annotations
 
@@ -20,12 +20,16 @@ HINT_COPY: Final = "copy the whole run directory again from the machine that ran
 _PROVEN_WHEN_SEEN: Final = frozenset({"applied-within-log", "no-alarms", "one-leader-per-term"})
 """Checks whose findings follow from the events up to the time of the finding.
 
-The other checks also rely on later events, such as a node becoming ready, a write's result or a log.
+The other checks also rely on later events, such as a node becoming ready, a write's result or a
+log.
 """
 
 
 def discounted_for_damage(window: Window, findings: Iterable[Finding]) -> Iterator[Finding]:
-    """Yield the findings of a drill; those that missing events could explain become gaps."""
+    """Yield a drill's findings, downgrading those that a damaged journal could have caused.
+
+    A violation or warning that missing events could explain is reported as missing evidence.
+    """
     for finding in findings:
         if finding.severity in {Severity.VIOLATION, Severity.WARNING} and _in_doubt(
             window, finding

@@ -79,9 +79,10 @@ def _follower_stops(window: DrillFacts) -> int:
 
 
 def _failovers(window: DrillFacts) -> int:
-    """Count the failovers, including isolated leaders that correctly remained leader.
+    """Count a drill's failovers. A partitioned leader that legitimately stayed leader counts too.
 
-    In a leaderless system, count the nodes during whose absence other nodes accepted writes.
+    In a leaderless system, count the nodes during whose downtime or fault other nodes accepted
+    writes.
     """
     if window.after.leaderless:
         return sum(_done_without(window, departure) for departure in departures(window))
@@ -90,7 +91,7 @@ def _failovers(window: DrillFacts) -> int:
 
 
 def _done_without(window: DrillFacts, left: Departure) -> bool:
-    """Return whether another node acknowledged a write while this node was absent."""
+    """Return whether another node acknowledged a write while this one was down, paused or partitioned."""
     back = window.end if left.back is None else left.back
     return any(
         write.outcome == "ok"
@@ -155,7 +156,7 @@ def _groups_seen(window: DrillFacts) -> int:
 
 
 def _watched_percent(window: DrillFacts) -> int:
-    """Return the percentage of the drill during which the observer recorded its ticks."""
+    """Return the percentage of the drill during which raftfleet was polling the nodes' status."""
     ticks = [event.t for event in window.of(ev.CoverageSampled)]
     length = window.end - window.start
     gaps = (b - a for a, b in pairwise([window.start, *ticks, window.end]))
@@ -207,15 +208,18 @@ EVIDENCE: Mapping[str, Callable[[DrillFacts], int]] = {
 
 
 def adds_up(name: str) -> bool:
-    """Return whether this kind of evidence can be summed over drills.
+    """Return whether a drill's counter of this name, such as ``stops``, can be summed over drills.
 
-    Events such as stops can be summed. Percentages and numbers of observed nodes cannot.
+    Percentages and numbers of observed nodes cannot.
     """
     return not name.endswith(("_percent", "_seen", "_read"))
 
 
 def counted(window: DrillFacts) -> dict[str, int]:
-    """Return the drill's count of each kind of evidence, and of its status polls."""
+    """Return counts of what happened in a drill, such as stops, failovers and acknowledged writes.
+
+    These are compared with the minimums in the drill's `evidence:` setting.
+    """
     samples = window.of(ev.CoverageSampled)
     return {
         **{name: count(window) for name, count in EVIDENCE.items()},
@@ -225,7 +229,10 @@ def counted(window: DrillFacts) -> dict[str, int]:
 
 
 def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Finding]:
-    """Yield findings about missing evidence, regardless of which checks the drill expects."""
+    """Yield findings for a drill that did or observed too little to pass, such as too few writes.
+
+    These apply to every drill, whichever checks it lists under `expects:`.
+    """
     yield from _cut(window)
     yield from _undone_early(window)
     for name, wanted in window.drill.evidence.items():
@@ -262,7 +269,7 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
 
 
 def _why_no_leader_returns(window: DrillFacts) -> str:
-    """Return why no leader of this system can survive a fast restart, or an empty string."""
+    """Return why a leader of this system never stays leader across a quick restart, or "" if it can."""
     timing = window.cluster.timing if window.cluster else None
     if window.after.leaderless:
         return "the system has no leader"
@@ -303,12 +310,12 @@ NEEDS = {
 
 
 def inapplicable(check: str, cluster: ClusterDescribed | None) -> bool:
-    """Return whether a check does not apply because the system has no such concept."""
+    """Return whether a check is skipped because the product has nothing to check, such as no terms."""
     return cluster is not None and NEEDS.get(check) in cluster.inapplicable
 
 
 def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
-    """Report capabilities that the drill requires but the adapter or the system does not have."""
+    """Yield findings for checks that cannot run, for want of a feature in the product or its adapter."""
     cluster = window.cluster
     checks = dict.fromkeys((*window.drill.expects, *window.drill.forbids))
     for part in cluster.lacks if cluster else ():
@@ -330,7 +337,10 @@ def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _no_expected_range(window: DrillFacts) -> Iterator[Finding]:
-    """Add a note if failovers and outages have neither an expected range nor a limit."""
+    """Yield a note if failover and outage times can only be measured, not judged.
+
+    That is the case if the election timeouts are unknown and the user set no limit.
+    """
     cluster, drill = window.cluster, window.drill
     compared = {"failover-in-interval", "progress"}.intersection((*drill.expects, *drill.forbids))
     if cluster and cluster.timing is None and compared and not drill.budget:
@@ -404,7 +414,10 @@ def _failed_tasks(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _undone_early(window: DrillFacts) -> Iterator[Finding]:
-    """Report faults that a host undid early because the cluster lock was not renewed."""
+    """Yield a finding for each fault that a host's safety timer undid before the drill did.
+
+    A host does that when the controller stops renewing its lock on the cluster.
+    """
     for fault in window.faults:
         if fault.undone_by == "deadman":
             text = (
@@ -428,7 +441,10 @@ def _unseen_groups(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _watch(window: DrillFacts) -> Iterator[Finding]:
-    """Report an observation period that was shorter than the drill's `watch:` setting."""
+    """Yield a finding if the cluster was observed too briefly after the last fault or restart.
+
+    The drill's `watch:` setting gives the required time.
+    """
     acted = (
         ev.NodeSignalled,
         ev.NodeStarted,
@@ -461,7 +477,11 @@ _STATES = {"D": "waiting for a device", "T": "stopped", "t": "traced", "Z": "a z
 
 
 def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
-    """Yield a gap for each long silence of a running node, and for each controller stall."""
+    """Yield a finding for each long period in which a running node could not be observed.
+
+    Either the node did not respond to status polls, or the controller was stalled. Such findings
+    make the drill inconclusive.
+    """
     yield from _missing_ticks(window)
     worst: dict[str, tuple[float, float]] = {}
     period = window.cluster.poll_period if window.cluster else 0.0
@@ -491,7 +511,10 @@ def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _state(window: DrillFacts, node: str, since: float, until: float) -> str:
-    """Return why a silent node's process did not run, if its host reported that."""
+    """Return a message suffix on why an unresponsive process was not running, or "" if unknown.
+
+    For example, it was stopped by a signal or was waiting for a disk or a CPU.
+    """
     for sample in window.of(ev.NodeBusy):
         if sample.node == node and since < sample.t <= until and sample.state in _STATES:
             return f": its process was {_STATES[sample.state]}"
@@ -500,7 +523,10 @@ def _state(window: DrillFacts, node: str, since: float, until: float) -> str:
 
 
 def _accountable(processes: list[NodeProcess], since: float, until: float) -> float:
-    """Return the longest part of a period in which the node was ready and not being stopped."""
+    """Return for how many consecutive seconds of a period a node should have been responding.
+
+    A node should respond from when it is ready until it is signalled or exits.
+    """
     longest = 0.0
     for process in reversed(processes):
         begin = _ready_at(process)
@@ -560,7 +586,7 @@ def damage(journal: Journal) -> Iterator[Finding]:
 
 
 def _holes(journal: Journal) -> Iterator[Finding]:
-    """Report events that are missing outside drills. Each drill reports its own."""
+    """Yield findings for events that are missing from the journal outside any drill, or out of order."""
     if journal.in_sequence:
         return
     seqs = journal.seqs
@@ -598,7 +624,10 @@ def _what_is_missing(journal: Journal) -> str:
 
 
 def emptied_notes(window: DrillFacts) -> Iterator[Finding]:
-    """Report each node whose data was wiped, so that individual checks do not have to."""
+    """Yield a note for each node whose data was wiped, explaining why its terms start from zero.
+
+    If all nodes lost their data and raftfleet did not wipe them, the drill is inconclusive.
+    """
     for wipe in window.emptied:
         if was_member(window, wipe.node, wipe.t):
             who = "" if wipe.by_raftfleet else " outside raftfleet"

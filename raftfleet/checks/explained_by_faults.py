@@ -67,7 +67,7 @@ _PLAIN: Final = {
 
 
 def explained_by_faults(window: Window, findings: Iterable[Finding]) -> Iterator[Finding]:
-    """Yield a drill's findings, each extended by the fault that explains it, if any."""
+    """Yield a drill's findings, appending the probable cause, such as "while n1 was paused"."""
     faults = [fault for fault in window.faults if not fault.failed]
     nodes = [node.name for node in window.cluster.nodes] if window.cluster else []
     for finding in findings:
@@ -120,9 +120,10 @@ def _mentioned(kind: str, message: str) -> bool:
 
 
 def _concerns(fault: FaultSpan, about: set[str]) -> bool:
-    """Return whether a fault targeted any of these nodes.
+    """Return whether a fault can explain a finding that mentions the nodes in ``about``.
 
-    If the finding also mentions other nodes, a link fault must involve at least one of them.
+    The fault must have targeted one of them. If it affected network links and the finding also
+    mentions other nodes, one of those must be at the other end of an affected link.
     """
     if not about.intersection(fault.targets):
         return False

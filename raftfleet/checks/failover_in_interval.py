@@ -78,14 +78,17 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
 
 
 def _waited(window: DrillFacts, failover: Failover, late: float) -> str:
-    """Describe a survivor that waited for a CPU for at least ``late`` seconds, if any did."""
+    """Return a phrase naming a surviving node whose wait for a CPU could explain a late failover.
+
+    The result is "" unless that node waited for at least ``late`` seconds.
+    """
     until = window.end if failover.t is None else failover.t
     others = [name for name in window.after.nodes if name != failover.victim]
     return describe_cpu_wait(window, others, failover.counted_from.lo, until, least=late)
 
 
 def _check_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
-    """Report a failover that exceeded the user's limit, or may have exceeded it."""
+    """Yield a finding if a failover took, or may have taken, longer than the user's limit."""
     limit, source = window.drill.budget["failover"], window.drill.stated["failover"]
     took, group = failover.elected, failover.group
     if took is None or failover.outcome not in {Outcome.ELECTED, Outcome.CENSORED}:

@@ -34,9 +34,9 @@ class Finding(Record, frozen=True):
     Attributes:
         t: When it happened, on the controller's clock.
         cause: The fault or stop to which it is attributed.
-        stated: It affects the verdict even if the drill does not expect the check, for example
-            because the user set a limit.
-        hint: The next action. If it is empty, the check's default hint is used.
+        stated: Whether it affects the verdict even if the check is not under `expects:`, for
+            example because the user set a limit.
+        hint: What the user should do next. If it is empty, the check's default hint is used.
         during: The phrase at the end of the message that describes the explaining fault.
     """
 
@@ -56,7 +56,7 @@ class Check(Record, frozen=True):
     """A named, pure function from the facts of a drill to findings.
 
     Attributes:
-        hint: The next action for findings that have no hint of their own.
+        hint: What the user should do next, for findings that have no hint of their own.
         unexpected: The severity to which a violation is lowered in a drill that does not expect
             the check.
         gap_hint: Replaces ``hint`` for missing evidence, if ``hint`` presumes a violation.

@@ -1,4 +1,4 @@
-"""`leader-moves`: a failed leader must be replaced in a higher term, and a healthy one not."""
+"""`leader-moves`: a failed leader must be replaced, and a healthy leader must not be."""
 
 from __future__ import annotations
 
@@ -64,7 +64,11 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
 
 
 def _cut_short(window: DrillFacts, failover: Failover) -> bool:
-    """Return whether a planned loss of quorum came when only some Raft groups had failed over."""
+    """Return whether the drill deliberately broke the quorum in the middle of a failover.
+
+    That is the case if this Raft group had no quorum left, but another group had already replaced
+    the same leader.
+    """
     return (
         failover.outcome is Outcome.NO_QUORUM
         and window.drill.allow_quorum_loss
@@ -97,9 +101,10 @@ def not_exercised(check: str, failover: Failover) -> Finding:
 
 
 def _move(move: Move) -> Finding:
-    """Report the replacement of a healthy leader.
+    """Return a finding for a healthy leader that was replaced although the drill had not stopped it.
 
-    `leader-undisturbed` reports the cases that a returning node caused.
+    If a node that returned from a fault caused the election, `leader-undisturbed` reports it
+    instead.
     """
     text = (
         f"{move.group}: leadership moved from {move.old} (term {move.old_term}) to {move.new} "

@@ -1,4 +1,4 @@
-"""`leader-undisturbed` (warning): a returning node must not depose a healthy leader.
+"""`leader-undisturbed` (warning): a node that rejoins must not depose a healthy leader.
 
 A partitioned node keeps raising its term. Without pre-vote, it forces an election when it
 returns, either immediately or up to half a minute later, when an old connection recovers.

@@ -83,7 +83,10 @@ def _operation(event: ev.SharedKeyUsed) -> Operation:
 
 
 def _why(key: str, operations: Sequence[Operation], wrong: Unexplained) -> str:
-    """Describe a violation as a double compare-and-swap, as a stale read, or generically."""
+    """Return the message for a linearizability violation on a key.
+
+    It names the anomaly if it is a stale read, or two successful compare-and-swaps of one value.
+    """
     operation = wrong.operation
     if operation.kind is Kind.SWAP and operation.swapped:
         for other in operations:
@@ -112,7 +115,11 @@ def _why(key: str, operations: Sequence[Operation], wrong: Unexplained) -> str:
 
 
 def _replaced(operations: Sequence[Operation], read: Operation) -> Operation | None:
-    """Return the latest acknowledged write that replaced the value before the read began."""
+    """Return the write that made a read stale, or None if there is none.
+
+    That is the last write that overwrote the returned value and was acknowledged before the read
+    began.
+    """
     changes = [change for change in operations if not change.changes_nothing]
     written = [change for change in changes if change.value == read.value]
     since = max((change.ended for change in written), default=-math.inf)

@@ -53,7 +53,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _holding(responses: Iterable[ev.SharedLockUsed]) -> _Holding | None:
-    """Return when a client certainly held the lock, given all responses to that client."""
+    """Return the period in which one client certainly held a lock, or None if it never got it."""
     acknowledged = [
         response
         for response in responses

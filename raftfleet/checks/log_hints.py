@@ -47,7 +47,10 @@ def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Findi
 
 
 def _unusual(window: DrillFacts, violations: Sequence[Finding]) -> list[LogLines]:
-    """Return the candidate lines, except kinds that also appeared while all nodes were healthy."""
+    """Return the log lines that may explain a violation, without the product's routine noise.
+
+    A kind of line is routine if it also appeared before the first fault or violation.
+    """
     began = [lo for lo, hi in fault_periods(window) if hi >= window.start]
     began += [violation.t - _NEAR for violation in violations if violation.t is not None]
     first = min(began, default=window.end)

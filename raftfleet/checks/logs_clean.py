@@ -42,7 +42,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def about_lines(window: DrillFacts, lines: LogLines, severity: Severity) -> Finding:
-    """Return a finding that quotes log lines and suggests the next action."""
+    """Return a finding that quotes a node's log lines, with advice on what to do about them."""
     tally, rule = lines.tally, lines.rule
     text, hint = str(lines), _READ
     if lines.report_full_disk:

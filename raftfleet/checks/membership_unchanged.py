@@ -73,7 +73,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _made_by_drill(view: View, baseline: View, changes: Iterable[MemberChange]) -> bool:
-    """Return whether the voters differ only by nodes that the drill was removing or adding."""
+    """Return whether a node's voter list differs from the original only by the drill's own changes."""
     moving = {
         change.node
         for change in changes
@@ -103,7 +103,7 @@ def _replaced(replacement: Replacement) -> Finding:
 
 
 def _opening(responsive: Iterable[View]) -> dict[tuple[str, int], View]:
-    """Return the voters that most nodes reported before the drill, as one view per Raft group."""
+    """Return each Raft group's original voters, as a status from a node that agrees with most others."""
     shown: dict[str, dict[str, View]] = {}
     for view in responsive:
         if view.status.voters:

@@ -1,4 +1,4 @@
-"""Explain why a drill has less evidence than it requires, and what to do about it."""
+"""Messages and advice for a drill that had too few writes, faults or observations to pass."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ _SHORTFALLS: Final = {
 
 
 def shortfall(window: DrillFacts, name: str, have: int, wanted: int) -> tuple[str, str]:
-    """Return the message and the next action for evidence that is below its required count."""
+    """Return (message, advice) for a counter, such as ``failovers``, that is below a drill's minimum."""
     if name == "watched_percent":
         text = f"nodes were observed for only {have}% of the drill ({wanted}% required)"
         if stalled := total(window.observation_gaps.late_ticks):
@@ -74,7 +74,10 @@ def shortfall(window: DrillFacts, name: str, have: int, wanted: int) -> tuple[st
 
 
 def silence_hint(window: DrillFacts, node: str, lo: float, hi: float) -> str:
-    """Return the next action for a silent node, depending on the probable cause of the silence."""
+    """Return advice for a node that did not respond from ``lo`` to ``hi``, by the probable cause.
+
+    The cause is a stalled controller, general overload, an unreachable host or the node itself.
+    """
     gaps, half = window.observation_gaps, (hi - lo) / 2
     if total(within([*gaps.late_ticks, *gaps.stalls(half), *gaps.suspensions], lo, hi)) > half:
         return HINT_CONTROLLER

@@ -63,7 +63,10 @@ def _never_caught_up(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -> Iterator[Finding]:
-    """Report decreases of a status field per node, Raft group, epoch and optionally process."""
+    """Yield a finding for each node whose term or applied index (the field ``what``) decreased.
+
+    With ``per_process``, a decrease across a restart is allowed. A decrease after a wipe always is.
+    """
     highest: dict[tuple[object, ...], int] = {}
     latest: dict[tuple[object, ...], View] = {}
     reported: set[tuple[object, ...]] = set()
@@ -97,10 +100,10 @@ def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -
 
 
 def _is_outdated(window: DrillFacts, since: View, before: int) -> bool:
-    """Return whether a lower term was only a stale report that the node corrected later.
+    """Return whether a node's decreased term was only a stale report that it corrected later.
 
-    This happens where a coordinator elects the leader: PostgreSQL starts with the last term that it
-    stored. The term is not merely stale if any node became leader in it.
+    This happens if an external service such as etcd elects the leader: PostgreSQL starts with the
+    last term that it stored. The term is not merely stale if any node became leader in it.
     """
     return (
         window.after.votes.elsewhere
@@ -115,7 +118,7 @@ def _is_outdated(window: DrillFacts, since: View, before: int) -> bool:
 
 
 def _leads_again(window: DrillFacts, since: View, term: int) -> str:
-    """Return the node that was leader in ``term`` at or after a view, or an empty string."""
+    """Return the node that was leader in ``term`` at or after the status ``since``, or "" if none was."""
     later = (view for view in window.views if view.t >= since.t and view.group == since.group)
     return next(
         (
@@ -139,10 +142,10 @@ def _discards(window: DrillFacts) -> bool:
 
 
 def _epochs(window: DrillFacts, *, of_terms: bool) -> Iterator[tuple[View, _Epoch]]:
-    """Yield each view with its epoch, within which the node's counters are comparable.
+    """Yield each reported status with a key that is equal while the node's counters are comparable.
 
-    The epoch counts how often the node had been wiped. With ``of_terms``, it also includes the term
-    and the replication history.
+    The key counts how often the node had been wiped. With ``of_terms``, it also includes the term
+    and the replication history ID.
     """
     terms: dict[tuple[str, str], int] = {}
     cluster_wipes = [event.t for event in window.of(ev.ClusterGeneration)]

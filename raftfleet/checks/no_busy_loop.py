@@ -56,7 +56,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _longest(samples: list[ev.NodeBusy]) -> Interval:
-    """Return the longest period in which every sample shows the process spinning."""
+    """Return the longest period in which a process continuously used almost a whole CPU core."""
     longest, since, until = Interval(0.0, 0.0), None, 0.0
     for sample in samples:
         if sample.since > until + _HOLE:  # the samples are not contiguous

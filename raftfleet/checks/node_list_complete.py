@@ -1,8 +1,8 @@
-"""`node-list-complete`: the node list of every live node must contain all live nodes.
+"""`node-list-complete`: every live node must have all live nodes in its own list of peers.
 
-This list is maintained by heartbeats, separately from the Raft membership, and lags behind it.
-An incomplete list is a warning if a node had been absent, or if the list was incomplete before
-the drill. It is a violation if it stays incomplete without such a reason.
+This list is maintained by heartbeats, separately from the Raft membership, and lags behind it. An
+incomplete list is a warning if a node had been down, paused or partitioned, or if the list was
+incomplete before the drill. It is a violation if it stays incomplete without such a reason.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _LAGS = 2.0
 
 
 class _Missing(Record, frozen=True):
-    """A period in which the node ``missing`` was not in the list of the node ``listing``.
+    """A period in which the node ``listing`` omitted the live node ``missing`` from its peer list.
 
     ``before`` is true if it was already missing when the drill began.
     """
@@ -45,7 +45,7 @@ class _Missing(Record, frozen=True):
 
     @property
     def seconds(self) -> float:
-        """The duration of the period."""
+        """For how many seconds the node was missing from the peer list."""
         return self.until - self.since
 
 
@@ -73,7 +73,10 @@ def _severity(window: DrillFacts, omission: _Missing) -> Severity:
 
 
 def _back_before(window: DrillFacts, omission: _Missing) -> Absence | None:
-    """Return the last absence that ended before the node reappeared in the list."""
+    """Return the last downtime, pause or partition that ended before a peer list was complete again.
+
+    It may explain why the list was incomplete. The result is None if there was none.
+    """
     return next(
         (absence for absence in reversed(window.returns) if absence.hi <= omission.until), None
     )
@@ -92,7 +95,7 @@ def _text(window: DrillFacts, omission: _Missing) -> str:
 
 
 class _Tracker:
-    """Tracks which live nodes are missing from which node lists, and since when."""
+    """Tracks which live nodes are missing from other nodes' peer lists, and since when."""
 
     def __init__(self, window: DrillFacts) -> None:
         self._window = window
@@ -122,7 +125,7 @@ class _Tracker:
         return omissions
 
     def _began_with(self, node: str) -> None:
-        """Record the nodes that are missing from the first known list of a node."""
+        """Record which peers were already missing when a node's peer list was first read."""
         self.read.add(node)
         absent = self._window.before.nodes.keys() - {*self._lists[node]}
         self._before |= {(node, other) for other in absent}
@@ -141,7 +144,10 @@ class _Tracker:
         return {(a, b) for a in live & self._lists.keys() for b in live - set(self._lists[a])}
 
     def _closed(self, now: set[tuple[str, str]], t: float) -> list[_Missing]:
-        """Return the omissions that have ended, and record the start of new ones."""
+        """Return the periods that end at ``t`` because a node is no longer missing from a peer list.
+
+        ``now`` holds the (listing node, missing node) pairs at ``t``. New pairs start a new period.
+        """
         ended = [
             _Missing(*pair, since, t, pair in self._before)
             for pair, since in self._since.items()

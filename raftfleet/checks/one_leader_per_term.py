@@ -1,8 +1,8 @@
 """`one-leader-per-term`: at most one leader per term (Election Safety in the Raft paper).
 
-Two leaders in different terms are legal, because the older one has not yet learned of the
-election. They are reported as a note. Some systems order votes by term and node ID. They may have
-two leaders in one term, but not with the same vote.
+Two leaders in different terms are legal, because the older one has not yet learned of the election.
+They are reported as a note. Some systems order leaders by term and then by node ID. They may have
+two leaders in one term, as long as the two claim different node IDs.
 """
 
 from __future__ import annotations
@@ -69,7 +69,10 @@ def _leaders_of_one_term(
 
 
 def _vote(after: ClusterState, name: str, group: str, term: int) -> tuple[int, int, str]:
-    """Return the vote under which a node was leader: the vote for the leader that it reports."""
+    """Return the (term, node ID) key under which a node claimed leadership.
+
+    The ID is that of the leader which the node itself reports.
+    """
     status = after.status(name, group)
     named = status.leader if status and (status.role, status.term) == (Role.LEADER, term) else None
     return after.vote(named or name, term)

@@ -1,4 +1,4 @@
-"""`progress`: no write outage may exceed its limit, up to the end of the observation period.
+"""`progress`: writes must not stall for longer than the outage limit during a drill.
 
 A limit that the user set, such as `budget: {outage: SECONDS}`, applies even if the drill does
 not expect this check. The default limit is the sum of the longest expected election, the time
@@ -97,13 +97,16 @@ def _finding(window: DrillFacts, outage: Outage, budget: float) -> Finding:
 
 
 def _may_take_any_time(window: DrillFacts, outage: Outage) -> bool:
-    """After a planned loss of quorum, writes only have to resume, unless the user set a limit."""
+    """Return whether an outage has no time limit because the drill broke the quorum on purpose.
+
+    Writes then only have to resume eventually, unless the user set a limit.
+    """
     drill = window.drill
     return drill.allow_quorum_loss and "outage" not in drill.stated and not outage.lasted_to_the_end
 
 
 def _undecided(window: DrillFacts, outage: Outage, budget: float) -> Finding | None:
-    """Report an outage of the whole cluster whose upper bound exceeds the limit."""
+    """Return a finding if it is unknown whether a cluster-wide outage exceeded the limit, else None."""
     stated = "outage" in window.drill.stated
     uncertain = outage.gaps or window.holes or stated
     if outage.via or not uncertain or _counted(window, outage).hi <= budget:
@@ -156,7 +159,11 @@ def _counted(window: DrillFacts, outage: Outage) -> Interval:
 
 
 def _demotions(window: DrillFacts) -> Iterator[Finding]:
-    """Report each leader that stopped accepting writes although failsafe mode applied."""
+    """Yield a finding for each leader that stepped down on losing the DCS, despite failsafe mode.
+
+    The DCS is the configuration store that holds the leader lock. In failsafe mode, a leader must
+    keep accepting writes without it.
+    """
     for failsafe in window.failsafe_outages:
         demoted, leader = failsafe.demoted, failsafe.leader
         if demoted is None:
@@ -221,7 +228,10 @@ def longest_outage(window: DrillFacts) -> Interval | None:
 
 
 def _no_quorum_seen(window: DrillFacts, outage: Outage) -> list[str]:
-    """Return the nodes whose hosts were unreachable, if the remaining nodes had no quorum."""
+    """Return the unreachable nodes whose loss would explain an outage as a lack of quorum.
+
+    The list is empty if the other nodes could form a quorum without them.
+    """
     unseen = overlapping(window.observation_gaps.hosts, outage.start, outage.end)
     absent = {a.node for a in window.absences if a.lo < outage.end and a.hi > outage.start}
     left = len(window.after.nodes.keys() - absent - set(unseen))
@@ -229,7 +239,7 @@ def _no_quorum_seen(window: DrillFacts, outage: Outage) -> list[str]:
 
 
 def _was_away(window: DrillFacts, outage: Outage) -> bool:
-    """Return whether the node that received the writes was itself absent during the outage."""
+    """Return whether an outage's writes went to a node that was down, paused or partitioned."""
     return any(
         absence.node == outage.via and absence.lo < outage.end and absence.hi > outage.start
         for absence in window.absences
@@ -288,7 +298,10 @@ def _terms_passed(window: DrillFacts, outage: Outage, group: str) -> int:
 
 
 def _missing_writes(window: DrillFacts) -> Iterator[Finding]:
-    """Report absences, and the end of the observation period, during which no writer ran."""
+    """Yield a finding for each part of a drill in which no writes were sent to test availability.
+
+    Writes are needed while a node is down, paused or partitioned, and for the `watch:` time after.
+    """
     spans = writing(window)
     if not window.of(ev.WriteEnded):
         stated = "outage" in window.drill.stated
@@ -308,9 +321,9 @@ def _missing_writes(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _ended_early(window: DrillFacts, last: float) -> Iterator[Finding]:
-    """Report writers that stopped before the end of the observation period.
+    """Yield a finding if writes stopped before the `watch:` time after the last fault had passed.
 
-    Writers need not run during the read-back and log collection that follow it.
+    Writes are not needed after that time, while data is read back and logs are collected.
     """
     back = [absence.hi for absence in window.returns]
     if window.cut or not back:

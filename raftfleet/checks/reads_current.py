@@ -88,7 +88,7 @@ def _outdated(
 
 
 def _replaced(window: DrillFacts, node: str, t: float) -> str:
-    """Return a phrase that names the node's successor, if it was replaced as leader before."""
+    """Return "although X had replaced it as leader" if the node was deposed before ``t``, else ""."""
     for failover in reversed(window.leadership_changes.failovers):
         if failover.victim == node and failover.new_leader and (failover.t or t) < t:
             return f"although {failover.new_leader} had replaced it as leader of {failover.group}"

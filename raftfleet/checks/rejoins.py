@@ -34,7 +34,7 @@ _NAME = "rejoins"
 
 
 class _Return(Record):
-    """The progress of a restarted node towards the applied indices in ``marks``."""
+    """How far a restarted node has caught up. ``marks`` has its target index for each Raft group."""
 
     process: NodeProcess
     known: bool
@@ -55,7 +55,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _followed(window: DrillFacts) -> list[_Return]:
-    """Track each node that was started in the drill until it has caught up."""
+    """Return, for each node start in the drill, whether the node became ready and caught up."""
     returns: list[_Return] = []
     for event, _, after, _ in window.steps:
         if isinstance(event, ev.NodeStarted):
@@ -126,9 +126,10 @@ def _recovery(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
 
 
 def _cut_short(window: DrillFacts, process: NodeProcess, following: list[NodeProcess]) -> bool:
-    """Return whether a node with data was stopped during startup, so that its next start counts.
+    """Return whether a node was stopped during startup, before it could log that it recovered.
 
-    A drill may stop a node while it receives a snapshot, before it has logged its recovery.
+    This happens if a drill stops it while it receives a snapshot. It applies only if the node had
+    data and was started again, so that its next start can be checked instead.
     """
     signalled = process.ending_signal
     return (

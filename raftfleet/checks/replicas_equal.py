@@ -68,7 +68,7 @@ def _round(read_round: ReadRound) -> Iterator[Finding]:
 
 
 def _whole_stores(read_round: ReadRound) -> Iterator[Finding]:
-    """Compare digests of the nodes' complete data up to a revision that all nodes have.
+    """Yield a violation if the checksums of the nodes' data differ at a revision that all have.
 
     That part of the history is committed, so it must be equal even while writes continue.
     """
@@ -90,7 +90,10 @@ def _whole_stores(read_round: ReadRound) -> Iterator[Finding]:
 
 
 def _minority(read_round: ReadRound) -> list[str]:
-    """Return the nodes whose data differs from the majority. In a tie, more keys win."""
+    """Return the nodes whose data differs from that of the majority.
+
+    In a tie, the data with more keys counts as correct.
+    """
     contents = {
         name: _content(read, read_round) for name, read in sorted(read_round.usable.items())
     }
@@ -106,7 +109,10 @@ def _minority(read_round: ReadRound) -> list[str]:
 
 
 def _content(read: StoreRead, read_round: ReadRound) -> tuple[object, ...]:
-    """Return a comparable summary of a read, using only the fields that all nodes provided."""
+    """Return a value that is equal for nodes with equal data: its checksum, key count and values.
+
+    A part is left out unless all nodes provided it.
+    """
     others = read_round.usable.values()
     same_keys = len({frozenset(other.values) for other in others}) == 1
     return (

@@ -34,7 +34,7 @@ _CHECKS = {"failover": FAILOVER_IN_INTERVAL.name, "outage": PROGRESS.name}
 
 
 class PercentileLimit(Record, frozen=True):
-    """A limit, in seconds, on a percentile of the failovers or outages of a series.
+    """A limit, in seconds, on a percentile of the failover or outage times of a repeated drill.
 
     ``what`` is ``failover`` or ``outage``. ``source`` describes where the user set the limit.
     """
@@ -46,7 +46,7 @@ class PercentileLimit(Record, frozen=True):
 
 
 class SeriesRun(Record, frozen=True):
-    """One run of a series. ``left_down`` is true if it stopped the cluster on purpose."""
+    """One run of a repeated drill. ``left_down`` is true if it left the cluster stopped on purpose."""
 
     judgement: Judgement
     cluster: ClusterDescribed | None
@@ -64,7 +64,7 @@ class SeriesRun(Record, frozen=True):
         )
 
     def in_brief(self) -> SeriesRun:
-        """Return a small copy with the verdicts, longest durations and first finding per check."""
+        """Return a copy that needs less memory: only verdicts, longest durations and first findings."""
         drills = tuple(map(_in_brief, self.judgement.drills))
         return replace(self, judgement=replace(self.judgement, drills=drills, exits=()))
 
@@ -89,14 +89,17 @@ class Series(Record, frozen=True):
         return [duration for duration in longest if duration is not None]
 
     def percentiles(self, what: str) -> list[Percentile]:
-        """Return p50, p95, p99 and each limited percentile, or nothing without measurements."""
+        """Return the percentiles of the runs' ``failover`` or ``outage`` times, or [] without any.
+
+        These are p50, p95, p99 and any percentile on which the user set a limit.
+        """
         durations = self.durations(what)
         limited = [limit.percent for limit in self.limits if limit.what == what]
         wanted = sorted({*_PERCENTS, *limited}) if durations else ()
         return [percentile(durations, percent) for percent in wanted]
 
     def judgement(self) -> Judgement:
-        """Return one judgement with the drills and findings of all runs and of the series."""
+        """Return the results of all runs combined, including findings such as an exceeded p95 limit."""
         judged = [run.judgement for run in self.runs]
         findings = [finding for judgement in judged for finding in judgement.findings]
         return Judgement(
@@ -109,7 +112,7 @@ class Series(Record, frozen=True):
 
     @property
     def findings(self) -> tuple[Finding, ...]:
-        """The findings about the series as a whole, without those of individual runs."""
+        """The findings about the repetition as a whole, such as an exceeded p95 limit or missing runs."""
         return tuple(self._series_findings())
 
     def _series_findings(self) -> Iterator[Finding]:
@@ -156,7 +159,7 @@ class Series(Record, frozen=True):
         return Finding(check, Severity.GAP, text, hint=self._more(2 * count))
 
     def _more(self, runs: int) -> str:
-        """Return a hint with the options that extend the series to this number of runs."""
+        """Return advice on which command-line options continue a repeated drill up to ``runs`` runs."""
         return (
             f"resume the series with {f'--repeat {runs} ' if runs > self.wanted else ''}--continue"
         )

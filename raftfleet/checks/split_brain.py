@@ -76,7 +76,10 @@ def _acknowledged(window: DrillFacts) -> Mapping[str, list[tuple[float, float]]]
 
 
 def _alone_until(window: DrillFacts, node: str, t: float) -> float:
-    """Return until when an absent node certainly could not forward writes to another node."""
+    """Return until when a node that was down or isolated at ``t`` could not forward writes.
+
+    Any write that it acknowledged before then cannot have been handled by the new leader.
+    """
     others = window.after.nodes.keys() - {node}
     away = (
         absence

@@ -1,6 +1,7 @@
 """`split-votes` (warning): a failover should need only one election.
 
-Each additional election lengthens both the failover and its expected range.
+Each additional election lengthens both the failover and the time that `failover-in-interval` allows
+for it.
 """
 
 from __future__ import annotations

@@ -87,7 +87,10 @@ def _never_ready(
 
 
 def _incomplete(window: DrillFacts, process: NodeProcess, ready: ev.NodeReady) -> Iterator[Finding]:
-    """Report a ready node that has closed ports, is not a voter, or is a different process."""
+    """Yield a violation for each sign that a node that was reported ready did not start properly.
+
+    It has a closed port, does not report itself as a voter, or is not the process that was started.
+    """
     ports = window.cluster.ports.get(process.node, ()) if window.cluster else ()
     held = set(ready.listening)
     closed = [

@@ -1,4 +1,4 @@
-"""Convert a judgement to the JSON of `summary.json` and `analyze --json`."""
+"""Convert a run's verdict, findings and measurements to `summary.json` and `analyze --json`."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _WEIGHT = (Severity.VIOLATION, Severity.GAP, Severity.WARNING, Severity.NOTE)
 
 
 def judgement_json(judgement: Judgement) -> json.Summary:
-    """Return a judgement as JSON-compatible values. Unknown bounds are null, never infinite."""
+    """Return a run's results as the content of `summary.json`. An unknown bound becomes None."""
     rows = [_finding(finding, "") for finding in judgement.findings]
     for drill in judgement.drills:
         rows += [_finding(finding, drill.drill) for finding in drill.findings]
@@ -64,7 +64,7 @@ def judgement_json(judgement: Judgement) -> json.Summary:
 
 
 def series_json(series: Series) -> json.Summary:
-    """Return the combined judgement of a series as JSON-compatible values, with percentiles."""
+    """Return the combined results of a repeated drill, with percentiles, as JSON-compatible values."""
     return {
         **judgement_json(series.judgement()),
         "series": {
@@ -94,7 +94,10 @@ def series_json(series: Series) -> json.Summary:
 
 
 def _total(judgement: Judgement) -> dict[str, int]:
-    """Combine the evidence of all drills: sum the events, and take the extreme of the rest."""
+    """Combine the counters of all drills, such as the number of stops or of observed nodes.
+
+    Events are summed. Percentages take the minimum, and numbers of nodes or groups the maximum.
+    """
     total: dict[str, int] = {}
     for drill in judgement.drills:
         for name, count in drill.evidence.items():

@@ -41,7 +41,8 @@ Terms = Annotated[list[int | None], _PAIR]
 class NotExercised(TypedDict):
     """A failover that the drill intended but that did not take place.
 
-    If ``unobserved`` is true, it may have taken place during an observation gap.
+    If ``unobserved`` is true, it may have taken place while nodes were not responding to status
+    polls.
     """
 
     victim: str
@@ -54,12 +55,11 @@ class NotExercised(TypedDict):
 class Drill(TypedDict):
     """The result of one drill.
 
-    ``needed`` is the minimum evidence that the drill requires for a verdict. ``lost`` is the number
-    of acknowledged writes that are missing from each node. ``lost_as_configured`` is the number of
-    writes whose loss the system's configuration allows; older versions omit it.
-    ``mixed_versions_seconds`` is how long nodes ran different versions. ``kubectl`` holds the
-    results
-    of changes applied through the Kubernetes API servers.
+    ``needed`` holds the minimum counts, such as of acknowledged writes, that a pass requires.
+    ``lost`` is the number of acknowledged writes that are missing from each node.
+    ``lost_as_configured`` is the number of writes whose loss the system's configuration allows;
+    older versions omit it. ``mixed_versions_seconds`` is how long nodes ran different versions.
+    ``kubectl`` holds the results of changes applied through the Kubernetes API servers.
 
     ``longest_outage`` is the range of the longest outage, or null if there was none.
     ``counted_outage`` and ``counted_failover`` are compared with limits, and exclude the time in
@@ -84,11 +84,11 @@ class Drill(TypedDict):
 
 
 class Kubectl(TypedDict):
-    """The results of `kubectl apply` through one node's API server or the shared endpoint.
+    """The results of `kubectl apply` through one node's API server or the cluster-wide address.
 
     ``failed`` is the longest period in which every request failed. ``slowest`` is the latency of
-    the
-    slowest successful request. ``recovered`` is false if that period lasted until the drill ended.
+    the slowest successful request. ``recovered`` is false if that period lasted until the drill
+    ended.
     """
 
     server: str
@@ -114,7 +114,11 @@ class Upgrade(TypedDict):
 
 
 class Finding(TypedDict):
-    """One result of a check. A violation fails the drill, and a gap makes it inconclusive."""
+    """One result of a check.
+
+    The severity ``violation`` fails the drill, and ``gap`` (missing evidence) makes it
+    inconclusive.
+    """
 
     drill: str
     check: str
@@ -129,9 +133,9 @@ class Finding(TypedDict):
 class Failover(TypedDict):
     """The failover of one Raft group. It is ``censored`` if no election was observed in time.
 
-    If ``unobserved`` is true, an observation gap widened the range. ``place`` is then null unless
-    the
-    whole range lies below, inside or above the predicted one.
+    ``place`` says whether the measured time is below, inside or above the ``predicted`` range. If
+    ``unobserved`` is true, missed status polls made the measurement less precise, and ``place`` is
+    null if that leaves it undecided.
     """
 
     drill: str
@@ -214,7 +218,10 @@ class Timeline(TypedDict):
 
 
 class Rejoin(TypedDict):
-    """When a node was started, became ready and caught up. Null means that it did not."""
+    """When a node was started, became ready and caught up with the leaders.
+
+    A time is null if the node did not reach that stage.
+    """
 
     drill: str
     node: str
@@ -226,7 +233,7 @@ class Rejoin(TypedDict):
 
 
 class SeriesRun(TypedDict):
-    """A run of a series, with its slowest failover and its longest outage.
+    """One run of a repeated drill, with its slowest failover and its longest outage.
 
     Only ``total_outage`` includes the time in which the drill left no quorum.
     """
@@ -259,7 +266,7 @@ class Series(TypedDict):
 
 
 class Summary(TypedDict):
-    """The outcome of a run, or of all runs of a series.
+    """The outcome of a run, or of all runs of a repeated drill.
 
     ``simulated`` names the nodes that ran a simulator. If there are any, the measurements are not
     those of the real product.

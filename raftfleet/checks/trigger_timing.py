@@ -1,4 +1,4 @@
-"""Check that each triggered fault took effect while its trigger condition still held."""
+"""Check that a fault meant for a condition, such as a snapshot, hit while that condition held."""
 
 from __future__ import annotations
 
@@ -23,7 +23,11 @@ _HINT = "make the condition last longer, for example with more data or a slow li
 
 
 def trigger_findings(window: DrillFacts) -> Iterator[Finding]:
-    """Yield a note on the timing of each triggered fault, or a gap if it missed its condition."""
+    """Yield a finding for each fault that waited for a condition, such as a running snapshot.
+
+    It is a note if the fault took effect while the condition held. Otherwise it makes the drill
+    inconclusive.
+    """
     errors = [window.ended.aborted if window.ended else ""]
     errors += [  # a failed task is already reported as a gap, unless its failure is ignored
         str(result.result.get("msg", ""))
@@ -56,7 +60,10 @@ def trigger_findings(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _timing_message(triggered: TriggeredFault) -> str:
-    """Describe how long after its trigger a fault took effect, and whether that was in time."""
+    """Return a message on how soon after its trigger condition began a fault took effect.
+
+    The message also mentions if the condition may have ended by then.
+    """
     assert triggered.due is not None  # noqa: S101 - checked by the caller
     node, condition = triggered.due.node, triggered.awaits.condition
     what = f"{triggered.awaits.fault} of {', '.join(triggered.nodes)}"

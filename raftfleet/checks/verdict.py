@@ -77,7 +77,7 @@ class Verdict(enum.StrEnum):
 
     @classmethod
     def of(cls, findings: Iterable[Finding]) -> Verdict:
-        """Return the verdict that follows from these findings."""
+        """Return FAIL if any finding is a violation, INCONCLUSIVE if evidence is missing, else PASS."""
         severities = {finding.severity for finding in findings}
         if Severity.VIOLATION in severities:
             return cls.FAIL
@@ -94,7 +94,7 @@ class DrillJudgement(Record, frozen=True):
     """The verdict, findings and measurements of one drill.
 
     Attributes:
-        evidence: The count of each kind of evidence.
+        evidence: Counts of what happened, such as stops and acknowledged writes.
         needed: The minimum counts that the drill requires.
         start: When the drill began, on the controller's clock.
         end: When the drill ended, on the controller's clock.
@@ -177,7 +177,10 @@ class Judgement(Record, frozen=True):
 
 
 def judge(journal: Journal) -> Judgement:
-    """Judge a journal. The same journal always gives the same judgement."""
+    """Run all checks on a run's journal, and return the verdict, findings and measurements.
+
+    The result depends only on the journal.
+    """
     with _without_garbage_collection():
         run = Run(journal)
         drills = _drills(run)
@@ -263,7 +266,11 @@ def _drill(window: DrillFacts) -> DrillJudgement:
 
 
 def _checked(window: DrillFacts) -> Iterator[Finding]:
-    """Run every applicable check, and adjust the severities to what the drill expects."""
+    """Yield the findings of all applicable checks, with the severity that they have in this drill.
+
+    A violation is downgraded unless its check is under `expects:` or `forbids:`, or it applies to
+    every drill. A warning becomes a violation if its check is under `forbids:`.
+    """
     drill = window.drill
     for name in drill.expects:
         if name not in CHECKS:
