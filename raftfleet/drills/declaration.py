@@ -87,7 +87,11 @@ def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
         _check_word(str(key), _KEYS, "key of drill:", mark_of(key) or mark_of(value) or mark)
     name = value.get("id")
     if not isinstance(name, str) or not name:
-        raise SourceError("a drill needs an id", mark_of(value) or mark, hint="id: a-remove")
+        raise SourceError(
+            "a drill needs an id",
+            mark_of(value) or mark,
+            hint="add a name for the drill under `drill:`, for example id: leader-crash",
+        )
     expects = _checks(value, "expects")
     if not expects:
         raise SourceError(
@@ -127,7 +131,11 @@ def _checks(value: Mapping[str, Any], key: str) -> tuple[str, ...]:
 def _evidence(value: Mapping[str, Any]) -> dict[str, Any]:
     evidence = value.get("evidence") or {}
     if not isinstance(evidence, dict):
-        raise SourceError("evidence: must be a mapping of counts", mark_of(evidence))
+        raise SourceError(
+            "evidence: must be a mapping of counts",
+            mark_of(evidence),
+            hint="list the minimum that a conclusive run must record, for example {acknowledged_writes: 10}",
+        )
     for key, count in evidence.items():
         _check_word(str(key), EVIDENCE, "kind of evidence", mark_of(key) or mark_of(evidence))
         if not has_template(count) and _count(count) < 1:
@@ -138,7 +146,11 @@ def _evidence(value: Mapping[str, Any]) -> dict[str, Any]:
 def _budget(value: Mapping[str, Any]) -> dict[str, float]:
     budget = value.get("budget") or {}
     if not isinstance(budget, dict):
-        raise SourceError("budget: must be a mapping of seconds", mark_of(budget) or mark_of(value))
+        raise SourceError(
+            "budget: must be a mapping of seconds",
+            mark_of(budget) or mark_of(value),
+            hint="list the time limits of the drill, for example {failover: 10, outage: 15}",
+        )
     for key in budget:
         _check_word(str(key), LIMITS, "budget", mark_of(key) or mark_of(budget))
     limits = {str(key): _seconds(budget, str(key)) for key in budget}

@@ -483,7 +483,9 @@ class DryRunCluster:
         left = [node for node, state in self._members.items() if state is MemberState.VOTER]
         left.remove(name)
         if len(set(left).intersection(self.view.up)) < majority(len(left)):
-            raise TaskError(f"removing {name} would cost the quorum")
+            raise TaskError(
+                f"removing {name} would cost the quorum: too few of the remaining voters are up"
+            )
 
     def has_old_data(self, name: str) -> bool:
         """Return False, because a dry run assumes that the node's data was wiped."""

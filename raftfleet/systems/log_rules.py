@@ -69,7 +69,11 @@ def _rule(entry: Any) -> LogRule:
     except msgspec.ValidationError as error:
         raise SourceError(f"rule {entry['name']}: {error}", mark) from None
     if not (rule.levels or rule.target or rule.message):
-        raise SourceError(f"rule {rule.name} would match every line", mark)
+        raise SourceError(
+            f"rule {rule.name} would match every line",
+            mark,
+            hint="restrict the log rule with message, target or levels",
+        )
     return rule
 
 
@@ -97,7 +101,7 @@ def _check_regex(value: Any, mark: Mark | None) -> None:
         raise SourceError(text, mark) from None
     if lookalike := re.search(f"[{LOOKALIKE_SPACES}]", value):
         raise SourceError(
-            f"message contains {name_character(lookalike[0])}, which does not occur in logs",
+            f"message contains {name_character(lookalike[0])}, which does not occur in logs, so this log rule would not match",
             mark,
             hint=f"type an ordinary space or, if the character is intended, write \\u{ord(lookalike[0]):04x}",
         )

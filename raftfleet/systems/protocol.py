@@ -555,7 +555,7 @@ def needed(part: Part | None, name: str, system: System) -> Part:
     if part is None:
         raise TaskError(
             f"the adapter of {system.name} has no part {name}, which this task needs",
-            hint=f"raftfleet/systems/protocol.py describes the part {name}",
+            hint=f"`{name}` is an optional adapter component; raftfleet/systems/protocol.py describes how to implement it",
         )
     return part
 

@@ -127,7 +127,9 @@ def number_of(value: Any) -> int | None:
     try:
         return int(text, 16 if text.lower().startswith("0x") else 10)
     except ValueError:
-        raise ValueError(f"{value!r} is neither a term nor a position in a log") from None
+        raise ValueError(
+            f"{value!r} is neither a term nor a position in a log: expected an integer such as 42, 0x2a or 0/3000148"
+        ) from None
 
 
 class NodeClient:

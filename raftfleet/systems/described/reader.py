@@ -227,7 +227,9 @@ class _Reader:
         if len(kinds) != 1:
             problem = " and ".join(kinds) or "no program, http or tcp"
             raise ways.error(
-                name, f"has {problem}", "a way must have exactly one of program, http and tcp"
+                name,
+                f"has {problem}",
+                "a connection method must have exactly one of program, http and tcp",
             )
         kind = kinds[0]
         unsupported = {
@@ -256,7 +258,8 @@ class _Reader:
             raise SourceError(
                 f"{section.where} is missing mark, a query that prints {{{{ mark }}}}",
                 section.mark,
-                hint='for example "ECHO {{ mark }}": the mark shows where a response ends',
+                hint='add a key such as mark: "ECHO {{ mark }}". raftfleet sends it to the client '
+                "program after each query, and its output shows where the response ends",
             )
         mark = section.template("mark", (*self._known, "mark"))
         if "{{" not in mark:
@@ -277,11 +280,15 @@ class _Reader:
         """Parse the query template under ``key``. ``values`` names extra variables that it can use."""
         section.need(key)
         if not self._ways:
-            raise section.error(key, "needs a connection method, but the description has no ways")
+            raise section.error(
+                key, "needs a connection method, but the description defines none under `ways`"
+            )
         query = section.section(key, self._ways)
         if len(query.given) != 1:
             raise section.error(
-                key, "must map exactly one way to a query", f"ways: {', '.join(self._ways)}"
+                key,
+                "must map exactly one connection method to a query",
+                f"connection methods defined under `ways`: {', '.join(self._ways)}",
             )
         (name,) = query
         way, names = self._ways[name], (*self._known, *values)
@@ -370,7 +377,7 @@ class _Reader:
         ask = self._ask(section)
         if ask.way.kind != "program":
             raise section.error(
-                "ask", "must use a way of kind program, because the node is stopped"
+                "ask", "must use a connection method of kind program, because the node is stopped"
             )
         position = section.expression("position", (*self._known, *ANSWER))
         return FirstStartPart(ask, position, section.template("command", (*self._known, "service")))

@@ -238,7 +238,7 @@ def _try_reading(
             yield _problem("writes", where, text)
         else:
             text = f"{name}: {VALUE!r} was written, but {observed!r} was read"
-            hint = "check the way's `quotes`, which encodes values, and `read.value`, which decodes them"
+            hint = "check the connection method's `quotes`, which encodes values, and `read.value`, which decodes them"
             yield _problem("writes", part.read.value, text, hint)
 
 

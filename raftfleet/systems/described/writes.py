@@ -129,7 +129,7 @@ class DescribedWrites:
                 continue
             if part.missing and result.value(part.value) is None:
                 raise AccessError(
-                    f"the response matches neither read.value nor read.missing: {result.text(_ANSWER)[:_SHOWN]!r}"
+                    f"the response to a read matches neither read.value nor read.missing in the YAML system description: {result.text(_ANSWER)[:_SHOWN]!r}"
                 )
             values[key] = result.text(part.value)
         return values

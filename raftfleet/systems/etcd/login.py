@@ -61,7 +61,9 @@ class _Session:
         If another thread has already replaced it, that thread's token is returned.
         """
         if not self._lock.acquire(timeout=_left(until)):
-            raise AccessError("another thread is still logging in")
+            raise AccessError(
+                "timed out waiting for an authentication token: another thread is still logging in"
+            )
         try:
             if self.token is None or self.token == refused:
                 self.token = self._new(at, until)

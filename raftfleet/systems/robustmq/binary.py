@@ -39,7 +39,7 @@ def artifacts_of(variables: Variables) -> tuple[Artifact, ...]:
             else "neither robustmq_binary nor robustmq_release"
         )
         raise UsageError(
-            f"the inventory sets {named}",
+            f"the inventory sets {named}, but exactly one of them is required",
             hint="set robustmq_binary to a broker-server, robustmq_release to a release tarball, "
             f"or robustmq_binary to {SIMULATOR}",
         )

@@ -108,7 +108,9 @@ class Login:
 def _held(lock: threading.Lock, timeout: float) -> Iterator[None]:
     """Hold a lock, waiting at most ``timeout`` seconds to acquire it."""
     if not lock.acquire(timeout=max(timeout, 0)):
-        raise AccessError("another thread is still logging in")
+        raise AccessError(
+            "timed out waiting for an authentication token: another thread is still logging in"
+        )
     try:
         yield
     finally:

@@ -96,7 +96,9 @@ def read_status(at: Access, admin: Admin, *, timeout: float) -> dict[str, GroupS
     try:
         return _without_cluster_status(at, admin, first, until)
     except AccessError as error:
-        raise AccessError(f"{first}; then {error}") from None
+        raise AccessError(
+            f"{first}; then the fallback status request failed too: {error}"
+        ) from None
 
 
 def _without_cluster_status(
@@ -121,7 +123,7 @@ def _without_cluster_status(
 def _left(until: float) -> float:
     left = until - time.monotonic()
     if left <= 0:
-        raise AccessError("timed out before another status source could be tried")
+        raise AccessError("timed out before the status could be requested from a fallback endpoint")
     return left
 
 

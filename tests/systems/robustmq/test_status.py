@@ -233,7 +233,9 @@ def test_metrics_are_preferred_to_another_nodes_info(ask: Ask, recorded_answer: 
 
 
 def test_the_error_for_a_dead_node_covers_every_source(ask: Ask) -> None:
-    with pytest.raises(AccessError, match=r"connection to grpc refused; then connection to http"):
+    with pytest.raises(
+        AccessError, match=r"connection to grpc refused; then .*: connection to http"
+    ):
         ask(1, {})
 
 
