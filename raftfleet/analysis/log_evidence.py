@@ -138,7 +138,9 @@ class LogEvidence:
         newest = [event.newest for event in collected if event.newest is not None]
         ends_early = len(newest) == len(collected) and max(newest) < reach - _SLACK
         if ends_early and not self.silent(node):
-            return LogGap(f"the log of {node} ends {reach - max(newest):.1f} s before that")
+            return LogGap(
+                f"the log of {node} ends {reach - max(newest):.1f} s before the event that it should show"
+            )
         return None
 
 

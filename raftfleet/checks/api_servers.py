@@ -26,7 +26,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         node = None if changes.of_all else changes.server
         through = f"through {changes.server}"
         if changes.slowest is None:
-            text = f"no change could be applied {through}: {changes.reason}"
+            text = f"no `kubectl apply` succeeded {through}: {changes.reason}"
             hint = "to skip the API servers, set kubernetes_config: '' in the inventory"
             yield Finding(_NAME, Severity.GAP, text, node, stated=True, hint=hint)
         elif changes.failed is not None:

@@ -74,7 +74,7 @@ def _timing_message(triggered: TriggeredFault) -> str:
     if triggered.in_time or triggered.over is None:
         return took
     lasted = _seconds(triggered.over.minus(triggered.due.at))
-    return f"{took}, but that state lasted only {lasted} and may have ended before"
+    return f"{took}, but that state lasted only {lasted} and may have ended before the fault took effect"
 
 
 def _seconds(span: Interval) -> str:

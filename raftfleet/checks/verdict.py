@@ -292,5 +292,5 @@ def _weighed(drill: DrillStarted, check: Check, finding: Finding) -> Iterator[Fi
     elif expected or finding.severity is Severity.WARNING:
         yield finding
     elif finding.severity is Severity.VIOLATION:
-        text = f"{finding.message} (this drill does not expect {finding.check})"
+        text = f"{finding.message} (this drill does not list {finding.check} under `expects:`)"
         yield replace(finding, severity=check.unexpected, message=text)

@@ -97,7 +97,7 @@ def disagreements(
         if name not in live
     ]
     if live and not cluster_state.groups:
-        problems.append(Disagreement("no node shows any group", now))
+        problems.append(Disagreement("no node reports any Raft group", now))
     for group in cluster_state.groups if live else ():
         disagreeing = group_disagreements(cluster_state, group, live, now=now, settles=settles)
         problems += disagreeing or _unseen(cluster_state, group, live)

@@ -77,7 +77,7 @@ def _fresh(runs: Path, name: str) -> Path:
         except FileExistsError:
             continue
         return folder
-    raise FileExistsError(17, "no free name", str(runs / name))
+    raise FileExistsError(17, "every generated directory name already exists", str(runs / name))
 
 
 def set_latest(folder: Path) -> None:

@@ -82,7 +82,7 @@ def make_family(metric: Metric, points: Iterable[Point]) -> Family:
     family = maker(metric.name, metric.help, labels=metric.labels)
     for labels, value, at in points:
         if isinstance(value, Histogram):
-            raise TypeError(f"{metric.name} is not a histogram")
+            raise TypeError(f"{metric.name} is not a histogram, but was given histogram data")
         family.add_metric(labels, value, timestamp=at)
     return family
 
@@ -99,7 +99,7 @@ def _histograms(metric: Metric, points: Iterable[Point]) -> Family:
     bounds = (*metric.bounds, float("inf"))
     for labels, histogram, at in points:
         if not isinstance(histogram, Histogram):
-            raise TypeError(f"{metric.name} is a histogram")
+            raise TypeError(f"{metric.name} is a histogram, but was given a single value")
         counts = accumulate(histogram.counts.get(bound, 0) for bound in bounds)
         buckets: list[Any] = [
             (_le(bound), count, _example(histogram, bound))

@@ -99,7 +99,9 @@ class MetricsState:
         """
         described = journal.of(ClusterDescribed)
         if not described or not judgement.run:
-            raise UsageError("cannot add this run to the metrics: it has no name or no cluster")
+            raise UsageError(
+                "cannot add this run to the metrics: its journal does not record the run's name or the cluster under test"
+            )
         cluster, nodes = cluster_of(journal), tuple(node.name for node in described[-1].nodes)
         with self._locked():
             kept = self._read()

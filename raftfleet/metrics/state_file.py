@@ -151,20 +151,28 @@ def _check(kept: StateFile) -> None:
         if metric is None:
             continue  # the metric may have been removed since the file was written
         if len(row.labels) != len(metric.labels):
-            raise ValueError(f"{row.metric} has {len(row.labels)} labels")
+            raise ValueError(
+                f"{row.metric} has {len(row.labels)} labels, but is defined with {len(metric.labels)}"
+            )
         if isinstance(row, Buckets) != (metric.kind is Kind.HISTOGRAM):
-            raise ValueError(f"{row.metric} is not stored as a {metric.kind}")
+            raise ValueError(
+                f"{row.metric} is defined as a {metric.kind}, but is stored as another type"
+            )
         if isinstance(row, Buckets):
             _check_buckets(row, metric)
         elif not math.isfinite(row.value) or (metric.kind is Kind.COUNTER and row.value < 0):
-            raise ValueError(f"{row.metric} is {row.value}")
+            raise ValueError(
+                f"{row.metric} is {row.value}, which is not a valid value for a {metric.kind}"
+            )
 
 
 def _check_buckets(row: Buckets, metric: Metric) -> None:
     bounds = {_name(bound) for bound in (*metric.bounds, math.inf)}
     unknown = {*row.counts, *row.exemplars} - bounds
     if unknown:
-        raise ValueError(f"{row.metric} has no bucket {min(unknown)}")
+        raise ValueError(
+            f"{row.metric} has no bucket {min(unknown)}, but the file holds data for that bound"
+        )
     if any(count < 0 for count in row.counts.values()) or not math.isfinite(row.total):
         raise ValueError(f"{row.metric} has a negative count or an invalid sum")
 

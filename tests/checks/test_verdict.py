@@ -68,7 +68,7 @@ def test_a_violation_of_an_unexpected_check_is_a_note() -> None:
     assert judged.verdict is Verdict.PASS
     notes = [f for f in judged.drills[0].findings if f.check == "exits-graceful"]
     assert [f.severity for f in notes] == [Severity.NOTE]
-    assert "does not expect" in notes[0].message
+    assert "under `expects:`" in notes[0].message
 
 
 def test_a_warning_counts_only_where_it_is_forbidden() -> None:

@@ -298,7 +298,7 @@ def test_a_run_without_a_cluster_is_not_counted(state: MetricsState) -> None:
     def without(event: ev.Event) -> ev.Event | None:
         return None if isinstance(event, ev.ClusterDescribed) else event
 
-    with pytest.raises(UsageError, match="no cluster"):
+    with pytest.raises(UsageError, match="does not record"):
         absorb(state, with_changes(journal_of_run("one"), without))
     assert not state.path.exists()
 
