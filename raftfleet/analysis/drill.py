@@ -53,7 +53,7 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
     def failsafe_outages(self) -> tuple[FailsafeOutage, ...]:
         """The outages of the DCS that a leader in failsafe mode had to survive without stepping down.
 
-        The DCS is the configuration store, such as etcd, that holds the leader lock.
+        The DCS is the configuration store that holds the leader lock.
         """
         return tuple(failsafe_outages(self, self.observation_gaps))
 

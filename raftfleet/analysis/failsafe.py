@@ -1,6 +1,6 @@
 """Find the DCS outages that a leader in failsafe mode must survive, and whether it did.
 
-The DCS is the configuration store, such as etcd, that holds the leader lock. In failsafe mode, a
+The DCS is the configuration store that holds the leader lock. In failsafe mode, a
 leader that cannot reach the DCS keeps accepting writes as long as it reaches all other nodes. It is
 allowed to step down as soon as one of them is unreachable.
 """

@@ -384,7 +384,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def dcs_leaderless(self) -> Sequence[TimeSpan]:
-        """The periods in which the DCS (the store of the leader lock, such as etcd) had no leader."""
+        """The periods in which the DCS (the store of the leader lock) had no leader."""
         seen = self.of(ev.StoreLed)
         ends = [*(event.since for event in seen[1:]), self.end]
         return [(event.t, end) for event, end in zip(seen, ends, strict=False) if not event.leader]

@@ -102,7 +102,7 @@ def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -
 def _is_outdated(window: DrillFacts, since: View, before: int) -> bool:
     """Return whether a node's decreased term was only a stale report that it corrected later.
 
-    This happens if an external service such as etcd elects the leader: PostgreSQL starts with the
+    This happens if an external configuration store elects the leader: PostgreSQL starts with the
     last term that it stored. The term is not merely stale if any node became leader in it.
     """
     return (

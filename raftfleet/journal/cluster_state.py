@@ -267,9 +267,9 @@ class ClusterState(Record, frozen=True):
         follow it. A dead leader does not count, even though its followers report it until the next
         election.
 
-        If an external service (such as etcd or Sentinel) elects the leader, the leader's own report
-        suffices, because the other nodes may not know of it yet. In a leaderless system, a node
-        that accepts writes is returned with term 0.
+        If an external service (a configuration store or Sentinels) elects the leader, the leader's
+        own report suffices, because the other nodes may not know of it yet. In a leaderless system,
+        a node that accepts writes is returned with term 0.
         """
         leader, views = self.claimant(group, now), self.views(group, now)
         if leader is None:

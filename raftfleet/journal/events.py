@@ -801,7 +801,7 @@ class CoverageSampled(Event, frozen=True, kw_only=True, tag="status.coverage"):
 class StoreLed(Event, frozen=True, kw_only=True, tag="store.led"):
     """The external service that elects the cluster's leader changed its own leader.
 
-    That service, the coordinator, is a configuration store such as etcd, or a group of Sentinels.
+    That service, the coordinator, is an external configuration store, or a group of Sentinels.
     The change happened between ``since`` and ``t``.
 
     ``leader`` is "" while most of the coordinator's members report no leader. During that time, the

@@ -111,7 +111,7 @@ class VoteOrder(enum.StrEnum):
 class Chooser(enum.StrEnum):
     """Who elects the leader of the cluster under test.
 
-    This is either the nodes themselves, a configuration store such as etcd (`store`), or Sentinels
+    This is either the nodes themselves, an external configuration store (`store`), or Sentinels
     (`watchers`).
     """
 
@@ -144,7 +144,7 @@ class Votes(msgspec.Struct, frozen=True, omit_defaults=True):
 
     @property
     def elsewhere(self) -> bool:
-        """Whether an external service, such as etcd or Sentinel, elects the leader instead of the nodes.
+        """Whether an external configuration store or Sentinels elect the leader, not the nodes.
 
         A single running node is then enough to have a leader.
         """
@@ -153,7 +153,7 @@ class Votes(msgspec.Struct, frozen=True, omit_defaults=True):
     def may_keep(self, fault: str) -> bool:
         """Return whether a partitioned leader may legitimately stay leader under this kind of fault.
 
-        It may if a configuration store such as etcd holds the leader lock, which moves only when
+        It may if an external configuration store holds the leader lock, which moves only when
         another node requests it. It also may if Sentinels on other hosts can still reach it.
         """
         return self.chosen_by is Chooser.STORE or (bool(self.hosts) and fault != "lose-store")
