@@ -53,8 +53,8 @@ class Control:
     ``limit`` lists the nodes that tasks are allowed to change (None for all nodes). Undoing faults
     ignores it. Once ``stop`` is set, waits raise `InterruptedRun`, but faults are still undone.
 
-    Three callbacks connect the cluster to its DCS (the configuration store of Patroni, such as
-    etcd). ``stop_store`` stops DCS members, ``watch_store`` records the DCS leader, and
+    Three callbacks connect the cluster to its DCS (the configuration store of Patroni).
+    ``stop_store`` stops DCS members, ``watch_store`` records the DCS leader, and
     ``neighbour`` returns the `Control` of the DCS, or of the cluster that uses this one as its DCS.
 
     The attribute ``given_up`` holds the reasons why tasks made the current drill inconclusive.
@@ -125,7 +125,7 @@ class Control:
         """
         if self._stop_store is None:
             raise UsageError(
-                f"no DCS (configuration store, such as etcd) is configured for the cluster {self.cluster.name}"
+                f"no DCS (external configuration store) is configured for the cluster {self.cluster.name}"
             )
         return self._stop_store(self, members, seconds)
 
@@ -143,7 +143,7 @@ class Control:
 
     @property
     def system(self) -> System:
-        """The adapter for the product under test, such as etcd or Patroni."""
+        """The adapter for the product under test."""
         return self.cluster.system
 
     @property

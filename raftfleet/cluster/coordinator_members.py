@@ -1,4 +1,4 @@
-"""Temporarily stops members of a cluster's DCS (Patroni's configuration store, such as etcd)."""
+"""Temporarily stops members of a cluster's DCS (Patroni's distributed configuration store)."""
 
 from __future__ import annotations
 

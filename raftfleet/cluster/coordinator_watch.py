@@ -1,4 +1,4 @@
-"""Records the leader of a cluster's DCS (Patroni's configuration store, such as etcd).
+"""Records the leader of a cluster's DCS (Patroni's distributed configuration store).
 
 While the DCS has no leader, the cluster that uses it cannot fail over.
 """

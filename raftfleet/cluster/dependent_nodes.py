@@ -1,7 +1,7 @@
 """Handles nodes that systemd stops because their unit depends on another node's unit.
 
-For example, Patroni's unit often has `Requires=` on the unit of its DCS (configuration store), such
-as etcd. Stopping an etcd member then also stops the database on that host.
+For example, Patroni's unit often has `Requires=` on the unit of its DCS (configuration store).
+Stopping a member of that store then also stops the database on that host.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ class DependentNodes:
         """Raise `TaskError` if the nodes that systemd would also stop are needed for a quorum.
 
         ``targets`` maps the nodes to be stopped to their signals. The quorum of a related cluster,
-        such as Patroni on top of this etcd cluster, is checked too.
+        such as a Patroni cluster that stores its leader lock here, is checked too.
         """
         affected = self._affected(targets)
         if not affected or not any(control.guarded for control in self._controls()):

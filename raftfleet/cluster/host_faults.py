@@ -124,7 +124,7 @@ class HostFaults:
                 for privilege in self._missing_privileges(node)
                 if privilege.use in plan.rights
             ]:
-                missing = [f"the right to a {plan.kind}: {_how_to_allow(refused)}"]
+                missing = [f"the sudo privilege for a {plan.kind}: {_how_to_allow(refused)}"]
             problems += [f"{node}: its host lacks {prerequisite}" for prerequisite in missing]
         return "; ".join(problems) or plan.unseen()
 

@@ -241,7 +241,7 @@ class NodeLogs:
         fetched is recorded as missing and raises no error.
         """
         if self._logs is None:
-            reason = f"the adapter of {self._system.name} has no part `logs`"
+            reason = f"the adapter of {self._system.name} does not implement `logs`"
             self._recorder.record(ev.LogMissing(node=self._node, path="(unknown)", reason=reason))
         try:
             self._clocks.read(self._shell)

@@ -42,7 +42,7 @@ def why_undetectable(system: System, condition: str) -> str:
     if condition not in IN_LOGS:
         return ""
     if system.logs is None:
-        return f"the adapter of {system.name} has no part `logs`"
+        return f"the adapter of {system.name} does not implement `logs`"
     if IN_LOGS[condition][0] not in system.logs.markers:
         return f"the adapter of {system.name} cannot detect when a node is {condition}"
     return ""

@@ -200,7 +200,7 @@ def _raise_if_unreachable(result: Found | UnreachableError) -> Found:
 def _only_system(running: Collection[System]) -> System:
     """Return the adapter of the product to drill, out of those that were found on the hosts.
 
-    A product that only elects another product's leader, such as etcd for Patroni, is ignored.
+    A product that only elects another product's leader, such as Redis Sentinel, is ignored.
     Raises `TaskError` if several products remain.
     """
     systems = {system.name: system for system in running}

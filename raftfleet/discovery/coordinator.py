@@ -1,6 +1,6 @@
 """Discovers a cluster's coordinator: the external service that elects its leader.
 
-Examples are Patroni's DCS (its distributed configuration store, such as etcd) and Redis Sentinels.
+Examples are Patroni's DCS (its distributed configuration store) and Redis Sentinels.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _TIMEOUT: Final = 5.0
 
 
 class FoundCoordinator(Record, frozen=True):
-    """The result of searching for the service that elects the leader, such as Patroni's etcd.
+    """The result of searching for the service that elects the leader, such as Redis Sentinel.
 
     ``cluster`` holds the nodes of that service. If they could not be discovered, ``advice`` is a
     one-line explanation for the user.
@@ -47,7 +47,7 @@ class FoundCoordinator(Record, frozen=True):
 
 
 def find_coordinator(session: Session, cluster: FoundCluster) -> FoundCoordinator:
-    """Discover the external service that elects a cluster's leader, such as Patroni's etcd.
+    """Discover the external service that elects a cluster's leader, such as Redis Sentinel.
 
     The result is empty if the nodes elect their own leader, or if the inventory already lists that
     service in a group named `store`.

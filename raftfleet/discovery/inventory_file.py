@@ -46,8 +46,8 @@ def inventory_text(
 
     ``options`` are the command-line options to show in the example command at the top of the file.
     Set ``with_hosts`` to include each host's SSH settings, which is needed if no other inventory
-    defines the hosts. ``store`` is the external service that elects the leader (such as Patroni's
-    etcd), if there is one.
+    defines the hosts. ``store`` is the external service that elects the leader (such as Redis
+    Sentinel), if there is one.
     """
     versions = sorted({member.version for member in cluster.nodes if member.version})
     system = " ".join([cluster.system.name, " and ".join(versions)]).rstrip()

@@ -1,6 +1,6 @@
 """The fault that cuts nodes off from the service that elects their leader.
 
-That service is Patroni's DCS (its configuration store, such as etcd) or the Redis Sentinels.
+That service is Patroni's DCS (its configuration store) or the Redis Sentinels.
 """
 
 from __future__ import annotations

@@ -41,9 +41,7 @@ class RemoveMember:
         """Return why a removed node could not be wiped and restarted to rejoin, or "" if it could."""
         system = control.system
         if system.deploy is None:
-            return (
-                f"{node} could not be restarted: the adapter of {system.name} has no part `deploy`"
-            )
+            return f"{node} could not be restarted: the adapter of {system.name} does not implement `deploy`"
         if is_externally_managed(control.node(node).variables) or not control.members.may_wipe(
             node
         ):

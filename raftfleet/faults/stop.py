@@ -39,7 +39,7 @@ class Stop:
             and not is_externally_managed(control.node(node).variables)
         ):
             return (
-                f"{node} could not be restarted: the adapter of {system.name} has no part `deploy`, "
+                f"{node} could not be restarted: the adapter of {system.name} does not implement `deploy`, "
                 f"and the inventory does not specify how the node is managed ({', '.join(FOREIGN)})"
             )
         if self.with_all and not control.node(node).variables.get("kubernetes_config"):

@@ -196,7 +196,7 @@ def dry_run(
 def _add_supervision(cluster: DryRunCluster, control: Control) -> None:
     """Read the nodes' systemd or container settings from the hosts into the simulated cluster.
 
-    A related cluster, such as the etcd that Patroni uses, is queried only when a step needs it.
+    A related cluster, such as Patroni's configuration store, is queried only when a step needs it.
     """
 
     @cache

@@ -38,7 +38,7 @@ class _Cluster(Protocol):
 class DryRunSupervision:
     """Collects the side effects that systemd or another supervisor would add to a dry run's steps.
 
-    ``neighbour`` returns the simulation of a related cluster, such as the etcd that Patroni uses,
+    ``neighbour`` returns the simulation of a related cluster, such as Patroni's configuration store,
     or None if there is none.
     """
 

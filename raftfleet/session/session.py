@@ -527,7 +527,7 @@ class Session:
 
     @cached_property
     def _store(self) -> Control:
-        """The `Control` object for the DCS (the store that holds the leader lock, such as etcd).
+        """The `Control` object for the DCS (the store that holds the leader lock).
 
         Its hosts are the inventory group that `store_group` names, which defaults to `store`. The
         DCS is a separate cluster, so its events are not part of this run's journal or verdict.
@@ -548,7 +548,7 @@ class Session:
     def _neighbour(self) -> Control | None:
         """The `Control` object for the related cluster in the inventory, or None if there is none.
 
-        For a cluster such as Patroni, this is its DCS (configuration store, such as etcd). If the
+        For a cluster such as Patroni, this is its DCS (configuration store). If the
         DCS itself is under test, this is the cluster that depends on it.
         """
         if self.fleet.group == self._store_group:

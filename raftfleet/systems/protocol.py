@@ -554,7 +554,7 @@ def needed(part: Part | None, name: str, system: System) -> Part:
     """Return an optional adapter component, such as `system.deploy`, or raise `TaskError` if None."""
     if part is None:
         raise TaskError(
-            f"the adapter of {system.name} has no part {name}, which this task needs",
+            f"the adapter of {system.name} does not implement `{name}`, which this task needs",
             hint=f"`{name}` is an optional adapter component; raftfleet/systems/protocol.py describes how to implement it",
         )
     return part

@@ -182,7 +182,7 @@ def test_a_right_that_sudo_does_not_give_is_named_with_its_line(
     hosts.transports["n1"].on("*", Exited(status=0, stdout=said.encode()))
     wanting = msgspec.structs.replace(plan(), targets=("n1",), rights=("pause", "resume"))
     assert hosts.faults.missing_prerequisites(wanting) == (
-        "n1: its host lacks the right to a pause: in /etc/sudoers.d/raftfleet: "
+        "n1: its host lacks the sudo privilege for a pause: in /etc/sudoers.d/raftfleet: "
         "ops ALL=(root) NOPASSWD: /bin/systemctl kill db"
     )
 

@@ -90,13 +90,13 @@ def test_a_task_that_needs_a_missing_part_is_skipped_and_the_drill_says_so(
     assert [one.status for one in results] == [Status.SKIPPED]
     (judged,) = judge(control.recorder.journal()).drills
     assert judged.verdict is Verdict.INCONCLUSIVE
-    said = "raft_write: the adapter of core-only has no part writes"
+    said = "raft_write: the adapter of core-only does not implement `writes`"
     assert any(said in gap.message for gap in judged.of(Severity.GAP))
 
 
 def test_a_node_that_nothing_could_start_again_is_not_stopped(control: Control) -> None:
     def stop() -> None:
-        with pytest.raises(TaskError, match=r"core-only has no part `?deploy"):
+        with pytest.raises(TaskError, match=r"core-only does not implement `deploy`"):
             inject(control, Stop("n3", "KILL", 5.0))
 
     drill(control, stop)
@@ -105,5 +105,5 @@ def test_a_node_that_nothing_could_start_again_is_not_stopped(control: Control) 
 
 def test_a_start_that_cannot_be_done_fails_by_the_parts_name(control: Control) -> None:
     inject(control, Stop("n3", "KILL", 5.0))
-    with pytest.raises(TaskError, match=r"core-only has no part `?deploy"):
+    with pytest.raises(TaskError, match=r"core-only does not implement `deploy`"):
         control.start(["n3"])

@@ -224,7 +224,7 @@ def test_a_fault_without_its_sudoers_line_is_reported_by_the_plan_and_skipped(
     for words in ((*drill, "--plan"), drill):
         output = attached.run(*words)
         assert output.code == 6, output.text
-        assert "n1, n2, n3: its host lacks the right to a partition: " in output.text
+        assert "n1, n2, n3: its host lacks the sudo privilege for a partition: " in output.text
         assert "They grant full control of the host's firewall" in output.text
         assert missing not in output.text
     assert "partition of n" in output.text

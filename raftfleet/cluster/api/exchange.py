@@ -78,9 +78,9 @@ def exchange(tunnel: Tunnel, sent: bytes, until: float, before: Exchanged | None
             parser.feed_data(data)
         except (httptools.HttpParserError, httptools.HttpParserUpgrade):
             line = first.partition(b"\n")[0].strip()[:100]
-            raise AnswerError(f"bad answer: {line.decode(errors='replace')}") from None
+            raise AnswerError(f"invalid response: {line.decode(errors='replace')}") from None
         if max(response.size, response.length or 0) > _MAX_RESPONSE_SIZE:
-            raise AnswerError(f"bad answer: larger than {_MAX_RESPONSE_SIZE} bytes")
+            raise AnswerError(f"invalid response: larger than {_MAX_RESPONSE_SIZE} bytes")
         if response.complete:
             break
         data, whole = tunnel.recv(_READ_SIZE, timeout=left(until)), None
@@ -127,4 +127,4 @@ class _PartialResponse:
             raise AnswerError("the connection was closed without an answer")
         if self.length is not None or "transfer-encoding" in self.headers:
             of = "" if self.length is None else f" of {self.length}"
-            raise AnswerError(f"bad answer: it ends after {self.size}{of} bytes")
+            raise AnswerError(f"invalid response: it ends after {self.size}{of} bytes")

@@ -81,7 +81,9 @@ class RaftModule(TaskModule):
         ``part`` is the missing feature, e.g. `writes` or `membership`. A running drill is marked
         inconclusive.
         """
-        return self.skipped(f"the adapter of {self.control.system.name} has no part {part}")
+        return self.skipped(
+            f"the adapter of {self.control.system.name} does not implement `{part}`"
+        )
 
     def skipped(self, reason: str) -> Result:
         """Skip the task for ``reason`` and mark the running drill as inconclusive."""

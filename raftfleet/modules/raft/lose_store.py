@@ -1,4 +1,4 @@
-"""`raft_lose_store`: partition nodes from the service that chooses their leader, such as etcd."""
+"""`raft_lose_store`: partition nodes from the external service that elects their leader."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ __all__ = ["RaftLoseStore"]
 class RaftLoseStore(FaultModule):
     """Drop the traffic between nodes and the external service that chooses their leader.
 
-    That service is Patroni's DCS (such as etcd) or a set of Sentinels. The nodes still reach each
+    That service is Patroni's DCS (configuration store) or a set of Sentinels. The nodes still reach each
     other. In a drill, the task fails if the fault would break the quorum. If raftfleet is killed,
     the hosts undo the fault automatically.
 

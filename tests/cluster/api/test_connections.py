@@ -294,14 +294,14 @@ def test_a_chunked_answer_is_read(serve: Serve) -> None:
     ("said", "reason"),
     [
         (b"", "the connection was closed without an answer"),
-        (b"SSH-2.0-OpenSSH\r\n\r\n", "bad answer: SSH-2.0-OpenSSH"),
+        (b"SSH-2.0-OpenSSH\r\n\r\n", "invalid response: SSH-2.0-OpenSSH"),
         (
             b"HTTP/1.1 101 Switching\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n",
-            "bad answer: HTTP/1.1 101 Switching",
+            "invalid response: HTTP/1.1 101 Switching",
         ),
         (
             b"HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nabc",
-            "bad answer: it ends after 3 of 10 bytes",
+            "invalid response: it ends after 3 of 10 bytes",
         ),
     ],
 )
@@ -328,7 +328,7 @@ def test_an_answer_without_end_is_cut_off(
         time.sleep(TIMEOUT)
 
     _, access = serve(talk)
-    with pytest.raises(AccessError, match="bad answer: larger than 10 bytes"):
+    with pytest.raises(AccessError, match="invalid response: larger than 10 bytes"):
         get(access)
 
 

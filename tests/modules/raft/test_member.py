@@ -113,7 +113,10 @@ def test_a_learner_that_lags_becomes_a_voter_only_when_asked_for() -> None:
     [
         ({"ours": False}, "wipes only nodes that it deployed"),
         ({"variables": {next(iter(FOREIGN)): "toy"}}, "wipes only nodes that it deployed"),
-        ({"system": SimpleNamespace(name="toy", deploy=None, membership=1)}, "no part `deploy`"),
+        (
+            {"system": SimpleNamespace(name="toy", deploy=None, membership=1)},
+            "does not implement `deploy`",
+        ),
     ],
 )
 def test_a_removal_that_cannot_be_undone_is_skipped_and_aborts_the_drill(
@@ -146,7 +149,7 @@ def test_the_task_is_skipped_without_a_membership_part() -> None:
     control = Members()
     control.system.membership = None
     assert run(control, "raft_member", node="n3", state="absent").status is Status.SKIPPED
-    assert control.given_up == "raft_member: the adapter of toy has no part membership"
+    assert control.given_up == "raft_member: the adapter of toy does not implement `membership`"
 
 
 def test_check_mode_changes_nothing() -> None:
