@@ -9,7 +9,7 @@ from raftfleet.errors import RaftfleetError, SourceError, UsageError
 from raftfleet.inventory import mark_of
 from raftfleet.systems.described import Described
 from raftfleet.systems.described.trial import (
-    Tried,
+    TrialResult,
     try_logs,
     try_settings,
     try_status,
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 __all__ = ["check_system"]
 
 
-def check_system(session: Session, name: str) -> Iterator[Tried]:
+def check_system(session: Session, name: str) -> Iterator[TrialResult]:
     """Try each section of `systems/NAME.yml` on the running cluster, and yield its result.
 
     That file describes how raftfleet operates a product. Keys that the test writes are deleted
@@ -52,12 +52,12 @@ def check_system(session: Session, name: str) -> Iterator[Tried]:
         privilege for privilege in privileges_missing_for(control, ()) if privilege.use == "ask"
     ]
     for privilege in missing:
-        yield Tried("hosts", problem=SourceError(str(privilege), None, hint=privilege.hint))
+        yield TrialResult("hosts", problem=SourceError(str(privilege), None, hint=privilege.hint))
     if not missing:
         yield from _parts(system, control.cluster)
 
 
-def _parts(system: Described, cluster: Cluster) -> Iterator[Tried]:
+def _parts(system: Described, cluster: Cluster) -> Iterator[TrialResult]:
     accesses = {name: cluster.access(name) for name in cluster.names}
     yield from try_status(system, accesses)
     yield from try_settings(system, accesses)
@@ -68,15 +68,15 @@ def _parts(system: Described, cluster: Cluster) -> Iterator[Tried]:
             yield _log_of(system, cluster, name)
     for name in cluster.names:
         where = cluster.data_folder(name) or "an unknown directory: set `data` in the description"
-        yield Tried("data", f"{name} keeps its data in {where}")
+        yield TrialResult("data", f"{name} keeps its data in {where}")
     cluster.settings.compare()
     yield from try_timing(system, cluster.settings.nodes[0])
 
 
-def _log_of(system: Described, cluster: Cluster, name: str) -> Tried:
+def _log_of(system: Described, cluster: Cluster, name: str) -> TrialResult:
     try:
         return try_logs(system, name, cluster.latest_log(name))
     except RaftfleetError as error:
         files = system.description.logs.files if system.description.logs else ("",)
         text = f"{name}: its log cannot be read: {error.message}"
-        return Tried("logs", problem=SourceError(text, mark_of(files[0]), hint=error.hint))
+        return TrialResult("logs", problem=SourceError(text, mark_of(files[0]), hint=error.hint))

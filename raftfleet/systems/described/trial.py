@@ -27,7 +27,15 @@ if TYPE_CHECKING:
     from .adapter import Described
     from .description import WritesPart
 
-__all__ = ["VALUE", "Tried", "try_logs", "try_settings", "try_status", "try_timing", "try_writes"]
+__all__ = [
+    "VALUE",
+    "TrialResult",
+    "try_logs",
+    "try_settings",
+    "try_status",
+    "try_timing",
+    "try_writes",
+]
 
 VALUE: Final = 'it\'s "one" value\nwith $(echo two) lines \\ {{ 7 * 7 }} %s'
 """The test value. It is read back differently unless it is quoted correctly."""
@@ -39,7 +47,7 @@ _PAUSE: Final = 0.05
 _SHOWN: Final = 200
 
 
-class Tried(Record, frozen=True):
+class TrialResult(Record, frozen=True):
     """One result of `raftfleet check-system`, for the section ``part`` of a YAML system description.
 
     On success, ``understood`` summarises the values that were read. On failure, ``problem`` is the
@@ -51,7 +59,7 @@ class Tried(Record, frozen=True):
     problem: SourceError | None = None
 
 
-def try_status(system: Described, accesses: Mapping[str, Access]) -> Iterator[Tried]:
+def try_status(system: Described, accesses: Mapping[str, Access]) -> Iterator[TrialResult]:
     """Test the YAML description's `status` queries on every node, and yield the results.
 
     The cluster must have exactly one leader or, in a multi-primary system, a node that accepts
@@ -72,7 +80,7 @@ def try_status(system: Described, accesses: Mapping[str, Access]) -> Iterator[Tr
         if status.role in {Role.LEADER, Role.PEER}:
             leaders.append(name)
         leader = names.get(status.leader or "", status.leader)
-        yield Tried("status", f"{name}: {_describe_status(system, at, status, names)}")
+        yield TrialResult("status", f"{name}: {_describe_status(system, at, status, names)}")
         if status.role is None:
             text = f"{name} does not report whether it {'accepts writes' if part.takes_writes else 'is leader'}"
             yield _problem("status", expression, text, _response_hint(system, at, expression))
@@ -142,21 +150,23 @@ def _response_hint(system: Described, at: Access, expression: str = "") -> str:
     return f"{misses}{at.node.name} responded with {result.text('{{ answer }}')[:_SHOWN]!r}"
 
 
-def _problem(part: str, where: object, text: str, hint: str = "") -> Tried:
-    return Tried(part, problem=SourceError(text, mark_of(where), hint=hint or None))
+def _problem(part: str, where: object, text: str, hint: str = "") -> TrialResult:
+    return TrialResult(part, problem=SourceError(text, mark_of(where), hint=hint or None))
 
 
-def _failed(part: str, where: object, text: str, error: AccessError, hint: str = "", /) -> Tried:
+def _failed(
+    part: str, where: object, text: str, error: AccessError, hint: str = "", /
+) -> TrialResult:
     """Return a failed test result for a query that raised ``error``.
 
     The result points to the YAML line of the expression that failed, or else to the line of
     ``where``.
     """
     named = error.why.mark if isinstance(error, UnexpectedResponseError) else None
-    return Tried(part, problem=SourceError(text, named or mark_of(where), hint=hint or None))
+    return TrialResult(part, problem=SourceError(text, named or mark_of(where), hint=hint or None))
 
 
-def try_settings(system: Described, accesses: Mapping[str, Access]) -> Iterator[Tried]:
+def try_settings(system: Described, accesses: Mapping[str, Access]) -> Iterator[TrialResult]:
     """Test the YAML description's `settings` queries on every node, and yield the results."""
     part = system.description.settings
     if part is None:
@@ -168,10 +178,12 @@ def try_settings(system: Described, accesses: Mapping[str, Access]) -> Iterator[
             yield _failed("settings", part.ask.text, f"{name}: {error}", error)
             continue
         understood = ", ".join(f"{variable} {value}" for variable, value in settings.items())
-        yield Tried("settings", f"{name}: {understood or 'none'}")
+        yield TrialResult("settings", f"{name}: {understood or 'none'}")
 
 
-def try_writes(system: Described, accesses: Mapping[str, Access], key: str) -> Iterator[Tried]:
+def try_writes(
+    system: Described, accesses: Mapping[str, Access], key: str
+) -> Iterator[TrialResult]:
     """Test the YAML description's `writes` queries, and yield the results.
 
     A value is written through every node, read from every node and removed again.
@@ -186,14 +198,14 @@ def try_writes(system: Described, accesses: Mapping[str, Access], key: str) -> I
         outcome = writes.write(accesses[name], "register", keys[name], VALUE, timeout=_TIMEOUT)
         outcomes[name] = outcome
         if isinstance(outcome, Ack):
-            yield Tried("writes", f"{name} acknowledges a write")
+            yield TrialResult("writes", f"{name} acknowledges a write")
         elif isinstance(outcome, Refused) and outcome.reason.startswith(UNPREPARED):
             where = part.prepare.text if part.prepare else None
             yield _problem("writes", where, f"{name}: {outcome.reason}")
         elif isinstance(outcome, Refused):
             leader = names.get(outcome.leader, outcome.leader)
             where = f" and redirects to {leader}" if leader else ""
-            yield Tried("writes", f"{name} refuses a write{where}: {outcome.reason!r}")
+            yield TrialResult("writes", f"{name} refuses a write{where}: {outcome.reason!r}")
         else:
             where = part.write.refused or part.write.acknowledged
             text = f"{name}: the outcome of a write is unknown: {outcome.reason}"
@@ -225,11 +237,11 @@ def _leader_first(system: Described, accesses: Mapping[str, Access]) -> Sequence
 
 def _try_reading(
     system: Described, accesses: Mapping[str, Access], part: WritesPart, key: str
-) -> Iterator[Tried]:
+) -> Iterator[TrialResult]:
     for name, at in accesses.items():
         observed = _await(system, at, key, lambda value: value is not None)
         if observed == VALUE:
-            yield Tried("writes", f"{name} has the value in its local data")
+            yield TrialResult("writes", f"{name} has the value in its local data")
         elif isinstance(observed, AccessError):
             yield _failed("writes", part.read.value, f"{name} cannot be read: {observed}", observed)
         elif observed is None:
@@ -242,22 +254,24 @@ def _try_reading(
             yield _problem("writes", part.read.value, text, hint)
 
 
-def _try_reading_many(writes: DescribedWrites, at: Access, expression: str, key: str) -> Tried:
+def _try_reading_many(
+    writes: DescribedWrites, at: Access, expression: str, key: str
+) -> TrialResult:
     try:
         values = writes.read_many(at, [key, UNUSED_KEY], timeout=_TIMEOUT)
     except AccessError as error:
         return _failed("writes", expression, f"{at.node.name}: read_many failed: {error}", error)
     if values == {key: VALUE}:
-        return Tried("writes", "read_many reads several keys with one query")
+        return TrialResult("writes", "read_many reads several keys with one query")
     if not values:  # older product versions may not support the query, and drills work without it
-        return Tried("writes", "read_many returns nothing, so keys are read one by one")
+        return TrialResult("writes", "read_many returns nothing, so keys are read one by one")
     text = f"{at.node.name}: read_many returns {values!r} instead of { ({key: VALUE})!r}"
     return _problem("writes", expression, text)
 
 
 def _try_removing(
     system: Described, accesses: Mapping[str, Access], part: WritesPart, written: Sequence[str]
-) -> Iterator[Tried]:
+) -> Iterator[TrialResult]:
     assert system.writes is not None  # noqa: S101 - the caller wrote with them
     for key in written:
         reasons: Counter[str] = Counter()
@@ -279,12 +293,12 @@ def _try_removing(
             hint = "`read.missing` must be true for the response to a key that does not exist"
             yield _problem("writes", part.read.missing or part.read.value, text, hint)
             return
-    yield Tried("writes", "the test keys were removed")
+    yield TrialResult("writes", "the test keys were removed")
     if part.clean_up:
         leader = accesses[next(iter(_leader_first(system, accesses)))]
         outcome = system.clean_up(leader, timeout=_TIMEOUT)
         if isinstance(outcome, Ack):
-            yield Tried("writes", "clean_up succeeded")
+            yield TrialResult("writes", "clean_up succeeded")
         else:
             text = f"clean_up failed: {outcome.reason}"
             yield _problem("writes", part.clean_up.acknowledged, text)
@@ -311,14 +325,14 @@ def _await(system: Described, at: Access, key: str, wanted: Callable[[Any], bool
         time.sleep(_PAUSE)
 
 
-def try_logs(system: Described, name: str, text: bytes) -> Tried:
+def try_logs(system: Described, name: str, text: bytes) -> TrialResult:
     """Parse the end of a node's log, and report how many lines match the `logs.line` pattern."""
     part = system.description.logs
     assert part is not None  # noqa: S101 - there is no text without it
     lines = [line for line in text.splitlines() if line.strip()]
     records = system.logs.parse(text) if system.logs else ()
     if not lines:
-        return Tried("logs", f"{name}: its log is empty")
+        return TrialResult("logs", f"{name}: its log is empty")
     if not records:
         shown = lines[-1].decode("utf-8", "replace")[:_SHOWN]
         problem = f"{name}: none of {len(lines)} lines could be parsed"
@@ -331,15 +345,17 @@ def try_logs(system: Described, name: str, text: bytes) -> Tried:
     when = datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%d %H:%M:%S")
     zone = "UTC" if part.zone else "local time"
     last = f"{when} {zone} {level} {message[:_SHOWN]!r}"
-    return Tried("logs", f"{name}: {len(records)} of {len(lines)} lines, the last: {last}")
+    return TrialResult("logs", f"{name}: {len(records)} of {len(lines)} lines, the last: {last}")
 
 
-def try_timing(system: Described, node: Node) -> Iterator[Tried]:
+def try_timing(system: Described, node: Node) -> Iterator[TrialResult]:
     """Yield the failover and shutdown times that the YAML description predicts for a node."""
     if system.timing is None:
         return
     timing = system.timing.elections(node)
     if timing:
         span = f"{timing.election_min:g} to {timing.election_max:g} s"
-        yield Tried("failover", f"the settings imply a new leader after {span}")
-    yield Tried("stop", f"a graceful exit takes at most {system.timing.exits(node).bound:g} s")
+        yield TrialResult("failover", f"the settings imply a new leader after {span}")
+    yield TrialResult(
+        "stop", f"a graceful exit takes at most {system.timing.exits(node).bound:g} s"
+    )

@@ -12,7 +12,7 @@ from raftfleet.errors import SourceError
 from raftfleet.systems import AccessError
 from raftfleet.systems.described import trial
 from raftfleet.systems.described.trial import (
-    Tried,
+    TrialResult,
     try_logs,
     try_settings,
     try_status,
@@ -53,7 +53,7 @@ def store_of_two() -> dict[str, RecordedAccess]:
     }
 
 
-def tried(text: str = STORE) -> list[Tried]:
+def tried(text: str = STORE) -> list[TrialResult]:
     system, accesses = described(text), store_of_two()
     system.check([at.node for at in accesses.values()])
     return [*try_status(system, accesses), *try_writes(system, accesses, "key")]
