@@ -7,8 +7,7 @@ It reads ``toy.json`` from its working directory, and needs only the standard li
 - ``POST /stall`` delays every later GET by the number of seconds in the body.
 
 On SIGINT or SIGTERM it exits with ``exit_status`` after ``exit_delay`` seconds, unless the signal
-is
-listed in ``ignore``.
+is listed in ``ignore``.
 """
 
 from __future__ import annotations
