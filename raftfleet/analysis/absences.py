@@ -61,7 +61,7 @@ class FaultSpan(Record, frozen=True):
 
     @property
     def strains(self) -> bool:
-        """Whether the fault degrades its targets without isolating them, as a slow disk does.
+        """Whether the fault degrades its targets, as a slow disk does, but leaves them reachable.
 
         A degraded node may still lose leadership or crash.
         """
@@ -74,7 +74,7 @@ class FaultSpan(Record, frozen=True):
 
     @property
     def hi(self) -> float:
-        """The latest time at which the fault ended, or infinity if it was not undone."""
+        """The latest time at which the fault may have ended, or infinity if it was not undone."""
         return math.inf if self.undone is None else self.undone.hi
 
 
@@ -99,7 +99,7 @@ class Absence(Record, frozen=True):
 
     @property
     def isolated(self) -> bool:
-        """Whether the node's process kept running, as in a pause or a partition."""
+        """Whether the node was paused or partitioned, as opposed to its process being down."""
         return self.kind in ISOLATING
 
     @property
@@ -111,12 +111,12 @@ class Absence(Record, frozen=True):
         return self.lo > -math.inf
 
     def concerns(self, other: str) -> bool:
-        """Return whether the node ``other`` was among the nodes that lost contact with this node."""
+        """Return whether the node ``other`` lost contact with the node that was unavailable."""
         return other != self.node and (not self.peers or other in self.peers)
 
 
 def fault_spans(events: Iterable[tuple[int, ev.Event]]) -> list[FaultSpan]:
-    """Return the injected faults, in order, that these (journal index, event) pairs record."""
+    """Return the injected faults in order, given a journal's (index, event) pairs."""
     faults: dict[str, dict[str, object]] = {}
     for index, event in events:
         if isinstance(event, ev.FaultIntent):
@@ -150,7 +150,7 @@ def downtimes(processes: Mapping[str, list[NodeProcess]]) -> list[Absence]:
 
 
 def absences(down: Sequence[Absence], faults: Iterable[FaultSpan]) -> Sequence[Absence]:
-    """Return the periods in ``down`` plus the pauses and partitions in ``faults``, sorted by start."""
+    """Return the periods in which nodes were down, paused or partitioned, sorted by start time."""
     isolated = [absence for fault in faults for absence in _isolated(fault)]
     return sorted([*down, *isolated], key=lambda absence: absence.lo) if isolated else down
 
@@ -194,7 +194,7 @@ def cause_of_loss(process: NodeProcess) -> str:
 
 
 def _time_of_return(processes: Sequence[NodeProcess]) -> float:
-    """Return when the first of these processes was ready, or infinity if none was."""
+    """Return when the first of a node's later processes became ready, or infinity if none did."""
     for process in processes:
         if process.ready is not None:
             return process.ready.t

@@ -59,8 +59,7 @@ class AllowedLosses:
     def lost_with(self, write: WriteEnded) -> Takeover | None:
         """Return the leader change or power failure that explains why a write was lost, or None.
 
-        A leader change is returned even if the write is older than the configuration allows a lost
-        write to be. A power failure is returned only if the write is recent enough.
+        For a leader change, the caller still has to check that the write's age is within the limit.
         """
         for takeover in self.power_cuts:
             if takeover.lost.lo - self._forgets <= write.t <= takeover.lost.hi:
@@ -71,7 +70,10 @@ class AllowedLosses:
         return None
 
     def until(self, takeover: Takeover) -> float:
-        """Return the last time at which a replaced leader may acknowledge writes that are then lost."""
+        """Return until when the configuration allows a deposed leader to keep acknowledging writes.
+
+        Such writes are lost when it rejoins.
+        """
         return max(takeover.lost.hi, takeover.alone) + self._after
 
     def _earliest(self, takeover: Takeover) -> float:

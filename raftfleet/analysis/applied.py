@@ -51,10 +51,9 @@ class AppliedEntries:
             most.add(view.t, max(position, most.at(view.t)))
 
     def has(self, node: str, by: float, at: float) -> bool:
-        """Return whether ``node`` had caught up, at time ``at``, with the cluster as of time ``by``.
+        """Return whether, at time ``at``, a node had applied all entries that existed at ``by``.
 
-        This means that, in every Raft group, it had reached the highest applied index that any node
-        had reported by ``by``.
+        An entry counts as existing once any node has reported it as applied.
         """
         return bool(self._most) and all(
             self._own[node, group].at(at) >= most.at(by) for group, most in self._most.items()

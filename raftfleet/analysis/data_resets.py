@@ -30,7 +30,7 @@ __all__ = [
 
 
 class Emptied(Record, frozen=True):
-    """A node whose data was empty at time ``t``, and whether raftfleet had wiped it."""
+    """A node that had no data at time ``t``, because raftfleet wiped it or for another reason."""
 
     node: str
     t: float
@@ -68,7 +68,7 @@ def emptied(window: Window) -> Iterator[Emptied]:
 
 
 def _any_sign(window: Window) -> bool:
-    """Return whether the drill has any sign of a node without data. This is a quick pre-check."""
+    """Return whether any node may have lost its data. If not, the slower search can be skipped."""
     shown = (event.groups.values() for event in window.of(ev.StatusSeen))
     return (
         bool(window.of(ev.NodeWiped))
@@ -101,10 +101,10 @@ class _Empty(Record, frozen=True):
 def unrecorded_generations(
     window: Window, emptied: Sequence[Emptied]
 ) -> list[ev.ClusterGeneration]:
-    """Return a `ClusterGeneration` event for each unrecorded wipe of the whole cluster.
+    """Return a `ClusterGeneration` event for each time that all nodes' data was deleted.
 
-    That event tells checks that terms and indices start over. It is dated at the first start of a
-    node after the data of all nodes was deleted.
+    The event tells checks that terms and indices start over. It is created only if the journal does
+    not contain it already, and is dated at the first node start after the deletion.
     """
     empty = [_empty(window, wipe) for wipe in emptied]
     reported = [event.t for event in window.of(ev.ClusterGeneration)]

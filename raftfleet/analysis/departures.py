@@ -48,7 +48,7 @@ class Departure(Record):
     """Its next process was not started by raftfleet, so ``back`` is only a lower bound."""
 
     def is_back(self, event: ev.StatusSeen) -> bool:
-        """Return whether the node sent this status response after its restart or the end of its fault."""
+        """Return whether a status response arrived after this node was restarted or reconnected."""
         if self.back is not None and event.t >= self.back and not self.restart_unseen:
             return True
         return not self.isolated and event.since >= self.gone.hi
@@ -107,7 +107,7 @@ def _ended(process: NodeProcess, following: list[NodeProcess]) -> Departure:
 
 
 def _vanished(process: NodeProcess, found_gone: float, following: list[NodeProcess]) -> Departure:
-    """Return the `Departure` of a process that was found to be gone without an observed exit."""
+    """Build the record of a node whose process disappeared without raftfleet seeing it exit."""
     opens = (
         process.last_seen
         if process.stop_intent is None

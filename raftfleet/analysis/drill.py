@@ -41,19 +41,20 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
     @cached_property
     def observation_gaps(self) -> ObservationGaps:
-        """The periods in which nodes did not respond, although not down, paused or partitioned."""
+        """The periods in which nodes that should have been reachable did not respond to polls."""
         return ObservationGaps(self)
 
     @cached_property
     def outages(self) -> tuple[Outage, ...]:
-        """The write outages through each node, and those of the whole cluster."""
+        """The periods without an acknowledged write, for each node and for the whole cluster."""
         return tuple(outages(self, self.observation_gaps))
 
     @cached_property
     def failsafe_outages(self) -> tuple[FailsafeOutage, ...]:
-        """The outages of the DCS that a leader in failsafe mode had to survive without stepping down.
+        """The periods in which a leader in failsafe mode could not reach its DCS.
 
-        The DCS is the configuration store that holds the leader lock.
+        The DCS is the configuration store that holds the leader lock. In failsafe mode, the leader
+        must keep accepting writes without it.
         """
         return tuple(failsafe_outages(self, self.observation_gaps))
 
@@ -97,7 +98,7 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
     @cached_property
     def read_rounds(self) -> list[ReadRound]:
-        """The read-backs of the nodes' local data. Each round has at most one read per node."""
+        """The data that was read back from the nodes, in rounds of at most one read per node."""
         return rounds(self)
 
     @cached_property
@@ -129,8 +130,8 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 def drills_of(run: Run, first: int = 0, until: int | None = None) -> Iterator[DrillFacts]:
     """Yield the facts of the drills numbered ``first`` up to ``until``, in order.
 
-    Finish judging each drill before requesting the next. `Run.writes` is shared, and reflects the
-    end of a drill only until the iteration continues.
+    Finish judging each drill before requesting the next, because advancing the iterator adds the
+    next drill's writes to the shared `Run.writes`.
     """
     events, cluster_state, position = run.journal.events, ClusterState(), 0
     for number, span in enumerate(run.journal.spans[:until]):

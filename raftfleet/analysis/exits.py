@@ -1,9 +1,11 @@
 """Classify the exits of processes as graceful, slow, forced, killed or crashed.
 
-If a system has a shutdown watchdog that forces an exit, status 0 alone proves nothing. The exit
-latency and the log then decide, and the class is `unknown` if the log is missing or contains only
-warnings. Without a watchdog, status 0 proves a graceful shutdown. Some programs use another status
-for a requested stop, which is sufficient proof if they define no shutdown log lines.
+Exit status 0 normally proves a graceful shutdown. However, some systems force their own exit with
+status 0 when their shutdown hangs. For those, the time to exit and the log decide. The result is
+`unknown` if their log is missing or contains only warnings.
+
+Some programs exit with a nonzero status when asked to stop. That status is accepted as proof if the
+program has no known shutdown log lines.
 """
 
 from __future__ import annotations
@@ -32,7 +34,7 @@ _SHUTDOWN_LINES = ("shutdown_requested", "terminating")
 
 
 class ExitClass(enum.StrEnum):
-    """How a process exited. `NONE` means that it kept running, `UNKNOWN` that evidence is missing."""
+    """How a process exited. `NONE` means that it kept running, `UNKNOWN` that it is unclear."""
 
     GRACEFUL = "graceful"
     SLOW = "slow"
@@ -79,7 +81,7 @@ def exits_of(
     cluster: ev.ClusterDescribed | None,
     processes: Mapping[str, list[NodeProcess]],
 ) -> list[Exit]:
-    """Return every exit of a run, in journal order."""
+    """Return every exit of a node's process during a run, in journal order."""
     exits = [
         exit_
         for node_processes in processes.values()
@@ -276,7 +278,7 @@ class _Case(Record, frozen=True):
 
     @property
     def _may_force(self) -> bool:
-        """Whether the system can force its own exit, which looks graceful from outside."""
+        """Whether the system ends a hung shutdown by force, with a status that looks graceful."""
         return self.cluster is not None and (
             self.cluster.watchdog is not None or "forced" in self.cluster.markers
         )

@@ -1,9 +1,9 @@
 """Count the acknowledged writes that each failover lost, and determine their age.
 
-Reading the nodes back reveals lost writes, unless their keys were overwritten later. Such losses
-are inferred from the order of writes. A new leader's log is a prefix of the old leader's, so all
-writes after the first missing one are lost too. So are the writes that the old leader
-acknowledged after it was replaced.
+Reading the data back reveals a lost write only if its key was not overwritten later. The other
+losses are inferred from the order of writes: once one write is missing from the new leader's log,
+all later writes of the old leader are missing too. Writes that the old leader acknowledged after it
+was replaced also count as lost.
 """
 
 from __future__ import annotations
@@ -48,11 +48,15 @@ def failover_losses(
     recovered: Collection[ev.WriteEnded],
     reported: Collection[tuple[str, str]],
 ) -> Iterator[FailoverLoss]:
-    """Yield the writes lost in each leader change or power failure, if the system may lose any.
+    """Yield the writes lost in each failover or power failure, for systems that allow such loss.
 
-    ``gone`` are the writes that are missing from every node. ``recovered`` are the writes with an
-    unknown outcome that were read back. ``reported`` holds key and value of the missing writes that
-    are already counted as defects of single nodes.
+    Args:
+        window: The drill's events.
+        history: All writes that the clients sent.
+        losses: The losses that the configuration allows.
+        gone: The writes that are missing from every node.
+        recovered: The unacknowledged writes that a later read showed to be applied.
+        reported: The (key, value) pairs whose loss was already reported for a single node.
     """
     if not (losses.power_cuts or losses.takeovers):
         return
@@ -81,11 +85,11 @@ def discarded_and_overwritten(
     gone: Collection[ev.WriteEnded],
     recovered: Collection[ev.WriteEnded],
 ) -> list[ev.WriteEnded]:
-    """Return the writes that a leader change lost, but whose loss later overwrites have hidden.
+    """Return the writes that a failover lost, but whose keys were overwritten afterwards.
 
-    This is for systems that must not lose writes. It needs proof that the end of the old leader's
-    log was discarded: a write of that leader is among those ``gone`` from every node, and none of
-    its later writes survived. Without that proof, overwritten writes are not counted as lost.
+    This is used for systems that must not lose writes. The result is empty unless the end of the
+    old leader's log was provably discarded. The proof is that one of its writes is missing from
+    every node (``gone``) and that none of its later writes survived.
     """
 
     def by_old_leader(write: ev.WriteEnded) -> bool:
@@ -108,10 +112,7 @@ def discarded_and_overwritten(
 def _kept(
     window: Window, gone: Collection[ev.WriteEnded], recovered: Collection[ev.WriteEnded]
 ) -> list[ev.WriteEnded]:
-    """Return the last acknowledged write of each key, if it is known to have survived.
-
-    Writes in ``gone`` were lost. A key that a write in ``recovered`` overwrote proves nothing.
-    """
+    """Return the last acknowledged write of each key, omitting those not known to have survived."""
     last = {write.key: write for write in window.of(ev.WriteEnded) if write.outcome == "ok"}
     missing = {_identity(write) for write in gone}
     replaced = {write.key for write in recovered}

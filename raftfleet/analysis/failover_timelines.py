@@ -139,9 +139,9 @@ def _moved(window: DrillFacts, failover: Failover) -> GroupMoved:
 
 
 def _after(start: Interval, passed: Interval | None) -> Interval | None:
-    """Return the time ``start`` plus the duration ``passed``, or None without a duration.
+    """Return the time ``start`` plus the duration ``passed``, or None if the duration is None.
 
-    This is the inverse of `Interval.minus`, so the uncertainty of ``start`` is not added twice.
+    The duration already includes the uncertainty of ``start``, so that is not added again.
     """
     return None if passed is None else Interval(passed.lo + start.hi, passed.hi + start.lo)
 
@@ -165,11 +165,11 @@ class _Acknowledged:
         }
 
     def around(self, gone: Interval) -> tuple[Interval | None, dict[str, Interval | None]]:
-        """Return the last acknowledged write before the leader failed, and the first ones after.
+        """Return the acknowledged writes just before and after a leader's failure.
 
-        The second result holds one write for each node to which writes were sent.
-
-        Only a write that was sent after the leader had left was certainly handled by its successor.
+        The first result is the last write before it. The second holds the first write that each
+        node accepted after it. Only a write that was sent after the failure counts, because it was
+        certainly handled by the new leader.
         """
         before = bisect_left(self._sent, gone.hi)
         last = _interval(self._latest[before - 1]) if before else None

@@ -231,16 +231,13 @@ class _PendingFailover(Record):
 
     @property
     def survivor_lags(self) -> bool:
-        """Whether the survivors' logs differ in length. A node with a shorter log cannot win."""
+        """Whether one of the surviving nodes has a shorter log, and so cannot win the election."""
         return len(set(self.logs.values()) - {None}) > 1
 
     def note(self, node: str, status: GroupStatus | None) -> None:
-        """Update this pending failover from a node's status.
+        """Record whether the old leader has stepped down, or how long a follower's log is.
 
-        For the old leader, record whether it has stepped down. For any other node, record its last
-        log index.
-
-        Only indices of the old term are recorded, before entries of the new leader can arrive.
+        Log lengths are recorded only in the old term, before entries of the new leader can arrive.
         """
         if status is None:
             return
@@ -347,17 +344,17 @@ class _Tracker:
         self._leaders[group] = (event.node, term)
 
     def _is_departing(self, event: ev.StatusSeen, group: str) -> bool:
-        """Return whether this status comes from a leader whose failover is still pending."""
+        """Return whether this status comes from a failed leader that has no known successor yet."""
         return any(
             pending.group == group and pending.departure.node == event.node
             for pending in self._pending
         )
 
     def _outvoted(self, event: ev.StatusSeen, group: str, term: int) -> bool:
-        """Correct the winner of a failover if this node superseded it within the same term.
+        """Update a failover's new leader if another node replaced that leader within the same term.
 
-        Some Raft implementations let a higher node ID win within a term. This applies only until a
-        majority has agreed on the winner. Return whether a failover was corrected.
+        Some Raft implementations allow a node with a higher ID to do that, until a majority has
+        agreed on the leader. Return whether a failover was updated.
         """
         for position in self._agreeing:
             failover = self._changes.failovers[position]
@@ -406,10 +403,9 @@ class _Tracker:
         return True
 
     def _already_replaced(self, pending: _PendingFailover, event: ev.StatusSeen) -> bool:
-        """Return whether another node may already have replaced the old leader at this status event.
+        """Return whether another node may have been elected before the old leader sent this status.
 
-        The successor can be observed much later than it was elected, if it did not respond to
-        polls.
+        A successor that did not respond to polls is observed much later than it was elected.
         """
         return any(
             view.group == pending.group
@@ -423,7 +419,7 @@ class _Tracker:
     def _earliest_election(
         self, pending: _PendingFailover, event: ev.StatusSeen, term: int
     ) -> float:
-        """Return the earliest time at which a first, possibly unobserved, successor was elected."""
+        """Return the earliest time at which the failed leader may have had a successor."""
         gaps = self._holes
         if term > pending.term + 1:
             nodes = self._observation_gaps.nodes
@@ -590,10 +586,7 @@ class _Tracker:
             pending.out_of_quorum = pending.out_of_quorum or not _can_elect(after, pending)
 
     def _last_seen_leaderless(self, departure: Departure) -> float:
-        """Return the last time at which the failed leader certainly had no successor yet.
-
-        If the old leader was restarted unobserved, it may have been leader again since that start.
-        """
+        """Return the last time at which a failed leader certainly had no successor yet."""
         node, unseen = departure.node, self._observation_gaps
         started = [e.t for e in self._window.of(ev.NodeStartIntent) if e.node == node]
         back = [t for t in started if t >= departure.gone.lo and unseen.at_end(node)]
@@ -644,7 +637,7 @@ class _Tracker:
 def _led_by(cluster_state: ClusterState, node: str) -> dict[str, int]:
     """Return the Raft groups, with terms, in which a node last reported itself as leader.
 
-    A group is omitted if another node has claimed leadership with a higher vote.
+    A Raft group is omitted if another node has since been elected its leader.
     """
     led = {}
     for group, observation in cluster_state.node(node).groups.items():

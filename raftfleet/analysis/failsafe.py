@@ -29,10 +29,10 @@ _UNREACHABLE: Final = 2.0
 
 
 class FailsafeOutage(Record, frozen=True):
-    """A period in which ``leader`` could not reach the DCS, but had to keep accepting writes.
+    """A period in which a leader in failsafe mode could not reach its DCS.
 
-    The DCS is the configuration store that holds the leader lock. Failsafe mode requires the leader
-    to survive its loss.
+    The DCS is the configuration store that holds the leader lock. In failsafe mode, the leader must
+    keep accepting writes without it.
     """
 
     fault: FaultSpan
@@ -46,7 +46,7 @@ class FailsafeOutage(Record, frozen=True):
 
 
 def failsafe_outages(window: Window, gaps: ObservationGaps) -> Iterator[FailsafeOutage]:
-    """Yield each loss of the DCS (the store of the leader lock) that failsafe mode had to survive."""
+    """Yield each period in which a leader in failsafe mode could not reach its DCS (lock store)."""
     votes = window.after.votes
     if votes.failsafe is False or votes.chosen_by is not Chooser.STORE:
         return
@@ -65,7 +65,7 @@ def failsafe_outages(window: Window, gaps: ObservationGaps) -> Iterator[Failsafe
 
 
 def _leaders_without_dcs(window: Window) -> Iterator[tuple[FaultSpan, str]]:
-    """Yield (fault, leader) for each partition of a leader from the DCS while all nodes were up."""
+    """Yield (fault, leader) whenever a leader lost its DCS (lock store) while all nodes were up."""
     faults = {
         fault.fault: fault for fault in window.faults if fault.kind == _LOSE_DCS and fault.confirmed
     }
@@ -90,7 +90,7 @@ def _demotion(window: Window, fault: FaultSpan, leader: str) -> Interval | None:
 
 
 def _other_fault(window: Window, lo: float, hi: float) -> bool:
-    """Return whether, from ``lo`` to ``hi``, any node was down or had a fault besides `lose-store`."""
+    """Return whether any node was down or faulty from ``lo`` to ``hi``, ignoring DCS partitions."""
     spans = [(absence.lo, absence.hi) for absence in window.absences if absence.kind != _LOSE_DCS]
     spans += [(fault.lo, fault.hi) for fault in window.strains]
     return any(start <= hi and end > lo for start, end in spans)

@@ -30,7 +30,7 @@ _MARGIN: Final = 0.25
 
 
 class Hole(Record, frozen=True):
-    """A run of consecutive events that is missing from a damaged journal, before position ``index``.
+    """Consecutive events that are missing from a damaged journal, before position ``index``.
 
     They happened between ``lo`` and ``hi`` on the controller's clock.
     """
@@ -41,7 +41,7 @@ class Hole(Record, frozen=True):
 
 
 def holes_of(journal: Journal) -> tuple[Hole, ...]:
-    """Return the places where a journal is missing events, unless no check depends on those events."""
+    """Return the places where a damaged journal is missing events that could affect a check."""
     if journal.in_sequence:
         return ()
     holes, expected = [], 1

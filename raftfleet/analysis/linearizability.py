@@ -78,11 +78,12 @@ class UndecidedError(Exception):
 
 
 class _State(NamedTuple):
-    """A prefix of a linearization, and the key's value after it.
+    """A state of the linearizability search: the operations ordered so far, and the key's value.
 
-    The prefix contains all completed operations before index ``first``. ``later`` is a bit mask of
-    further completed operations, counted from ``first``. ``used`` is a bit mask of the operations
-    without a response that it contains.
+    Attributes:
+        first: All completed operations before this index have been ordered.
+        later: A bit mask of the other ordered completed operations, counted from ``first``.
+        used: A bit mask of the ordered operations that never received a response.
     """
 
     first: int

@@ -84,7 +84,7 @@ class LogEvidence:
     def silent(self, node: str) -> bool:
         """Return whether a node seems to log only warnings and errors, because it has no INFO line.
 
-        Return false if no node has any line, because the logs may then simply be elsewhere.
+        The result is false if all nodes' logs are empty, because the log path may then be wrong.
         """
         tallies, lines = self._journal.of(ev.LogTally), self._journal.of(ev.LogLine)
         written = {(tally.node, tally.level) for tally in tallies}
@@ -92,9 +92,9 @@ class LogEvidence:
         return bool(written) and (node, "INFO") not in written
 
     def recovered(self, node: str, last: float, t: float) -> bool:
-        """Return whether a node logged that it recovered existing data, between ``last`` and ``t``.
+        """Return whether a node logged that it recovered its data at its start near time ``t``.
 
-        Lines up to a few seconds after ``t`` count too.
+        The search begins at time ``last`` and ends a few seconds after ``t``.
         """
         return any(
             line.marker == "recovering" and line.at.hi >= last and line.at.lo <= t + _LOGGED
@@ -113,11 +113,11 @@ class LogEvidence:
         return max(errors, default=(0.0, ""))[1]
 
     def gap(self, node: str, since: int, reach: float) -> LogGap | None:
-        """Return why a node's log cannot show what happened after journal position ``since``, or None.
+        """Return why a node's log is unusable after journal position ``since``, or None.
 
-        The log is unusable if a file was missing at the next collection, or if its timestamps
-        cannot be mapped to the controller's clock. It is also unusable if it ends before the time
-        ``reach``, unless the node logs only warnings and errors.
+        A log is unusable if a file is missing, or if its timestamps cannot be mapped to the
+        controller's clock. It also has to extend to the time ``reach``, unless the node logs only
+        warnings and errors.
         """
         if node in self._unplaced:
             text = f"the timestamps in the log of {node} cannot be used: the clock offset of its host is unknown"

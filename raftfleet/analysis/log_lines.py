@@ -40,7 +40,7 @@ class LogLines(Record, frozen=True):
 
     @property
     def kind(self) -> tuple[str, ...]:
-        """A key that is equal for the same kind of line on all nodes."""
+        """A key for grouping similar log lines across nodes."""
         return (self.rule.name,) if self.rule else (self.tally.level, self.tally.template)
 
     @property
@@ -120,7 +120,7 @@ def _within(window: Window, bursts: Iterable[LineBurst]) -> list[LineBurst]:
 def _outside(bursts: Iterable[LineBurst], spans: Sequence[TimeSpan]) -> list[LineBurst]:
     """Return the parts of bursts of log lines that lie outside these time spans.
 
-    A burst without usable timestamps is dropped, unless there are no spans.
+    A burst without usable timestamps is assumed to lie inside the spans, if there are any.
     """
     if not spans:
         return list(bursts)

@@ -63,7 +63,7 @@ class StoresChecked(Record):
 
     @property
     def allowed(self) -> list[FailoverLoss]:
-        """The write losses of those failovers that lost no more than the configuration allows."""
+        """The failovers that lost writes, but no more than the configuration allows."""
         return [loss for loss in self.failovers if loss.allowed]
 
     @property
@@ -73,7 +73,7 @@ class StoresChecked(Record):
 
     @property
     def beyond_limit(self) -> list[FailoverLoss]:
-        """The write losses of those failovers that lost older writes than the configuration allows."""
+        """The failovers that lost writes which were older than the configuration allows."""
         return [loss for loss in self.failovers if not loss.allowed]
 
 
@@ -155,7 +155,7 @@ def _overwritten_defect(takeover: Takeover, count: int) -> StoreDefect:
 
 
 def _digests_skipped(read: list[ReadRound]) -> str:
-    """Return why the last read-back did not compare checksums of all nodes' data, or "" if it did."""
+    """Return why the nodes' data checksums were not compared at the end, or "" if they were."""
     skipped = read[-1].digests_skipped() if read else {}
     compared = bool(read and read[-1].digests)
     return "; ".join(

@@ -21,7 +21,7 @@ __all__ = ["MemberChange", "Replacement", "member_changes", "replacements"]
 
 
 class MemberChange(Record, frozen=True):
-    """The period in which a drill changed a node's membership, until the node was a voter again."""
+    """The period from the start of a change to a node's membership until it was a voter again."""
 
     node: str
     lo: float
@@ -43,7 +43,7 @@ class Replacement(Record):
 
 
 def member_changes(window: Window) -> Iterator[MemberChange]:
-    """Yield the membership changes of a drill. An unfinished change ends at infinity."""
+    """Yield the membership changes of a drill. An unfinished change has an infinite end time."""
     began: dict[str, float] = {}
     for _, event in window.notable:
         if isinstance(event, ev.MemberChangeIntent):
@@ -54,7 +54,7 @@ def member_changes(window: Window) -> Iterator[MemberChange]:
 
 
 def replacements(window: Window) -> list[Replacement]:
-    """Return a `Replacement` for each member that the drill removed, in order."""
+    """Return the timeline of each member replacement in a drill, from removal to promotion."""
     replaced: list[Replacement] = []
     latest: dict[str, Replacement] = {}
     marks: dict[str, dict[str, int]] = {}
@@ -84,9 +84,9 @@ def replacements(window: Window) -> list[Replacement]:
 def _has_caught_up(
     cluster_state: ClusterState, node: str, marks: dict[str, dict[str, int]]
 ) -> bool:
-    """Return whether a learner has applied everything that the leaders had at its first response.
+    """Return whether a learner has reached the applied indices that the leaders had when it joined.
 
-    ``marks`` caches those applied indices, by learner and Raft group.
+    ``marks`` caches those target indices, by learner and Raft group.
     """
     if node not in marks:
         now = watermarks(cluster_state)

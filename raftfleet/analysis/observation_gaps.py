@@ -102,8 +102,8 @@ class ObservationGaps:
     def silent(self, lo: float, hi: float, *, least: float = 0.0) -> list[str]:
         """Return the running nodes that stopped responding at some time between ``lo`` and ``hi``.
 
-        Only interruptions longer than ``least`` seconds count. Unlike `nodes`, this includes paused
-        and partitioned nodes.
+        Only interruptions longer than ``least`` seconds count. Paused and partitioned nodes are
+        included.
         """
         return overlapping({n: longer(least, spans) for n, spans in self._silent.items()}, lo, hi)
 
@@ -165,12 +165,10 @@ class ObservationGaps:
         }
 
     def _unrefused(self, node: str, spans: list[TimeSpan]) -> list[TimeSpan]:
-        """Return the time spans in which a node's host may have been down.
+        """Return the periods without a response in which a node's host may have been down.
 
-        A span with a refused connection is dropped, because the refusal proves that the host was
-        up.
-
-        This is the fallback for journals without process samples, such as imported recordings.
+        A period with a refused connection is omitted, because the refusal proves that the host was
+        up. This is used only if the journal has no direct observations of the host.
         """
         refused = [
             miss.t
@@ -209,8 +207,8 @@ class ObservationGaps:
     def unsent(self, via: str = "") -> list[TimeSpan]:
         """Return the periods in which the controller's writes may not have reached the node ``via``.
 
-        Without ``via``, return the periods in which writes reached too few of the running nodes to
-        prove an outage of the whole cluster.
+        Without ``via``, return the periods in which the controller reached too few nodes to tell
+        whether the cluster accepted writes.
         """
         if via:
             return self._unsent(via)
@@ -238,9 +236,10 @@ class ObservationGaps:
         return unsent
 
     def _unsent(self, via: str) -> list[TimeSpan]:
-        """Return the periods in which writes to the node ``via`` failed for lack of a reachable host.
+        """Return the periods in which writes to the node ``via`` failed on an unreachable host.
 
-        That host is either its own or that of a leader to which it redirected the write.
+        That is the host of ``via``, or the host of the leader to which ``via`` redirected the
+        write.
         """
         periods = []
         for name, spans in self.hosts.items():

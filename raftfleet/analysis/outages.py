@@ -1,12 +1,11 @@
 """Find write outages, which last from one acknowledged write to the next.
 
-Outages are measured through each node and for the whole cluster. The writers are staggered, so
-together they detect shorter outages than a single writer can.
+Outages are measured for each node and for the whole cluster. The test clients (writers) send at
+staggered times, so together they detect shorter outages than a single client can.
 
-An outage can overlap an observation gap: the controller was stalled, it could not reach the hosts,
-or the journal is missing events. Its duration is then a range. The lower bound is the longest part
-in which writes were seen to fail, and the upper bound is the whole time between two
-acknowledgements.
+Part of an outage may be unobserved, for example because the controller was stalled. Its duration is
+then a range. The lower bound is the longest period in which writes were seen to fail, and the upper
+bound is the whole time between two acknowledgements.
 """
 
 from __future__ import annotations
@@ -94,33 +93,33 @@ class Outage(Record, frozen=True):
 
     @property
     def seconds(self) -> float:
-        """The time without an acknowledged write, including observation gaps."""
+        """The seconds without an acknowledged write, including any time that was not observed."""
         return self.end - self.start
 
     @property
     def confirmed(self) -> tuple[TimeSpan, ...]:
-        """The parts in which writes were seen to fail."""
+        """The periods of this outage in which writes were observed to fail."""
         return self.fragments if self.gaps else ((self.start, self.end),)
 
     @property
     def bounds(self) -> Interval:
-        """The range of its duration: a single value if it ended and was observed throughout."""
+        """The shortest and longest possible duration of the outage, in seconds."""
         lo = max((hi - lo for lo, hi in self.confirmed), default=0.0)
         return Interval(lo, self.seconds + self.hidden if self.ended else math.inf)
 
     @property
     def unobserved(self) -> float:
-        """How many of its seconds were not observed."""
+        """The seconds of this outage during which raftfleet could not observe the cluster."""
         return total(within(self.gaps, self.start, self.end))
 
     @property
     def lasted_to_the_end(self) -> bool:
-        """Whether writes were seen to fail until the writers stopped."""
+        """Whether writes were still failing when the test clients stopped."""
         return not self.ended and any(hi >= self.end for _, hi in self.confirmed)
 
     @property
     def dcs_remark(self) -> str:
-        """A phrase on how long the DCS had no leader, or "" if that was insignificant."""
+        """A phrase on how long the DCS (lock store) had no leader, or "" if that was brief."""
         if self.dcs_leaderless < _DCS_LEADERLESS_MINIMUM:
             return ""
         return f"the DCS itself had no leader for {self.dcs_leaderless:.1f} s of that time"
@@ -131,9 +130,10 @@ class Outage(Record, frozen=True):
 
 
 class Writing(Record, frozen=True):
-    """A period in which writers were running. ``period`` is the fastest writer's interval.
+    """A time span in which test clients were writing.
 
-    A slow writer next to a fast one thus does not raise the threshold for detecting outages.
+    ``period`` is the number of seconds between two writes of the fastest client, which determines
+    the shortest detectable outage.
     """
 
     lo: float
@@ -188,9 +188,10 @@ def shortest_seen(window: Window) -> float:
 
 
 def seen_throughout(window: Window) -> float:
-    """Return the shortest outage that was detectable even when the writers were slowest.
+    """Return the shortest outage, in seconds, that was detectable at every point of the drill.
 
-    Writers slow down, for example, after a long absence of a node.
+    This depends on the lowest write rate. Test clients slow down, for example, when a node has been
+    down for long.
     """
     each = _written(window)
     periods = [_period(each, (span.lo + span.hi) / 2) for span in each if span.period]
@@ -198,14 +199,14 @@ def seen_throughout(window: Window) -> float:
 
 
 def writing(window: Window, via: str = "") -> list[Writing]:
-    """Return the periods in which writers were running, merged so that they do not overlap."""
+    """Return the periods in which test clients were writing, merged so that they do not overlap."""
     return _joined(_written(window, via))
 
 
 def _written(window: Window, via: str = "") -> list[Writing]:
-    """Return the period in which each writer was running.
+    """Return the period in which each test client was sending writes.
 
-    The time in which a stopped writer only waits for outstanding responses does not count.
+    The final wait for outstanding responses is not included.
     """
     began: dict[str, ev.WriterStarted] = {}
     spans: list[Writing] = []
@@ -225,7 +226,7 @@ def _written(window: Window, via: str = "") -> list[Writing]:
 
 
 def _without_recorded_start(window: Window, via: str) -> list[Writing]:
-    """Return the periods of the writers whose start event is missing from a damaged journal."""
+    """Return when test clients were writing, for those whose start a damaged journal has lost."""
     started = {event.writer for event in window.run.journal.of(ev.WriterStarted)}
     first_sent: dict[str, float] = {}
     for write in window.of(ev.WriteEnded):
@@ -249,7 +250,7 @@ def _joined(spans: list[Writing]) -> list[Writing]:
 def _through(
     window: Window, via: str, tried: _Attempts, seen: Sequence[Writing]
 ) -> Iterator[Outage]:
-    """Yield the outages within the times at which writes were observed."""
+    """Yield the outages of the node ``via``, or of the cluster, in the observed periods."""
     skipped = [e for e in window.of(ev.WriteSkipped) if via in {"", e.via}]
     each = [] if via else _written(window)
     for span in seen:
@@ -281,10 +282,7 @@ def _through(
 
 
 def _allow_late_start(outage: Outage, stalls: Sequence[TimeSpan]) -> Outage:
-    """Raise the upper bound if a controller stall delayed the acknowledgement before the outage.
-
-    This covers stalls that are too brief to count as an observation gap.
-    """
+    """Raise an outage's maximum duration if a brief controller stall may have hidden its start."""
     if outage.ended and within(stalls, outage.start - _SHORTEST, outage.start):
         return replace(outage, hidden=outage.lasted.hi - outage.seconds)
     return outage
@@ -298,7 +296,7 @@ def _widened(
     gaps: Sequence[TimeSpan],
     observation_gaps: ObservationGaps,
 ) -> list[Outage]:
-    """Extend outages over observation gaps, and add the outages that the gaps could hide."""
+    """Extend outages into unobserved periods, and add outages that such periods could hide."""
     each, widened = _written(window, via), list[Outage]()
     for earliest, start, end, ended in _between_acks(
         window, via, gaps, observation_gaps.suspensions
@@ -354,10 +352,10 @@ def _widened(
 def _between_acks(
     window: Window, via: str, gaps: Sequence[TimeSpan], suspensions: Iterable[TimeSpan]
 ) -> Iterator[tuple[float, float, float, bool]]:
-    """Yield (earliest start, start, end, ended) of each time between two acknowledgements.
+    """Yield (earliest start, start, end, ended) for each interval between acknowledged writes.
 
-    A write that was in flight during an observation gap may have been acknowledged at any time after
-    it was sent, so the time that follows it may have started earlier than it was recorded.
+    The earliest start precedes the recorded start if the first acknowledgement arrived while the
+    cluster was not observed, and so may have been recorded late.
     """
     writes = window.writes_via.get(via, ()) if via else window.of(ev.WriteEnded)
     acks = sorted(
@@ -376,7 +374,7 @@ def _between_acks(
 
 
 def _period(spans: Sequence[Writing], t: float) -> float:
-    """Return the write interval of the fastest writer that was running at time ``t``."""
+    """Return the seconds between two writes of the fastest test client at time ``t``."""
     return min(
         (span.period for span in spans if span.lo <= t <= span.hi and span.period), default=0.0
     )
@@ -409,18 +407,14 @@ def _arrived(
 
 
 class _ThroughNode(Record, frozen=True):
-    """The writes that were sent to one node.
-
-    ``taken`` holds the sorted acknowledgement times, and ``slow`` the periods of the slow writes.
-    """
+    """The writes that were sent to one node, indexed for finding outages."""
 
     writes: Sequence[ev.WriteEnded]
-    taken: Sequence[float]
-    slow: Sequence[TimeSpan]
+    taken: Sequence[float]  # the sorted acknowledgement times
+    slow: Sequence[TimeSpan]  # (sent, ended) of each write that took longer than _SHORTEST
 
     @classmethod
     def of(cls, writes: Sequence[ev.WriteEnded]) -> Self:
-        """Index the writes of one node."""
         taken = sorted([write.t for write in writes if write.outcome == "ok"])
         slow = [(write.sent, write.t) for write in writes if write.t - write.sent > _SHORTEST]
         return cls(writes, taken, slow)
@@ -441,7 +435,7 @@ class _Attempts:
 
     @cached_property
     def _last_sent(self) -> tuple[list[float], list[float]]:
-        """The acknowledgement times, and for each the latest send time of a write up to then."""
+        """The sorted acknowledgement times, and the running maximum of those writes' send times."""
         writes = chain.from_iterable(self._writes.values())
         taken = sorted((write.t, write.sent) for write in writes if write.outcome == "ok")
         return [t for t, _ in taken], list(accumulate((sent for _, sent in taken), max))
@@ -454,7 +448,10 @@ class _Attempts:
         )
 
     def lasted(self, start: float, end: float) -> Interval:
-        """Return the range of the unavailability behind a period without acknowledgements."""
+        """Return the minimum and maximum time for which writes were unavailable in an outage.
+
+        ``start`` and ``end`` are the acknowledgements before and after the outage.
+        """
         taken, last_sent = self._last_sent
         before = bisect_right(taken, start)
         longest = end - min(last_sent[before - 1] if before else start, start)

@@ -50,7 +50,7 @@ def _waits(journal: Journal, end: float) -> list[tuple[float, float]]:
 
 
 def _exits(journal: Journal) -> list[tuple[float, float]]:
-    """Return the period from each signal to the exit, or to the end of the wait for it."""
+    """Return the periods that raftfleet spent waiting for signalled processes to exit."""
     spans, signalled = [], dict[str, float]()
     for _, event in journal.notable:
         if isinstance(event, NodeSignalled):

@@ -69,10 +69,9 @@ def values_needed(percent: float) -> int:
 
 
 def _ranks(count: int, share: float, *, bounded: bool) -> tuple[int, int]:
-    """Return the confidence bounds on the number of samples that lie below a percentile.
+    """Return the ranks of the sorted samples that bound a percentile's confidence interval.
 
-    The less likely end of the range is dropped for as long as the confidence level is kept. With
-    ``bounded``, the counts 0 and ``count`` are dropped first, because they give no bound.
+    With ``bounded``, an interval that is finite at both ends is preferred.
     """
     chances = [_chance(number, count, share) for number in range(count + 1)]
     first, last = (1, count - 1) if bounded else (0, count)

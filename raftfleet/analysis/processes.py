@@ -238,9 +238,10 @@ class _Collector:
         return process
 
     def _add_intended_signal(self, process: NodeProcess, event: ev.NodeExited) -> None:
-        """Assume that an unconfirmed signal was delivered if the process exited in its grace period.
+        """Record a signal as delivered, although unconfirmed, if the process exited soon after it.
 
-        The confirmation is lost if the SSH connection breaks while the signal is sent.
+        "Soon" means within the grace period of the stop. A confirmation is lost if the SSH
+        connection breaks while the signal is sent.
         """
         meant = process.stop_intent
         if meant is not None and meant.t <= event.at.hi and event.at.lo <= meant.t + meant.grace:

@@ -76,16 +76,17 @@ def ready_at(process: NodeProcess) -> Interval | None:
 
 
 class _Pending(Record):
-    """A ready process that is still catching up. ``marks`` has its target index for each Raft group."""
+    """A restarted process that is catching up. ``marks`` has its target index per Raft group."""
 
     process: NodeProcess
     ready: Interval
     marks: dict[str, int] = field(default_factory=dict)
 
     def reached(self, cluster_state: ClusterState, leaders: dict[str, int]) -> bool:
-        """Return whether the process has applied its target index in every Raft group.
+        """Return whether the restarted process has caught up in every Raft group.
 
-        A Raft group without a target gets the leader's current applied index from ``leaders``.
+        If a Raft group has no target index yet, its leader's current applied index becomes the
+        target.
         """
         for group, mark in leaders.items():
             self.marks.setdefault(group, mark)

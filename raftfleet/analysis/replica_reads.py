@@ -47,7 +47,7 @@ class ReadRound(Record):
 
     @property
     def usable(self) -> dict[str, ev.StoreRead]:
-        """Each node's complete read, or nothing if writes in flight make the round inconclusive."""
+        """Each node's complete data, or nothing if it was read while writes were in flight."""
         return {} if self.writes_under_way else self.stores
 
     @property
@@ -111,7 +111,7 @@ def rounds(window: Window) -> list[ReadRound]:
 def _opened(
     event: ev.StoreRead | ev.ListingRead | ev.ReadMissed, steps: Sequence[Step], index: int
 ) -> ReadRound:
-    """Create the `ReadRound` that this first read begins, noting which nodes were still lagging."""
+    """Start a round of reads of the nodes' data, and record which nodes are still catching up."""
     begun = event.t if isinstance(event, ev.ReadMissed) else event.sent
     read_round = ReadRound(event.round, begun, event.t)
     cluster_state = steps[index].before
@@ -138,9 +138,8 @@ def nodes_not_read(
 ) -> dict[str, str]:
     """Return the running nodes whose final data could not be verified, each with the reason.
 
-    A read counts only if it came after the last node had returned from downtime or a fault.
-
-    ``excused`` returns whether a read is inconclusive because its node was still catching up.
+    Data counts as final if it was read after all stopped or faulty nodes had returned. The callback
+    ``excused`` identifies reads of nodes that were still catching up.
     """
     last = max([window.start, *(absence.hi for absence in window.returns)])
     late = [read_round for read_round in read if read_round.ended >= last]

@@ -88,10 +88,10 @@ def takeovers(window: Window, changes: LeadershipChanges) -> list[Takeover]:
 
 
 def _alone(window: Window, takeover: Takeover) -> float:
-    """Return the time by which the old leader could have noticed that it had lost its followers.
+    """Return the time by which a deposed leader could have noticed that it had lost its followers.
 
-    A paused leader notices when it resumes. A leader with an outbound partition still receives from
-    its followers, and notices only when they follow another node, unless it depends on a DCS.
+    A paused leader notices when it resumes. A leader that can receive but not send usually notices
+    only when its followers switch to another node.
     """
     noticed = takeover.lost.hi
     still_receives = window.after.votes.chosen_by is not Chooser.STORE
@@ -109,10 +109,10 @@ def _alone(window: Window, takeover: Takeover) -> float:
 
 
 def _compared(takeover: Takeover, old: Sequence[View], new: Sequence[View]) -> Takeover:
-    """Return the leader change with the times at which the successor lagged and the old leader rejoined.
+    """Add to a leader change when the new leader began to lag, and when the old leader rejoined.
 
-    The lag (``level`` and ``ahead``) is set only if the indices of both nodes are comparable, which
-    requires that they have the same replication history.
+    The lag is left unknown if the nodes' logs have diverged, because their indices are then not
+    comparable.
     """
     term = max((view.status.term or 0 for view in old if view.t <= takeover.t), default=0)
     back = (view.since for view in old if view.t > takeover.t and _takes_part(view, term))
@@ -141,7 +141,7 @@ def _index(view: View) -> int:
 
 
 class _Received(Record, frozen=True):
-    """The range of the last log index that a node had received, with its replication history ID."""
+    """Bounds on the last log index that a node had received, and the ID of that log's history."""
 
     least: int
     most: int

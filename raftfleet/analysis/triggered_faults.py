@@ -108,7 +108,7 @@ def _effect(
 
 
 def _find_ends(window: Window, by_wait: Mapping[int, TriggeredFault]) -> None:
-    """Set each fault's ``ended_by`` to the event at which its trigger condition stopped holding."""
+    """Record on each fault when its trigger condition, such as a running snapshot, ended."""
     watched: dict[int, _TrackedCondition] = {}
     for event, _, after, _ in window.steps:
         if isinstance(event, ev.FaultAwaits):

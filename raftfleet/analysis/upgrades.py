@@ -49,7 +49,7 @@ class Upgrade(Record, frozen=True):
 
 
 class Upgrades(Record, frozen=True):
-    """The node upgrades of a drill, and for how many ``seconds`` the ``mixed`` versions coexisted."""
+    """The node upgrades of a drill. The versions in ``mixed`` ran concurrently for ``seconds``."""
 
     steps: tuple[Upgrade, ...] = ()
     mixed: tuple[str, ...] = ()

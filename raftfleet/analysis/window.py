@@ -100,7 +100,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @property
     def cut(self) -> bool:
-        """Whether the drill was aborted or its journal ends early. A missing event then proves nothing."""
+        """Whether the drill was aborted or its journal is truncated, so events may be missing."""
         return self.ended is None or bool(self.ended.aborted)
 
     @cached_property
@@ -153,7 +153,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def _folded(self) -> tuple[Sequence[Step], ClusterState]:
-        """Replay the events into steps and a final state. Writes and reads only advance time."""
+        """Return the cluster state before and after each event, and the drill's final state."""
         steps, cluster_state, now = [], self.before, self.before.t
         for event in self.events:
             now = event.t if event.t > now else now  # noqa: FURB136 - `max` takes four times as long
@@ -174,7 +174,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def notable_steps(self) -> Sequence[Step]:
-        """The `steps` without routine status polls, in which a node reported only higher indices."""
+        """The events with their cluster states, except polls in which only log indices advanced."""
         return [
             step
             for step in self.steps
@@ -265,10 +265,10 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def turns(self) -> Sequence[View]:
-        """The reported statuses, thinned out to those just before and after each significant change.
+        """The statuses that nodes reported just before and after each significant change.
 
-        This is much shorter than `views`, because statuses in which only indices rose are dropped.
-        It still shows every change of role, term or voters, and every decrease of an index.
+        A significant change is a new role, term or set of voters, or a decreasing index. Omitting
+        all other statuses makes checks faster.
         """
         responses = [
             (step.event, step.news) for step in self.steps if isinstance(step.event, ev.StatusSeen)
@@ -298,7 +298,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def _newest_status(self) -> Sequence[float]:
-        """The running maximum of the times of the status events, for binary search."""
+        """For each status event, the latest timestamp so far, which allows a binary search."""
         return list(accumulate((event.t for event in self.of(ev.StatusSeen)), max))
 
     def _process_at(self, node: str, t: float) -> int:
@@ -392,7 +392,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
     def without_quorum(self, lo: float, hi: float, *, tolerated: Iterable[FaultSpan] = ()) -> float:
         """Return the seconds from ``lo`` to ``hi`` in which the drill's faults left no quorum.
 
-        The ``tolerated`` faults do not count, because the cluster is configured to survive them.
+        Faults in ``tolerated`` are ignored, because the cluster is configured to survive them.
         """
         ignored = {(fault.kind, fault.lo) for fault in tolerated}
         caused_by_drill = [
@@ -442,7 +442,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
 
 def _news(event: ev.StatusSeen, before: ClusterState, after: ClusterState) -> list[str]:
-    """Return the Raft groups for which a status event reports more than an increase of indices."""
+    """Return the Raft groups in which a status event reports a change other than log progress."""
     old, new = before.node(event.node).groups, after.node(event.node).groups
     return [
         group

@@ -17,11 +17,11 @@ OUTCOMES = ("recovered", "overwritten", "vanished", "still unknown")
 
 
 class WriteHistory:
-    """All writes since the cluster was last wiped, by key and in the order of sending.
+    """All client writes since the cluster was last wiped, by key and in the order of sending.
 
-    Each key has one writer and its values never repeat, so a value's position shows which writes
-    are older. For keys that are never read back (not in ``read``), only the writes with an unknown
-    outcome are kept.
+    Each key has one writer, which never repeats a value. A value therefore identifies its write.
+
+    To save memory, a key that is never read back keeps only its writes with an unknown outcome.
     """
 
     def __init__(self, read: Iterable[str]) -> None:
@@ -81,9 +81,10 @@ class WriteHistory:
     def acknowledged(
         self, key: str, after: int, by: float, *, read: int = -1
     ) -> Iterator[ev.WriteEnded]:
-        """Yield the key's writes after position ``after`` that were acknowledged by time ``by``.
+        """Yield the writes to a key that must be durable by time ``by``, after position ``after``.
 
-        Unacknowledged writes up to position ``read`` are included, because a read has shown them.
+        A write must be durable if it was acknowledged, or if a read has shown it. ``read`` is the
+        position of the newest write that a read has shown.
         """
         for place, write in enumerate(self._writes.get(key, [])[after + 1 :], after + 1):
             seen = place <= read and write.outcome != "refused"
@@ -95,7 +96,7 @@ class WriteHistory:
         return (writes for writes in self._writes.values() if len(writes) > 1)
 
     def acknowledged_among(self, store: ev.StoreRead) -> int:
-        """Count the keys in a read of a node's data that had an acknowledged write before that read."""
+        """Count the keys read from a node that had an acknowledged write before the read."""
         return sum(self.last_acknowledged(key, store.sent) is not None for key in store.values)
 
     def recovered(self, last: Mapping[str, tuple[str | None, float]]) -> list[ev.WriteEnded]:

@@ -1,8 +1,8 @@
 """`bystanders-alive`: processes that the drill did not target must keep running.
 
-A status response does not prove this, because a node may restart between two polls. The process
-of every such node therefore has to be checked on its host after the drill's last action. A log
-that shows more starts than raftfleet made reveals a process that was started externally.
+Status polls cannot prove this, because a node may restart between two polls. Each process is
+therefore checked on its host after the drill's last action. The logs are also searched for starts
+that raftfleet did not cause.
 """
 
 from __future__ import annotations
@@ -80,9 +80,9 @@ def _end_of(process: NodeProcess) -> tuple[float, float]:
 
 
 def _dependents_down(window: DrillFacts) -> Iterator[Finding]:
-    """Report systemd units that stopped with a node and were not seen active afterwards.
+    """Report the dependent systemd units that stopped along with a node and did not come back.
 
-    These findings affect the verdict of every drill, whichever checks it expects.
+    These findings affect the verdict even if the drill does not list this check under `expects:`.
     """
     states: dict[tuple[str, str], str] = {}
     for _, event in window.notable:

@@ -28,7 +28,7 @@ log.
 def discounted_for_damage(window: Window, findings: Iterable[Finding]) -> Iterator[Finding]:
     """Yield a drill's findings, downgrading those that a damaged journal could have caused.
 
-    A violation or warning that missing events could explain is reported as missing evidence.
+    Such a violation or warning makes the drill inconclusive instead of failing it.
     """
     for finding in findings:
         if finding.severity in {Severity.VIOLATION, Severity.WARNING} and _in_doubt(

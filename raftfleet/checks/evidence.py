@@ -79,10 +79,10 @@ def _follower_stops(window: DrillFacts) -> int:
 
 
 def _failovers(window: DrillFacts) -> int:
-    """Count a drill's failovers. A partitioned leader that legitimately stayed leader counts too.
+    """Count the failovers that a drill tested, for comparison with its required minimum.
 
-    In a leaderless system, count the nodes during whose downtime or fault other nodes accepted
-    writes.
+    Partitioning a leader counts even if the system's design allows it to stay leader. In a
+    leaderless system, each failed node counts if the other nodes kept accepting writes.
     """
     if window.after.leaderless:
         return sum(_done_without(window, departure) for departure in departures(window))
@@ -91,7 +91,7 @@ def _failovers(window: DrillFacts) -> int:
 
 
 def _done_without(window: DrillFacts, left: Departure) -> bool:
-    """Return whether another node acknowledged a write while this one was down, paused or partitioned."""
+    """Return whether another node acknowledged a write while the node ``left`` was unavailable."""
     back = window.end if left.back is None else left.back
     return any(
         write.outcome == "ok"
@@ -208,9 +208,9 @@ EVIDENCE: Mapping[str, Callable[[DrillFacts], int]] = {
 
 
 def adds_up(name: str) -> bool:
-    """Return whether a drill's counter of this name, such as ``stops``, can be summed over drills.
+    """Return whether it makes sense to sum the named counter over several drills.
 
-    Percentages and numbers of observed nodes cannot.
+    That is true of event counts such as ``stops``, but not of percentages or numbers of nodes.
     """
     return not name.endswith(("_percent", "_seen", "_read"))
 
@@ -269,7 +269,7 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
 
 
 def _why_no_leader_returns(window: DrillFacts) -> str:
-    """Return why a leader of this system never stays leader across a quick restart, or "" if it can."""
+    """Return why a quickly restarted leader cannot stay leader in this system, or "" if it can."""
     timing = window.cluster.timing if window.cluster else None
     if window.after.leaderless:
         return "the system has no leader"
@@ -310,12 +310,12 @@ NEEDS = {
 
 
 def inapplicable(check: str, cluster: ClusterDescribed | None) -> bool:
-    """Return whether a check is skipped because the product has nothing to check, such as no terms."""
+    """Return whether a check is irrelevant to the product, as a term check is without terms."""
     return cluster is not None and NEEDS.get(check) in cluster.inapplicable
 
 
 def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
-    """Yield findings for checks that cannot run, for want of a feature in the product or its adapter."""
+    """Yield a finding for each check that the product or its adapter does not support."""
     cluster = window.cluster
     checks = dict.fromkeys((*window.drill.expects, *window.drill.forbids))
     for part in cluster.lacks if cluster else ():
@@ -337,7 +337,7 @@ def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _no_expected_range(window: DrillFacts) -> Iterator[Finding]:
-    """Yield a note if failover and outage times can only be measured, not judged.
+    """Yield a note if there is no limit against which to judge failover and outage times.
 
     That is the case if the election timeouts are unknown and the user set no limit.
     """
@@ -363,7 +363,7 @@ def _cut(window: DrillFacts) -> Iterator[Finding]:
 
 
 def why_not_started(window: DrillFacts) -> list[Finding]:
-    """Return why a drill ended before it changed any node, or an empty list if it started."""
+    """Return why a drill was aborted before it changed any node, or [] if it got that far."""
     actions = (
         ev.FaultIntent,
         ev.NodeSignalled,
@@ -414,9 +414,9 @@ def _failed_tasks(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _undone_early(window: DrillFacts) -> Iterator[Finding]:
-    """Yield a finding for each fault that a host's safety timer undid before the drill did.
+    """Yield a finding for each fault that a host undid by itself, earlier than the drill planned.
 
-    A host does that when the controller stops renewing its lock on the cluster.
+    As a safety measure, a host undoes its faults when the controller stops renewing its lock.
     """
     for fault in window.faults:
         if fault.undone_by == "deadman":
@@ -511,7 +511,7 @@ def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _state(window: DrillFacts, node: str, since: float, until: float) -> str:
-    """Return a message suffix on why an unresponsive process was not running, or "" if unknown.
+    """Return a message suffix that explains why a process did not respond, or "" if unknown.
 
     For example, it was stopped by a signal or was waiting for a disk or a CPU.
     """
@@ -586,7 +586,7 @@ def damage(journal: Journal) -> Iterator[Finding]:
 
 
 def _holes(journal: Journal) -> Iterator[Finding]:
-    """Yield findings for events that are missing from the journal outside any drill, or out of order."""
+    """Yield findings for journal events that are out of order, or are missing outside drills."""
     if journal.in_sequence:
         return
     seqs = journal.seqs

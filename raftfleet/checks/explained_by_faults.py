@@ -48,7 +48,7 @@ _UNITS: Final = (
 
 
 class _State(NamedTuple):
-    """A fault's effect as subject and predicate, such as "the clock of n1" and "an hour ahead"."""
+    """Words that describe a fault in a message, such as "the clock of n1" and "an hour ahead"."""
 
     subject: str
     state: str
@@ -122,8 +122,8 @@ def _mentioned(kind: str, message: str) -> bool:
 def _concerns(fault: FaultSpan, about: set[str]) -> bool:
     """Return whether a fault can explain a finding that mentions the nodes in ``about``.
 
-    The fault must have targeted one of them. If it affected network links and the finding also
-    mentions other nodes, one of those must be at the other end of an affected link.
+    The fault must have targeted one of those nodes. If the finding also mentions other nodes, a
+    network fault must have affected a link to one of them.
     """
     if not about.intersection(fault.targets):
         return False

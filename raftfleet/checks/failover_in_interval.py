@@ -78,9 +78,9 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
 
 
 def _waited(window: DrillFacts, failover: Failover, late: float) -> str:
-    """Return a phrase naming a surviving node whose wait for a CPU could explain a late failover.
+    """Return a phrase that blames a slow failover on CPU starvation of a node, or "" if unfounded.
 
-    The result is "" unless that node waited for at least ``late`` seconds.
+    ``late`` is the delay to explain, in seconds. A node must have waited that long for a CPU.
     """
     until = window.end if failover.t is None else failover.t
     others = [name for name in window.after.nodes if name != failover.victim]
@@ -128,7 +128,7 @@ def _excluded_time(window: DrillFacts, failover: Failover) -> Interval:
 def slowest_failover(window: DrillFacts) -> Interval | None:
     """Return the duration of the slowest failover, or None if there was no failover.
 
-    The time in which the drill itself left no quorum is excluded, as it is for limits.
+    Any time in which the drill deliberately broke the quorum is subtracted.
     """
     took = [
         Interval(

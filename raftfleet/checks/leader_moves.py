@@ -64,10 +64,10 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
 
 
 def _cut_short(window: DrillFacts, failover: Failover) -> bool:
-    """Return whether the drill deliberately broke the quorum in the middle of a failover.
+    """Return whether the drill deliberately broke the quorum before a failover could complete.
 
-    That is the case if this Raft group had no quorum left, but another group had already replaced
-    the same leader.
+    This is assumed if the Raft group had no quorum, although another Raft group with the same
+    failed leader had managed to elect a new one.
     """
     return (
         failover.outcome is Outcome.NO_QUORUM

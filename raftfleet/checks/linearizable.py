@@ -50,7 +50,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _may_be_lost(losses: AllowedLosses) -> str:
-    """Return why acknowledged writes may have been lost in this drill, or an empty string."""
+    """Return why the configuration allows this drill to lose acknowledged writes, or "" if not."""
     return (losses.takeovers and losses.why) or (losses.power_cuts and losses.why_forgotten) or ""
 
 

@@ -1,7 +1,7 @@
-"""`logs-clean`: no log line may match a rule that indicates a defect of the product.
+"""`logs-clean`: the nodes' logs must contain no line that is known to indicate a product bug.
 
-Other lines are at most hints, which `log_hints.py` selects. If the drill lists this check under
-`forbids:`, every unexpected warning or error line is a violation.
+Other warnings and errors in the logs do not fail a drill by default. If the drill lists this check
+under `forbids:`, every unexpected warning or error line is a violation.
 """
 
 from __future__ import annotations

@@ -89,11 +89,10 @@ class _Tracker:
 
 
 def _counts(cluster_state: ClusterState, name: str, status: GroupStatus) -> bool:
-    """Return whether the voters that a node reports can be compared with those of other nodes.
+    """Return whether a node's list of voters should be up to date, and so can be checked.
 
-    A starting node may not have loaded its state yet. A paused or partitioned node cannot learn of
-    changes. A node that was started during its partition is compared nevertheless, because it must
-    not form a cluster of its own.
+    Starting, paused and partitioned nodes are exempt. The exception is a node that was started
+    while partitioned, which is checked to ensure that it does not form a cluster of its own.
     """
     node = cluster_state.node(name)
     since = cluster_state.isolated.get(name)

@@ -103,7 +103,7 @@ def _replaced(replacement: Replacement) -> Finding:
 
 
 def _opening(responsive: Iterable[View]) -> dict[tuple[str, int], View]:
-    """Return each Raft group's original voters, as a status from a node that agrees with most others."""
+    """Return, for each Raft group, a status with the voters that most nodes first reported."""
     shown: dict[str, dict[str, View]] = {}
     for view in responsive:
         if view.status.voters:

@@ -63,7 +63,7 @@ _SHORTFALLS: Final = {
 
 
 def shortfall(window: DrillFacts, name: str, have: int, wanted: int) -> tuple[str, str]:
-    """Return (message, advice) for a counter, such as ``failovers``, that is below a drill's minimum."""
+    """Return (message, advice) for a drill that had too few of something, such as ``failovers``."""
     if name == "watched_percent":
         text = f"nodes were observed for only {have}% of the drill ({wanted}% required)"
         if stalled := total(window.observation_gaps.late_ticks):

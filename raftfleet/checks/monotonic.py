@@ -65,7 +65,8 @@ def _never_caught_up(window: DrillFacts) -> Iterator[Finding]:
 def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -> Iterator[Finding]:
     """Yield a finding for each node whose term or applied index (the field ``what``) decreased.
 
-    With ``per_process``, a decrease across a restart is allowed. A decrease after a wipe always is.
+    A decrease is allowed after the node's data was wiped. With ``per_process``, it is also allowed
+    after a restart.
     """
     highest: dict[tuple[object, ...], int] = {}
     latest: dict[tuple[object, ...], View] = {}
@@ -100,10 +101,10 @@ def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -
 
 
 def _is_outdated(window: DrillFacts, since: View, before: int) -> bool:
-    """Return whether a node's decreased term was only a stale report that it corrected later.
+    """Return whether a node's lower term was a harmless stale report that it later corrected.
 
-    This happens if an external configuration store elects the leader: PostgreSQL starts with the
-    last term that it stored. The term is not merely stale if any node became leader in it.
+    For example, a restarted PostgreSQL node first reports the last term that it stored. The lower
+    term is not harmless if any node became leader in it.
     """
     return (
         window.after.votes.elsewhere
@@ -142,10 +143,10 @@ def _discards(window: DrillFacts) -> bool:
 
 
 def _epochs(window: DrillFacts, *, of_terms: bool) -> Iterator[tuple[View, _Epoch]]:
-    """Yield each reported status with a key that is equal while the node's counters are comparable.
+    """Yield each status with a key that changes whenever the node's counters may start over.
 
-    The key counts how often the node had been wiped. With ``of_terms``, it also includes the term
-    and the replication history ID.
+    The key changes when the node is wiped. With ``of_terms``, it also changes with the term and
+    with the ID of the replication history.
     """
     terms: dict[tuple[str, str], int] = {}
     cluster_wipes = [event.t for event in window.of(ev.ClusterGeneration)]

@@ -73,10 +73,7 @@ def _severity(window: DrillFacts, omission: _Missing) -> Severity:
 
 
 def _back_before(window: DrillFacts, omission: _Missing) -> Absence | None:
-    """Return the last downtime, pause or partition that ended before a peer list was complete again.
-
-    It may explain why the list was incomplete. The result is None if there was none.
-    """
+    """Return the downtime, pause or partition that may explain an incomplete peer list, or None."""
     return next(
         (absence for absence in reversed(window.returns) if absence.hi <= omission.until), None
     )
@@ -144,9 +141,9 @@ class _Tracker:
         return {(a, b) for a in live & self._lists.keys() for b in live - set(self._lists[a])}
 
     def _closed(self, now: set[tuple[str, str]], t: float) -> list[_Missing]:
-        """Return the periods that end at ``t`` because a node is no longer missing from a peer list.
+        """Track the nodes missing from peer lists, and return the omissions that ended at ``t``.
 
-        ``now`` holds the (listing node, missing node) pairs at ``t``. New pairs start a new period.
+        ``now`` holds the current omissions, as (node that owns the list, missing node) pairs.
         """
         ended = [
             _Missing(*pair, since, t, pair in self._before)

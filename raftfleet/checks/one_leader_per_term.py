@@ -69,10 +69,7 @@ def _leaders_of_one_term(
 
 
 def _vote(after: ClusterState, name: str, group: str, term: int) -> tuple[int, int, str]:
-    """Return the (term, node ID) key under which a node claimed leadership.
-
-    The ID is that of the leader which the node itself reports.
-    """
+    """Return the (term, leader ID) that a leader reports, which must be unique among leaders."""
     status = after.status(name, group)
     named = status.leader if status and (status.role, status.term) == (Role.LEADER, term) else None
     return after.vote(named or name, term)

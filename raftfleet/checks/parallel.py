@@ -25,7 +25,8 @@ def can_fork() -> bool:
 def in_parallel(items: Iterable[Item], work: Callable[[Item], Result]) -> Iterator[Result]:
     """Yield the result of ``work`` for each item, in order, computed in forked processes.
 
-    Each process sees the memory as it was when its item was taken from ``items``.
+    A worker is forked as soon as its item is produced, so it does not see later changes to shared
+    objects.
     """
     most = len(os.sched_getaffinity(0))
     running: deque[tuple[int, int]] = deque()

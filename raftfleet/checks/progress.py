@@ -1,10 +1,12 @@
 """`progress`: writes must not stall for longer than the outage limit during a drill.
 
-A limit that the user set, such as `budget: {outage: SECONDS}`, applies even if the drill does
-not expect this check. The default limit is the sum of the longest expected election, the time
-allowed for an exit, and a few write periods. The exit time is not granted if no successor is
-elected in time. Consecutive faults extend the limit. If the system's timeouts are unknown too,
-only an outage that never ended is a violation.
+The user can set the limit with `budget: {outage: SECONDS}`. It then applies even if the drill does
+not list this check under `expects:`.
+
+The default limit is the longest expected election, plus a few write intervals. The time allowed for
+the old leader's shutdown is added if its successor was elected in time. Consecutive faults extend
+the limit. If there is no user limit and the election timeouts are unknown, only an outage that
+never ended is a violation.
 """
 
 from __future__ import annotations
@@ -211,10 +213,10 @@ def _election_never_completed(window: DrillFacts, outage: Outage) -> bool:
 
 
 def longest_outage(window: DrillFacts) -> Interval | None:
-    """Return the duration of the longest cluster-wide outage, or None if no writer ran.
+    """Return the duration of the longest cluster-wide outage, or None if no writes were sent.
 
-    The time in which the drill itself left no quorum is excluded, as it is for limits. If no outage
-    was detected, the range extends from zero to the shortest detectable outage.
+    Any time in which the drill deliberately broke the quorum is subtracted. If no outage was
+    detected, the result is the range from zero to the shortest detectable outage.
     """
     if not writing(window):
         return None
@@ -228,10 +230,7 @@ def longest_outage(window: DrillFacts) -> Interval | None:
 
 
 def _no_quorum_seen(window: DrillFacts, outage: Outage) -> list[str]:
-    """Return the unreachable nodes whose loss would explain an outage as a lack of quorum.
-
-    The list is empty if the other nodes could form a quorum without them.
-    """
+    """Return the unreachable nodes if the remaining nodes were too few for a quorum, or else []."""
     unseen = overlapping(window.observation_gaps.hosts, outage.start, outage.end)
     absent = {a.node for a in window.absences if a.lo < outage.end and a.hi > outage.start}
     left = len(window.after.nodes.keys() - absent - set(unseen))
@@ -266,10 +265,9 @@ def _budget(window: DrillFacts) -> float:
 
 
 def _for_faults_in_a_row(window: DrillFacts, outage: Outage) -> float:
-    """Return the extra seconds allowed for an outage in which a fault interrupted an election.
+    """Return the seconds to add to the outage limit because a further fault delayed recovery.
 
-    A fault may hit the next leader before it has accepted a write. It may also hit a node while
-    there is no leader, in which case no failover accounts for the election rounds.
+    Such a fault hits during an election, or hits the new leader before its first write.
     """
     timing = _timing(window)
     if timing is None or "outage" in window.drill.budget:
@@ -300,7 +298,7 @@ def _terms_passed(window: DrillFacts, outage: Outage, group: str) -> int:
 def _missing_writes(window: DrillFacts) -> Iterator[Finding]:
     """Yield a finding for each part of a drill in which no writes were sent to test availability.
 
-    Writes are needed while a node is down, paused or partitioned, and for the `watch:` time after.
+    Writes are needed during each fault, and for the observation period (`watch:`) after it.
     """
     spans = writing(window)
     if not window.of(ev.WriteEnded):
@@ -321,10 +319,7 @@ def _missing_writes(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _ended_early(window: DrillFacts, last: float) -> Iterator[Finding]:
-    """Yield a finding if writes stopped before the `watch:` time after the last fault had passed.
-
-    Writes are not needed after that time, while data is read back and logs are collected.
-    """
+    """Yield a finding if writes stopped before the end of the observation period (`watch:`)."""
     back = [absence.hi for absence in window.returns]
     if window.cut or not back:
         return

@@ -1,8 +1,8 @@
 """`reads-current`: a read must not return a value older than the last acknowledged write.
 
-Systems guarantee this if they consult a quorum or the leader for each read. A node that serves
-reads from local data may lag, but must not return anything older than it has applied. A paused
-or partitioned leader that keeps serving reads after it was replaced can violate both rules.
+This applies to systems that consult a quorum or the leader for each read. A node that serves reads
+from its local data only has to return the writes that it has applied. A typical cause of stale
+reads is a deposed leader that keeps serving them.
 """
 
 from __future__ import annotations

@@ -126,10 +126,10 @@ def _recovery(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
 
 
 def _cut_short(window: DrillFacts, process: NodeProcess, following: list[NodeProcess]) -> bool:
-    """Return whether a node was stopped during startup, before it could log that it recovered.
+    """Return whether a node was stopped during startup, before it could log its data recovery.
 
-    This happens if a drill stops it while it receives a snapshot. It applies only if the node had
-    data and was started again, so that its next start can be checked instead.
+    The result is true only if the node had data and was started again, because the recovery is then
+    checked at that later start.
     """
     signalled = process.ending_signal
     return (

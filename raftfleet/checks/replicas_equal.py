@@ -68,9 +68,9 @@ def _round(read_round: ReadRound) -> Iterator[Finding]:
 
 
 def _whole_stores(read_round: ReadRound) -> Iterator[Finding]:
-    """Yield a violation if the checksums of the nodes' data differ at a revision that all have.
+    """Yield a violation if nodes report different checksums of their data at the same revision.
 
-    That part of the history is committed, so it must be equal even while writes continue.
+    A revision that all nodes have is committed, so it can be compared even while writes continue.
     """
     for reason, names in read_round.digests_skipped().items():
         text = f"only the drill's own keys were compared on {', '.join(names)}: {reason}"
@@ -109,9 +109,9 @@ def _minority(read_round: ReadRound) -> list[str]:
 
 
 def _content(read: StoreRead, read_round: ReadRound) -> tuple[object, ...]:
-    """Return a value that is equal for nodes with equal data: its checksum, key count and values.
+    """Return a fingerprint of a node's data, for comparison with the other nodes.
 
-    A part is left out unless all nodes provided it.
+    It consists of the checksum, the key count and the values, each only if all nodes provided it.
     """
     others = read_round.usable.values()
     same_keys = len({frozenset(other.values) for other in others}) == 1

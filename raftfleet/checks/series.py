@@ -64,7 +64,10 @@ class SeriesRun(Record, frozen=True):
         )
 
     def in_brief(self) -> SeriesRun:
-        """Return a copy that needs less memory: only verdicts, longest durations and first findings."""
+        """Return a smaller copy of this run's results, so that a long series fits in memory.
+
+        The copy keeps only the verdicts, the longest durations and the first findings.
+        """
         drills = tuple(map(_in_brief, self.judgement.drills))
         return replace(self, judgement=replace(self.judgement, drills=drills, exits=()))
 
@@ -72,8 +75,8 @@ class SeriesRun(Record, frozen=True):
 class Series(Record, frozen=True):
     """The runs of a drill that is to be repeated ``wanted`` times.
 
-    ``stopped`` is the reason why the last attempted run was not counted. ``brief`` is true if the
-    runs were reduced with `SeriesRun.in_brief`.
+    ``stopped`` is the reason why the repetition ended early, if it did. ``brief`` is true if
+    details of the runs were dropped to save memory.
     """
 
     name: str

@@ -76,9 +76,9 @@ def _acknowledged(window: DrillFacts) -> Mapping[str, list[tuple[float, float]]]
 
 
 def _alone_until(window: DrillFacts, node: str, t: float) -> float:
-    """Return until when a node that was down or isolated at ``t`` could not forward writes.
+    """Return until when a node that was down or isolated at ``t`` could not reach the new leader.
 
-    Any write that it acknowledged before then cannot have been handled by the new leader.
+    Until then, it cannot have forwarded any write that it acknowledged.
     """
     others = window.after.nodes.keys() - {node}
     away = (

@@ -1,7 +1,7 @@
 """`split-votes` (warning): a failover should need only one election.
 
-Each additional election lengthens both the failover and the time that `failover-in-interval` allows
-for it.
+Split votes make a failover slower. The `failover-in-interval` check allows for that extra time, so
+this check reports them.
 """
 
 from __future__ import annotations

@@ -87,9 +87,9 @@ def _never_ready(
 
 
 def _incomplete(window: DrillFacts, process: NodeProcess, ready: ev.NodeReady) -> Iterator[Finding]:
-    """Yield a violation for each sign that a node that was reported ready did not start properly.
+    """Yield a violation for each sign that a supposedly ready node did not start properly.
 
-    It has a closed port, does not report itself as a voter, or is not the process that was started.
+    The signs are a closed port, the node not being a voter, and an unexpected process.
     """
     ports = window.cluster.ports.get(process.node, ()) if window.cluster else ()
     held = set(ready.listening)

@@ -1,4 +1,4 @@
-"""Check that a fault meant for a condition, such as a snapshot, hit while that condition held."""
+"""Check that a fault meant to hit during an operation, such as a snapshot, really did."""
 
 from __future__ import annotations
 

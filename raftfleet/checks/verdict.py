@@ -161,7 +161,7 @@ class Judgement(Record, frozen=True):
 
     @property
     def exit_code(self) -> ExitCode:
-        """The exit code for this verdict. A run without drills or findings exits successfully."""
+        """The exit code for the run's verdict, or 0 if there are no drills and no findings."""
         if not self.drills:
             return ExitCode.INCONCLUSIVE if self.findings else ExitCode.PASSED
         return {
@@ -205,7 +205,7 @@ def _drills(run: Run) -> tuple[DrillJudgement, ...]:
 
 @contextmanager
 def _without_garbage_collection() -> Iterator[None]:
-    """Pause the garbage collector, which is slow with millions of events and frees nothing."""
+    """Pause the garbage collector, which would scan millions of events without freeing any."""
     enabled = gc.isenabled()
     gc.disable()
     try:
@@ -268,8 +268,8 @@ def _drill(window: DrillFacts) -> DrillJudgement:
 def _checked(window: DrillFacts) -> Iterator[Finding]:
     """Yield the findings of all applicable checks, with the severity that they have in this drill.
 
-    A violation is downgraded unless its check is under `expects:` or `forbids:`, or it applies to
-    every drill. A warning becomes a violation if its check is under `forbids:`.
+    Most violations are downgraded if the drill lists their check under neither `expects:` nor
+    `forbids:`. A warning becomes a violation if its check is under `forbids:`.
     """
     drill = window.drill
     for name in drill.expects:

@@ -72,7 +72,7 @@ def _how_many(lost: Sequence[FailoverLoss], window: DrillFacts) -> str:
 
 
 def _lag(lost: Sequence[FailoverLoss]) -> str:
-    """Return a phrase with the largest replication lag of a new leader, if it is significant."""
+    """Return a phrase on how far the new leader lagged when writes were lost, or "" if barely."""
     most = max((loss.takeover for loss in lost), key=lambda takeover: takeover.behind)
     if most.behind < _LONG:
         return ""

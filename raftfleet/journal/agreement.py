@@ -107,7 +107,7 @@ def disagreements(
 def _unseen(
     cluster_state: ClusterState, group: str, nodes: Sequence[str]
 ) -> Iterator[Disagreement]:
-    """Yield a `Disagreement` for each node that omits a follower from its failover candidates."""
+    """Yield a `Disagreement` for each node that does not consider a follower electable."""
     for name in nodes:
         observation = cluster_state.node(name).groups.get(group)
         if observation is None or observation.status.sees is None:
@@ -118,9 +118,9 @@ def _unseen(
 
 
 def lag(cluster_state: ClusterState, nodes: Iterable[str]) -> str | None:
-    """Return a message on lagging replicas if the nodes agree on everything else, or else None.
+    """Return a message about lagging replicas if lag is the cluster's only problem, or else None.
 
-    Lag is often brief, so check again before reporting it as a problem.
+    Lag is often brief, so check again before reporting it.
     """
     wanted = list(nodes)
     if disagreements(cluster_state, nodes=wanted, settles=math.inf):
@@ -218,10 +218,7 @@ def group_disagreements(
 def _why_no_leader(
     cluster_state: ClusterState, group: str, views: Mapping[str, GroupStatus | None], now: float
 ) -> str:
-    """Explain why no node counts as the leader of a Raft group, given the nodes' last statuses.
-
-    The status of a node that stopped responding does not count, so it is not shown as current.
-    """
+    """Explain why a Raft group has no confirmed leader, based on the nodes' last statuses."""
     responding = cluster_state.answering(now)
     details = "; ".join(
         f"{name} {describe_status(status)}"
@@ -269,7 +266,7 @@ def _follows(status: GroupStatus, leader: Leader) -> bool:
 def _awaits_resync(cluster_state: ClusterState, node: str, group: str) -> bool:
     """Return whether a replica has yet to resynchronise with the current leader.
 
-    That is the case if it reports a different replication history ID than the leader.
+    That is the case if its replication history ID differs from the leader's.
     """
     leader, status = cluster_state.leader(group), cluster_state.status(node, group)
     led = cluster_state.status(leader.node, group) if leader else None
@@ -365,9 +362,9 @@ def watermarks(cluster_state: ClusterState, now: float | None = None) -> dict[st
 def behind(
     cluster_state: ClusterState, marks: Mapping[str, int], nodes: Iterable[str]
 ) -> dict[str, str]:
-    """Return the nodes that have not yet applied each Raft group's target index in ``marks``.
+    """Return the nodes that have not caught up, each with a description of its progress.
 
-    Each node maps to a text that states how far it has got.
+    ``marks`` holds the index that a node has to apply in each Raft group.
     """
     lagging: dict[str, str] = {}
     for name in sorted(nodes):
@@ -386,11 +383,11 @@ def behind(
 
 
 def awaits_quorum(cluster_state: ClusterState, node: str, launched: Collection[str] = ()) -> bool:
-    """Return whether a node is waiting for a quorum because too few of its voters are running.
+    """Return whether a starting node cannot become ready because too few voters are running.
 
-    After a full shutdown, the first node cannot become ready until a second one starts, so the
-    caller must not wait for it. ``launched`` lists the nodes that were started but are not ready
-    yet. It is needed for products whose nodes do not respond without a quorum.
+    After a full shutdown, for example, the caller must start a second node instead of waiting for
+    the first. ``launched`` lists the nodes that were started but do not respond yet, which count as
+    running.
     """
     live = set(cluster_state.live())
     if node not in live:

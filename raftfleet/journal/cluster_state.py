@@ -53,9 +53,9 @@ class ProcessState(enum.StrEnum):
 
 
 class Mark(Record, frozen=True, gc=False):
-    """A log index that at least one node had applied at time ``t``.
+    """A log index that at least one node had applied at time ``t``, used to measure replica lag.
 
-    ``t`` is minus infinity if the index was already applied when the node was first observed.
+    ``t`` is minus infinity if the index was applied before observation began.
     """
 
     index: int
@@ -70,8 +70,8 @@ class Observation(Record, frozen=True, gc=False):
         since: The last change of term, role, leader or voters happened after this time.
         t: When that change was observed.
         seen: When the status was last recorded.
-        moved: When the node last applied an entry or had applied its whole log. It is minus
-            infinity if neither has been observed.
+        moved: The last time at which the node was known not to be stuck, because its applied index
+            had changed or equalled its last log index. Minus infinity if there was no such time.
     """
 
     status: GroupStatus
@@ -245,7 +245,10 @@ class ClusterState(Record, frozen=True):
         return {name: status for name, status in shown.items() if status is not None}
 
     def vote(self, node: str, term: int) -> tuple[int, int, str]:
-        """Return a key that orders leaders by recency: the term and, in some products, the node ID."""
+        """Return a sort key for a leader, which is greater for a more recently elected leader.
+
+        The key consists of the term and, in some products, the node ID.
+        """
         return self.cluster.vote(node, term) if self.cluster else (term, 0, "")
 
     def claimant(self, group: str, now: float | None = None) -> Leader | None:

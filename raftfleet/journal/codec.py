@@ -30,7 +30,7 @@ _STAMPS = ("seq", "t", "u", "wall")
 
 
 class Stamps(msgspec.Struct, frozen=True, tag_field="event", gc=False):
-    """The sequence number and time of an event whose other fields were not decoded."""
+    """A partly decoded journal event, with only its sequence number and time."""
 
     seq: int = 0
     t: float = 0.0
@@ -101,11 +101,9 @@ def decode_lines(raw: bytes) -> list[Event]:
 
 
 def skim(raw: bytes) -> list[Event | Stamps]:
-    """Decode journal lines, keeping only the sequence number and time of high-volume events.
+    """Decode journal lines quickly, skipping the contents of status polls, writes and reads.
 
-    The high-volume events are status polls, writes and reads.
-
-    The JSON syntax of those lines is still checked.
+    Only the sequence number and time of those events are kept. Their JSON syntax is still checked.
     """
     return _skimming_decoder().decode_lines(raw)
 

@@ -17,7 +17,7 @@ __all__ = ["pack"]
 
 
 def pack(folder: Path) -> None:
-    """Gzip the journal, logs and metrics of a finished run. `read_journal` can still read it."""
+    """Gzip the journal, logs and metrics of a finished run, to save disk space."""
     metrics = (folder / "metrics.om", folder / "raftfleet.prom")
     logs = (folder / DEBUG_LOG, folder / OLDER_DEBUG_LOG, *(folder / "logs").rglob("*"))
     for file in (folder / JOURNAL, *metrics, *logs):

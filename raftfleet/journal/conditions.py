@@ -44,11 +44,11 @@ CONDITIONS: Final = (
 
 
 class Condition:
-    """Determines which nodes meet the condition on which a fault waits, such as "rejoining".
+    """Determines which nodes meet the trigger condition of a fault, such as "rejoining".
 
-    Create it when the fault begins to wait. A node is "newly elected" if it has become leader since
-    then. A node is "rejoining" from its start until it is ready and has applied everything that the
-    leaders had applied when it started.
+    Create it when the wait for the condition begins, because "newly elected" means elected since
+    that moment. A node is "rejoining" from its start until it is ready and has caught up with the
+    leaders.
     """
 
     def __init__(self, name: str, cluster_state: ClusterState) -> None:
@@ -74,10 +74,10 @@ class Condition:
         }
 
     def came_to(self, cluster_state: ClusterState) -> dict[str, Interval]:
-        """Return the nodes that have met the condition at any time since the fault began to wait.
+        """Return the nodes that have met the trigger condition during this wait, and when.
 
-        This includes nodes on which it is already over, because a short snapshot can start and end
-        between two reads of the log. Each node maps to the time at which the condition began.
+        This includes nodes that no longer meet it, because a short snapshot can start and end
+        between two reads of the log.
         """
         came = {
             name: activity.at

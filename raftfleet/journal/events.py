@@ -231,7 +231,7 @@ class PlayStarted(Event, frozen=True, kw_only=True, tag="play.started"):
 
 
 class PlayEnded(Event, frozen=True, kw_only=True, tag="play.ended"):
-    """A play ended. ``cut`` is true if a failure aborted it on all hosts, as `any_errors_fatal` does."""
+    """A play ended. ``cut`` is true if a failure aborted it on all hosts (`any_errors_fatal`)."""
 
     play: str
     cut: bool = False
@@ -591,7 +591,10 @@ class DependentsStopped(Event, frozen=True, kw_only=True, tag="node.dependents_s
 
 
 class DependentsChecked(Event, frozen=True, kw_only=True, tag="node.dependents_checked"):
-    """Which systemd units that stopped along with a node are ``active`` again, and which ``down``."""
+    """The state of the systemd units that depend on a node's unit was checked after its restart.
+
+    Stopping the node had stopped these units too. Each is now either ``active`` or ``down``.
+    """
 
     node: str
     active: tuple[str, ...] = ()
@@ -650,8 +653,7 @@ class NodeBusy(Event, frozen=True, kw_only=True, tag="node.cpu"):
 class NodeActivity(Event, frozen=True, kw_only=True, tag="node.activity"):
     """A node logged the start or end of an operation, such as taking or receiving a snapshot.
 
-    It is recorded as the line appears, and only while a fault is waiting for that operation as its
-    trigger. The logs that are collected later contain the same line.
+    This event is recorded only while raftfleet waits to inject a fault during that operation.
     """
 
     node: str
@@ -683,7 +685,7 @@ class FaultAwaits(Event, frozen=True, kw_only=True, tag="fault.awaits"):
 
 
 class FaultDue(Event, frozen=True, kw_only=True, tag="fault.due"):
-    """The condition on which a fault was waiting, such as a snapshot, began on ``node`` at ``at``.
+    """The trigger condition of a fault, such as a running snapshot, began on ``node`` at ``at``.
 
     The fault is injected immediately afterwards.
     """
@@ -799,13 +801,12 @@ class CoverageSampled(Event, frozen=True, kw_only=True, tag="status.coverage"):
 
 
 class StoreLed(Event, frozen=True, kw_only=True, tag="store.led"):
-    """The external service that elects the cluster's leader changed its own leader.
+    """The coordinator (Patroni's configuration store, or the Sentinels) changed its own leader.
 
-    That service, the coordinator, is an external configuration store, or a group of Sentinels.
-    The change happened between ``since`` and ``t``.
+    The coordinator is the external service that elects the leader of the cluster under test. The
+    change happened between ``since`` and ``t``.
 
-    ``leader`` is "" while most of the coordinator's members report no leader. During that time, the
-    coordinator cannot elect a leader for the cluster under test.
+    ``leader`` is "" while the coordinator has no leader, and so cannot perform a failover.
     """
 
     since: float
@@ -865,9 +866,9 @@ class WriteEnded(Event, frozen=True, kw_only=True, tag="write.ended"):
 
 
 class WriteSkipped(Event, frozen=True, kw_only=True, tag="write.skipped"):
-    """A test client had to skip ``count`` writes that were scheduled from ``intended`` to ``until``.
+    """A test client fell behind its schedule and skipped ``count`` writes.
 
-    That period counts as an outage.
+    They were due from ``intended`` to ``until``. That period counts as an outage.
     """
 
     writer: str
@@ -1172,7 +1173,7 @@ class VerdictGiven(Event, frozen=True, kw_only=True, tag="verdict.given"):
 
 
 class LeftoverHealed(Event, frozen=True, kw_only=True, tag="cluster.leftover_healed"):
-    """Before a drill, raftfleet found or undid a change left by an interrupted run, such as a fault."""
+    """raftfleet found or undid a change, such as a fault, that an earlier interrupted run left."""
 
     text: str
 

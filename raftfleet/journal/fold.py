@@ -62,10 +62,7 @@ def same_process(first: Incarnation | None, other: Incarnation | None) -> bool:
 
 
 def same_but_for_indices(first: GroupStatus, other: GroupStatus) -> bool:
-    """Return whether two Raft statuses agree on everything except replication progress.
-
-    The log and applied indexes, ``history`` and ``quorum_ack_age`` are ignored.
-    """
+    """Return whether two Raft statuses are equal apart from replication progress."""
     return (
         first.term == other.term
         and first.role == other.role
@@ -80,10 +77,10 @@ def same_but_for_indices(first: GroupStatus, other: GroupStatus) -> bool:
 
 
 def without_old_terms(cluster_state: ClusterState, keep: int) -> ClusterState:
-    """Return the cluster state without the leaders of old terms, to limit its memory use.
+    """Return the cluster state without its records of who was leader in old terms, to save memory.
 
-    Once a Raft group has more than ``2 * keep`` terms, every group keeps only its newest ``keep``
-    terms.
+    Once a Raft group has more than ``2 * keep`` terms, every Raft group keeps only its newest
+    ``keep`` terms.
     """
     if all(len(terms) <= 2 * keep for terms in cluster_state.claims.values()):
         return cluster_state
@@ -197,7 +194,7 @@ def _signalled(cluster_state: ClusterState, event: ev.NodeSignalled) -> ClusterS
 
 
 def _not_exited(cluster_state: ClusterState, event: ev.NodeNotExited) -> ClusterState:
-    """Record that a node outlived its stop signal. It counts as stopping until it is checked again."""
+    """Mark a node as still stopping, because its process has not exited after the stop signal."""
     return _with(cluster_state, replace(cluster_state.node(event.node), resisted=True))
 
 
@@ -326,10 +323,9 @@ def _observation(
 def _marked(
     marks: Mapping[str, tuple[Mark, ...]], event: ev.StatusSeen, known: Collection[str]
 ) -> Mapping[str, tuple[Mark, ...]]:
-    """Update the history of each Raft group's highest applied index from a status event.
+    """Record when each Raft group first reached a new highest applied index, from a status event.
 
-    If a Raft group is not in ``known``, this is its first observation and the index has an unknown
-    age.
+    ``known`` holds the Raft groups that were observed before. For any other, that time is unknown.
     """
     for group, status in event.groups.items():
         before = marks.get(group, ())

@@ -20,9 +20,11 @@ class LogVerdict(enum.StrEnum):
 class LogWindow(enum.StrEnum):
     """A situation in which a log line is expected and harmless, such as while a peer is down.
 
-    `away` (down, paused or partitioned), `start` and `stop` refer to the node that logged the line.
-    `peer-away` and `peer-start` also cover the peer that the line mentions, or any node if it
-    mentions none. `fault` and `election` cover any node.
+    - `away`: the node that logged the line was down, paused or partitioned.
+    - `start`, `stop`: that node was starting or stopping.
+    - `peer-away`, `peer-start`: like `away` and `start`, but the peer that the line mentions counts
+      too. If the line mentions no peer, any node counts.
+    - `fault`, `election`: any node was affected by a fault or an election.
     """
 
     START = "start"

@@ -48,11 +48,10 @@ _ATTEMPTS = 100
 
 
 def make_run_folder(runs: Path, what: str, clock: Clock) -> Path:
-    """Create ``runs/<UTC time>-<what>-<short id>/``, readable only by its owner.
+    """Create the run directory ``runs/<UTC time>-<what>-<short id>/``, readable only by its owner.
 
-    ``what`` is the drill's ID or the command's name. ``runs/latest`` is pointed at the new
-    directory, unless it currently points to a run with a drill. Use `set_latest` to move it in that
-    case.
+    ``what`` is the drill's ID or the command's name. The ``runs/latest`` link is updated too,
+    unless that would hide the results of a drill. `set_latest` updates it unconditionally.
     """
     stamp = datetime.fromtimestamp(clock.wall(), tz=UTC).strftime("%Y%m%dT%H%M%SZ")
     slug = re.sub(r"[^A-Za-z0-9_.]+", "-", what).strip("-.")[:60] or "run"
@@ -89,7 +88,7 @@ def set_latest(folder: Path) -> None:
 
 
 def has_drill(folder: Path) -> bool:
-    """Return whether a directory holds a run in which a drill started, or the runs of `--repeat`."""
+    """Return whether a directory holds drill results, from a single run or from `--repeat`."""
     import mmap  # noqa: PLC0415 - few commands need it
 
     if is_series(folder):

@@ -46,8 +46,8 @@ def _missing_quorum(cluster_state: ClusterState, group: str) -> str:
 def no_failover(cluster_state: ClusterState, now: float | None = None) -> str | None:
     """Return why automatic failover is disabled, such as Patroni's pause mode, or None.
 
-    The result is None if any node reports no such reason, because that node could perform the
-    failover.
+    Failover counts as disabled only if every node reports so, because any one node could perform
+    it.
     """
     for group in cluster_state.groups:
         views = cluster_state.views(group, now)

@@ -54,7 +54,7 @@ class Interval(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def imprecise(self) -> bool:
-        """Whether it is too wide to be reported as one value, as after an observation gap."""
+        """Whether the interval is too wide to be reported as a single value instead of a range."""
         return self.width > IMPRECISE
 
     @property
@@ -151,10 +151,11 @@ class Votes(msgspec.Struct, frozen=True, omit_defaults=True):
         return self.chosen_by is not Chooser.NODES
 
     def may_keep(self, fault: str) -> bool:
-        """Return whether a partitioned leader may legitimately stay leader under this kind of fault.
+        """Return whether a leader is allowed to stay leader during this kind of network partition.
 
-        It may if an external configuration store holds the leader lock, which moves only when
-        another node requests it. It also may if Sentinels on other hosts can still reach it.
+        That can be the case if the leader is chosen externally. A leader lock in a configuration
+        store moves only when another node requests it, and Sentinels on other hosts may still reach
+        the leader.
         """
         return self.chosen_by is Chooser.STORE or (bool(self.hosts) and fault != "lose-store")
 
@@ -360,11 +361,10 @@ class Timing(msgspec.Struct, frozen=True, tag_field="model"):
         return Interval(0.0 if asked_to_stop and self.hands_over else max(0.0, lo), hi)
 
     def _inbound_partition_delay(self) -> float:
-        """Return how long a leader with an inbound partition can delay an election.
+        """Return how many seconds a leader that can send but not receive can delay an election.
 
-        The leader receives no TCP acknowledgements, so its heartbeats go out only with
-        retransmissions. The gap between those doubles each time, until it exceeds the followers'
-        election timeout.
+        Without TCP acknowledgements, its heartbeats go out only with retransmissions. The interval
+        between retransmissions doubles until it exceeds the followers' election timeout.
         """
         heard, gap = 0.0, _FIRST_RETRANSMISSION
         while gap <= self.leader_lease + self.silence_max + self.election_max:

@@ -141,7 +141,7 @@ class Recorder:
         self._listeners.append(listener)
 
     def status_recorder(self) -> StatusRecorder:
-        """Create a `StatusRecorder` whose buffer is flushed before every other event."""
+        """Create a `StatusRecorder` that writes the results of status polls to this journal."""
         made = StatusRecorder(self.record, self._clock, lock=_Exclusive(self))
         self._status_recorders.append(made)
         return made
@@ -202,11 +202,10 @@ class Recorder:
         last_seen: Callable[[ClusterState], str],
         stop: threading.Event | None = None,
     ) -> T | None:
-        """Wait until ``predicate`` returns a value other than None for the cluster state, and return it.
+        """Wait until ``predicate(cluster state)`` returns a value other than None, and return it.
 
-        Returns None after ``timeout`` seconds or once ``stop`` is set. Call `wake` to make a stop
-        take effect immediately. The events that satisfied the predicate precede `WaitEnded` in the
-        journal.
+        Return None after ``timeout`` seconds or once the ``stop`` event is set. After setting
+        ``stop``, call `wake` to end the wait immediately.
         """
         with self.waiting(what, timeout) as wait:
             result = self._until(predicate, Deadline.after(timeout, self._clock), stop)
