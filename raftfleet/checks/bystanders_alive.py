@@ -45,7 +45,11 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     yield from _unexplained_starts(window)
     yield from _dependents_down(window)
     if not window.processes:
-        yield Finding(_NAME, Severity.GAP, "no node's process was checked during the run")
+        yield Finding(
+            _NAME,
+            Severity.GAP,
+            "no node's process was checked during the run, so a crash or restart may have been missed",
+        )
 
 
 def _killed_by_supervisor(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:

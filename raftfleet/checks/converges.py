@@ -34,7 +34,11 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         name for name, node in cluster_state.nodes.items() if node.process is not ProcessState.DOWN
     ]
     if not nodes:
-        yield Finding(_NAME, Severity.GAP, "no node was up when the drill ended")
+        yield Finding(
+            _NAME,
+            Severity.GAP,
+            "no node was up when the drill ended, so convergence cannot be checked",
+        )
         return
     settles = min(SETTLES, window.end - window.start)
     # A missing log may share its cause, such as a full disk, with a node that applies no entries.

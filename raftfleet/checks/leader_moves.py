@@ -25,7 +25,11 @@ _NAME = "leader-moves"
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     changes = window.leadership_changes
     if not changes.departed:
-        yield Finding(_NAME, Severity.GAP, "no node was stopped, paused or partitioned")
+        yield Finding(
+            _NAME,
+            Severity.GAP,
+            "no node was stopped, paused or partitioned, so failover was not tested",
+        )
     for node, group in changes.unknown:
         text = f"{group}: it is unknown whether {node} was leader when it was stopped"
         yield Finding(_NAME, Severity.GAP, text, node, group)

@@ -29,7 +29,11 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         if move.returned:
             yield _disturbed(window, move)
     if not window.before.claims and not window.after.claims:
-        yield Finding(_NAME, Severity.GAP, "no node reported itself as leader")
+        yield Finding(
+            _NAME,
+            Severity.GAP,
+            "no node reported itself as leader, so leader stability cannot be checked",
+        )
 
 
 def _disturbed(window: DrillFacts, move: Move) -> Finding:

@@ -49,7 +49,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         held += len(holdings)
         yield from _concurrent_holders(sorted(holdings, key=lambda held_lock: held_lock.taken.t))
     if not held:
-        yield Finding(_NAME, Severity.GAP, "no client acquired a lock")
+        yield Finding(_NAME, Severity.GAP, "no client acquired a lock, so locking was not tested")
 
 
 def _holding(responses: Iterable[ev.SharedLockUsed]) -> _Holding | None:

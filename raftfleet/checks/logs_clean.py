@@ -69,7 +69,10 @@ def _missing(window: DrillFacts) -> Iterator[Finding]:
             yield Finding(_NAME, Severity.GAP, text, name, hint=HINT_NOT_COLLECTED)
         elif name not in counted and any(event.lines for event in files):
             yield Finding(
-                _NAME, Severity.GAP, f"the log of {name} was collected but not analysed", name
+                _NAME,
+                Severity.GAP,
+                f"the log of {name} was collected but not analysed, so errors in it may have been missed",
+                name,
             )
         else:
             yield from _ends_early(window, name, files)

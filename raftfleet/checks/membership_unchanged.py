@@ -68,7 +68,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     shown = {group for group, _ in expected}
     for group in window.after.groups or ("every group",):
         if group not in shown:
-            text = f"{group}: no node reported its voters"
+            text = f"{group}: no node reported its voters, so membership changes cannot be detected"
             yield Finding(_NAME, Severity.GAP, text, group=group)
 
 

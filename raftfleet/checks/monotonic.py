@@ -97,7 +97,9 @@ def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -
             yield Finding(name, severity, text, view.node, view.group, view.t)
         highest[key], latest[key] = max(before, number), view
     if not seen:
-        yield Finding(name, Severity.GAP, f"no node reported its {what}")
+        yield Finding(
+            name, Severity.GAP, f"no node reported its {what}, so a decrease cannot be detected"
+        )
 
 
 def _is_outdated(window: DrillFacts, since: View, before: int) -> bool:
@@ -185,7 +187,7 @@ def _within(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(
             "applied-within-log",
             Severity.GAP,
-            "no node reported both its applied index and its last log index",
+            "no node reported both its applied index and its last log index, so they cannot be compared",
         )
 
 

@@ -63,7 +63,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         )
     for name, node in sorted(window.after.nodes.items()):
         if name not in watch.read and node.process is not ProcessState.DOWN:
-            text = f"the node list of {name} was not read"
+            text = f"the node list of {name} was not read, so it is unknown whether {name} sees all its peers"
             yield Finding(_NAME, Severity.GAP, text, name)
 
 

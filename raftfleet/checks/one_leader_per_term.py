@@ -46,7 +46,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                     yield finding
     for group in window.after.groups or ("every group",):
         if group not in watched:
-            text = f"{group}: no node reported its role"
+            text = f"{group}: no node reported its role, so the leaders of each term are unknown"
             yield Finding(_NAME, Severity.GAP, text, group=group)
 
 

@@ -67,7 +67,9 @@ def _result(pid: int, reader: int) -> Any:
         payload = file.read()
     os.waitpid(pid, 0)
     if not payload:
-        raise ChildProcessError("a worker process exited before it had finished judging a drill")
+        raise ChildProcessError(
+            "a worker process exited before it had finished judging a drill. It may have run out of memory"
+        )
     result, error = pickle.loads(payload)  # noqa: S301 - from a copy of this process
     if error is not None:
         raise error

@@ -47,7 +47,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             text += f", {replaced}"
         yield Finding(_NAME, Severity.VIOLATION, f"{text}: {example}", node, t=first.t)
     if not judged:
-        text = "no read of an acknowledged write received a response"
+        text = "no read of an acknowledged write received a response, so stale reads could not be detected"
         yield Finding(
             _NAME,
             Severity.GAP,

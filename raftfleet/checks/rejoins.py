@@ -146,7 +146,7 @@ def _catching_up(window: DrillFacts, rejoin: _Return) -> Iterator[Finding]:
     if rejoin.caught_up:
         return
     if rejoin.process.ending_signal is not None and window.inside(rejoin.process.exited_index):
-        text = f"{node} was stopped again before it had caught up"
+        text = f"{node} was stopped again before it had caught up with the leader"
         yield Finding(_NAME, Severity.NOTE, text, node)
         return
     unseen = window.cut or rejoin.process.rebooted or window.observation_gaps.at_end(node)

@@ -27,7 +27,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield from _process(window, process)
     yield from _never_began(window)
     if not started and not window.of(ev.NodeStartIntent) and not _survived(window):
-        yield Finding("starts", Severity.GAP, "no node was started")
+        yield Finding("starts", Severity.GAP, "no node was started, so there is no start to check")
 
 
 def _survived(window: DrillFacts) -> bool:
@@ -66,7 +66,10 @@ def _never_ready(
 ) -> Iterator[Finding]:
     if stop_wanted:
         yield Finding(
-            "starts", Severity.NOTE, f"{process.node} was stopped before it was ready", process.node
+            "starts",
+            Severity.NOTE,
+            f"{process.node} was stopped before it was ready, so this start was not checked",
+            process.node,
         )
     elif process.exited is not None:
         text = f"exited before it was ready (status {process.exited.status})"

@@ -56,7 +56,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         text = f"the local data of {name} was not verified: {reason}"
         yield Finding(_NAME, Severity.GAP, text, name)
     if not stores.looked_for:
-        text = "no acknowledged write was verified on any node"
+        text = "no acknowledged write was verified on any node, so data loss cannot be ruled out"
         hint = "run writers during the drill, so that there are writes to verify"
         yield Finding(_NAME, Severity.GAP, text, hint=hint)
     yield from _followed_up(window.run.writes, window.read_rounds)

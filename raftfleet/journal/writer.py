@@ -309,4 +309,7 @@ def _open(folder: Path) -> int:
             f"{folder} already holds a journal", hint="use a separate directory for each run"
         ) from None
     except OSError as error:
-        raise JournalError(f"cannot create a journal in {folder}: {error.strerror}") from None
+        raise JournalError(
+            f"cannot create a journal in {folder}: {error.strerror}",
+            hint="check the free space and permissions, or choose another directory with --runs",
+        ) from None

@@ -99,5 +99,5 @@ def test_without_an_answer_nothing_is_known(ask: Ask) -> None:
     (gap,) = ask(NAME, cluster.let(1).end().journal())
     assert (gap.severity, gap.message) == (
         Severity.GAP,
-        "no read of an acknowledged write received a response",
+        "no read of an acknowledged write received a response, so stale reads could not be detected",
     )

@@ -248,7 +248,7 @@ def test_without_a_leader_or_a_running_node_there_is_a_gap(ask: Ask) -> None:
     assert [f.group for f in ask("converges", leaderless, Severity.GAP)] == ["data"]
     cluster = story("converges").stop("n1").stop("n2").stop("n3")
     (finding,) = ask("converges", cluster.end().journal())
-    assert finding.message == "no node was up when the drill ended"
+    assert "no node was up when the drill ended" in finding.message
 
 
 # --- bystanders-alive ------------------------------------------------------------------------
