@@ -62,7 +62,10 @@ class Clock(Protocol):
         ...
 
     def wait(self, condition: threading.Condition, timeout: float) -> bool:
-        """Wait on a condition whose lock is held; return whether it was notified in time."""
+        """Wait until ``condition`` is notified, and return False if ``timeout`` expires first.
+
+        The caller must hold the condition's lock.
+        """
         ...
 
 
@@ -82,7 +85,7 @@ class SystemClock:
         return time.time()
 
     def wait(self, condition: threading.Condition, timeout: float) -> bool:
-        """Wait on a condition whose lock is held; return whether it was notified in time."""
+        """Call `threading.Condition.wait`, and return False if ``timeout`` expires first."""
         return condition.wait(timeout)
 
 
@@ -153,7 +156,7 @@ class Deadline(Record, frozen=True):
 class HostClock(Record, frozen=True):
     """Converts a host's monotonic timestamps to the controller's clock (Cristian's algorithm).
 
-    The host's clock showed ``theirs`` at some point between the controller's times ``sent`` and
+    The controller asked the host for its time at ``sent``, and got the response ``theirs`` at
     ``received``. A converted timestamp is therefore accurate to half of that round trip.
     """
 

@@ -84,7 +84,7 @@ class _Formatter(logging.Formatter):
 
 
 class _Repeats(Record):
-    """A repeated message's latest log record, and its count in this rate-limit period."""
+    """The latest occurrence of a repeated log message, and a repeat count for rate limiting."""
 
     record: logging.LogRecord
     count: int = 0
@@ -235,10 +235,10 @@ _capture = _Capture()
 
 @contextmanager
 def run_log(directory: Path | None) -> Iterator[None]:
-    """Write the log to `debug.log` in a run directory, including an exception that ends the block.
+    """Write the log to `debug.log` in ``directory`` for the duration of a `with` block.
 
-    Without a directory, this does nothing. Runs that overlap in one process receive each other's
-    records.
+    An exception that ends the block is logged too. If ``directory`` is None, no file is written. If
+    two runs overlap in one process, both files contain the log records of both runs.
     """
     if directory is None:
         yield

@@ -59,7 +59,7 @@ def offers(group: str) -> list[Offer]:
 def _may_offer(folder: Path) -> bool:
     """Return whether a `sys.path` entry could contain a raftfleet entry point.
 
-    A file, such as a zip archive, is not inspected and always counts.
+    If the entry is a file, such as a zip archive, return True without opening it.
     """
     files = folder.glob("*-info/entry_points.txt")
     return folder.is_file() or any(b"[raftfleet." in file.read_bytes() for file in files)

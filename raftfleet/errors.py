@@ -126,7 +126,7 @@ class Mark(Record, frozen=True):
         return _lines(self.source or "")
 
     def excerpt(self) -> str:
-        """Return the line with one line of context on each side and a caret under the column.
+        """Return the source line at this position, with its neighbours and a caret at the column.
 
         A very long line is truncated to the part around the column.
         """
@@ -223,7 +223,7 @@ class TaskError(RaftfleetError):
 
 
 class CommandFailedError(TaskError):
-    """A command failed on a host. ``values`` holds its rc, stdout and stderr for `register`."""
+    """A command failed on a host. ``values`` holds its exit code, stdout and stderr."""
 
     def __init__(
         self, message: str, values: Mapping[str, object], *, hint: str | None = None
@@ -281,9 +281,9 @@ class InterruptedRun(RaftfleetError):  # noqa: N818 - an interruption is not an 
 
 
 def try_all(steps: Iterable[Callable[[], object]]) -> None:
-    """Run every step even if some fail, then raise a single error for all failures.
+    """Call every function in ``steps`` even if some fail, then raise one error for all failures.
 
-    `InterruptedRun` is raised immediately.
+    An interruption (`InterruptedRun`) is raised immediately and skips the remaining functions.
     """
     failed: list[RaftfleetError] = []
     for step in steps:

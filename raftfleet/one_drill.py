@@ -47,12 +47,13 @@ def drill(
 ) -> Drilled:
     """Run a drill against a running cluster, as `raftfleet drill NAME -i INVENTORY` does.
 
-    ``name`` is the name of a built-in drill or the path of a playbook. ``variables`` are extra
-    variables as with `-e`, such as ``victim="leader"``. ``max_failover`` and ``max_outage`` are
-    limits, given in seconds or as strings such as "40s".
+    ``name`` is the name of a built-in drill or the path of a playbook. Additional keyword arguments
+    are extra variables as with `-e`, such as ``victim="leader"``. The drill fails if a failover
+    takes longer than ``max_failover`` or an outage lasts longer than ``max_outage``. Both are
+    seconds or strings such as "40s".
 
-    Raises `RaftfleetError` if the drill cannot start. Failures during the drill are reported in
-    the result.
+    Raises `RaftfleetError` if the drill cannot start. Failures during the drill are reported in the
+    result.
     """
     named = [inventory] if isinstance(inventory, str | Path) else inventory
     limits = {"max_failover": max_failover, "max_outage": max_outage}

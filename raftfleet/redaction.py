@@ -91,9 +91,12 @@ def _is_secret_in_log(name: str) -> bool:
 def secrets_in(value: Any, *, secret: bool, for_log: bool = False) -> Iterator[str]:
     """Yield the secrets in nested data: values under a key such as `password`, as strings.
 
-    With ``secret``, all values count as secrets. Very short values are omitted, because masking
-    them would corrupt unrelated text. With ``for_log``, more key names count as secret, and
-    mappings that are not plain dicts are skipped, because reading them can query the cluster.
+    If ``secret`` is true, all values count as secrets. Very short values are omitted, because
+    masking them would corrupt unrelated text.
+
+    ``for_log`` selects the rules for the debug log. They treat a longer list of key names as
+    secret. They also skip mappings other than plain dicts, because reading a lazily computed
+    mapping can send a request to the cluster.
     """
     if isinstance(value, dict if for_log else Mapping):
         is_secret = _is_secret_in_log if for_log else is_secret_name
@@ -124,9 +127,10 @@ def _mask_assignment(match: re.Match[str]) -> str:
 
 
 def register_secrets(variables: Mapping[str, Any], *, secret: bool = False) -> None:
-    """Make `redact` mask the secrets among these variables until the process exits.
+    """Remember the secrets among these variables, so that `redact` masks them from now on.
 
-    A value is secret if its name or dict key suggests so. With ``secret``, every value is.
+    A value counts as a secret if its name or dict key looks like `password` or `token`. If
+    ``secret`` is true, all values count as secrets.
     """
     for text in secrets_in(dict(variables), secret=secret, for_log=True):
         if text not in _registered:

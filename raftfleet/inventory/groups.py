@@ -35,8 +35,8 @@ class GroupNode(Record):
 class Tree(Record):
     """The groups and hosts that one or more inventory files define.
 
-    A variable from a later file overrides an earlier definition, using ``combine``. ``warnings``
-    holds one-line messages for the user.
+    ``combine`` is the function that merges variables from a later file into earlier definitions.
+    ``warnings`` holds one-line messages for the user.
     """
 
     groups: dict[str, GroupNode] = field(default_factory=dict)
@@ -93,7 +93,7 @@ class Tree(Record):
             children.append(child)
 
     def note_source(self, source: Path) -> None:
-        """Record ``source`` as the inventory file of all hosts that no earlier file defined."""
+        """Record ``source`` as the inventory file of every host that has no file recorded yet."""
         self.sources = dict.fromkeys(self.hosts, source) | self.sources
 
     def join(self, host: str, groups: Sequence[str], variables: Mapping[str, Any]) -> None:

@@ -36,8 +36,9 @@ _KINDS: Final = ("hosts", "vars", "children")
 def looks_like_ini(text: str, *, called_yaml: bool = False) -> bool:
     """Return whether an inventory file's content is INI rather than YAML.
 
-    A file with a YAML extension (``called_yaml``) only counts as INI if it has a section header or
-    a host with variables. With any other name, an empty file or a plain list of hosts is INI too.
+    ``called_yaml`` means that the file name has a YAML extension. Such a file only counts as INI if
+    it has a section header or a line such as `host key=value`. A file with any other name also
+    counts as INI if it is empty or only lists host names.
     """
     lines = [
         line for line in Mark("", 1, 1, text).lines if line.strip() and line.strip()[0] not in "#;"

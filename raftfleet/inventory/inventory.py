@@ -27,9 +27,11 @@ class Inventory:
     """All hosts and inventory groups, in the order of the inventory files.
 
     ``groups`` starts with `all` and `ungrouped`. ``warnings`` holds one-line messages for the user.
-    ``implicit`` creates a host for a name that is not in the inventory. ``reload`` builds a copy
-    that includes a playbook's variables files. ``joined`` builds a copy with a host added to
-    groups.
+    The other fields are callbacks:
+
+    * ``implicit`` creates a host for a name that is not in the inventory.
+    * ``reload`` returns a copy of the inventory with a playbook's `group_vars` and `host_vars`.
+    * ``joined`` returns a copy of the inventory in which a host was added to groups.
     """
 
     hosts: Mapping[str, Host]
@@ -75,10 +77,12 @@ class Inventory:
     def with_host(
         self, name: str, groups: Sequence[str], parents: Sequence[str], variables: Mapping[str, Any]
     ) -> Inventory:
-        """Return this inventory with a host added to groups and given additional variables.
+        """Return a new inventory with a host added to groups, for `add_host` and `group_by`.
 
-        Missing hosts and groups are created. Each of ``parents`` becomes a parent of all
-        ``groups``. Call this only on the most recent inventory, and only on one derived from
-        `beside`.
+        The host also receives ``variables``. Missing hosts and groups are created. Each of
+        ``parents`` becomes a parent of all ``groups``.
+
+        The old and the new inventory share mutable state. Therefore make the first call on the
+        private copy that `Inventory.beside` returns, and each later call on the previous result.
         """
         return self.joined(self, name, groups, parents, variables)

@@ -13,10 +13,10 @@ __all__ = ["MarkedDict", "MarkedList", "MarkedStr", "Octal", "mark_of", "plain"]
 
 
 class MarkedStr(str):
-    """A string from a source file, with its position.
+    """A string that was read from a playbook or variables file, with its position in that file.
 
-    Every string operation returns a plain `str`. A `MarkedStr` is therefore always text that the
-    playbook's author wrote. That makes it safe to template, unlike output from a host.
+    Only strings of this class are evaluated as templates, which keeps output from a host from being
+    run as Jinja code. Every string operation returns a plain `str`.
     """
 
     __slots__ = ("mark",)
@@ -99,7 +99,8 @@ class MarkedDict(dict[Any, Any]):
 def mark_of(value: object) -> Mark | None:
     """Return the source position of a value, or None if it has none.
 
-    Booleans, null and ordinary numbers have no position. Get it from the enclosing dict or list.
+    Booleans, null and ordinary numbers do not store a position. For those, call `value_mark` or
+    `item_mark` on the enclosing dict or list.
     """
     if isinstance(value, (MarkedStr, MarkedList, MarkedDict, Octal)):
         return value.mark

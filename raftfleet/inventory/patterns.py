@@ -57,10 +57,11 @@ def _is_ipv6(text: str) -> bool:
 
 
 def evaluate(inventory: HostsAndGroups, parts: Sequence[str]) -> list[Host]:
-    """Return the hosts that match the parts of a host pattern, in the order of the parts.
+    """Return the hosts that match a host pattern such as `web:db:&prod:!n1`, split into ``parts``.
 
-    Plain parts are united first, then `&` parts intersect, then `!` parts exclude. A pattern with
-    only `&` and `!` parts starts from all hosts.
+    The result starts as the union of the parts without a prefix, in their order, or as all hosts if
+    there is no such part. It is then intersected with each `&` part. Finally the hosts of each `!`
+    part are removed.
     """
     if not parts:
         raise UsageError("a host pattern is empty", hint="use `all` to select every host")

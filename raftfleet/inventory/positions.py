@@ -90,10 +90,10 @@ class _Walk(Record):
         return self.index
 
     def _step(self, at: int) -> int | None:
-        """Advance in the source by one character, escape sequence or run of line breaks.
+        """Move the cursor past one character, escape sequence or run of line breaks in the YAML file.
 
-        Return the number of characters that this covers in the parsed string, starting at index
-        ``at``. Return None if the source and the parsed string differ.
+        ``at`` is the corresponding index in the parsed string. Return by how many characters that
+        index advances, or None if the file does not match the parsed string there.
         """
         if self.quote == '"' and (match := _CONTINUED.match(self.source, self.index)):
             self.index = match.end()
@@ -113,14 +113,14 @@ class _Walk(Record):
         return 1
 
     def _line_end(self) -> re.Match[str] | None:
-        """Return the match for a line break at the cursor, or None.
+        """Return the regex match of a line break at the cursor, or None if there is no line break.
 
         Outside block scalars the match includes spaces before the break, because YAML drops them.
         """
         return (_BREAK if self.indent is not None else _BREAKS).match(self.source, self.index)
 
     def _next_lines(self, at: int) -> int:
-        """Skip blank lines in the source, and return how many characters YAML folded the breaks into."""
+        """Move the cursor past blank lines, and return their length in the parsed YAML string."""
         ends = 1
         self.indented()
         while match := self._line_end():

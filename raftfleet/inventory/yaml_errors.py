@@ -45,7 +45,10 @@ def _line(mark: Mark) -> str:
 
 
 def _unquoted_template(mark: Mark) -> Mark | None:
-    """Return the position of an unquoted `{{` that starts a value on or just above ``mark``'s line."""
+    """Return the position of a value that starts with an unquoted `{{`, or None.
+
+    The search covers the line of the YAML error at ``mark`` and the text just above it.
+    """
     lines = mark.lines
     for number in (mark.line, mark.line - 1):
         if 1 <= number <= len(lines) and (match := _TEMPLATE_START.search(lines[number - 1])):
@@ -169,9 +172,9 @@ def _error_mark(mark: yaml.Mark, file: str, text: str) -> Mark:
 
 
 def _control_character(error: yaml.reader.ReaderError, file: str, text: str) -> SourceError:
-    """Return the error for a control character in a YAML file.
+    """Return an error that points to the first control character in a YAML file.
 
-    The text is searched for the character again, because libyaml reports a byte offset.
+    The position in libyaml's ``error`` is not used, because it counts bytes and not characters.
     """
     match = yaml.reader.Reader.NON_PRINTABLE.search(text)
     if match is None:

@@ -61,7 +61,7 @@ def add_yaml(tree: Tree, document: Any, mark: Mark) -> None:
 
 
 def _add_group(tree: Tree, parent: MarkedDict, key: object) -> None:
-    """Add the group that ``key`` names in a mapping of groups."""
+    """Add the inventory group that is defined in ``parent[key]`` to the tree."""
     name = _text(parent, key, "a group name")
     tree.group(name)
     body = parent[key]
@@ -101,7 +101,10 @@ def _unknown_section(group: str, body: MarkedDict, key: object) -> SourceError:
 
 
 def _section(body: MarkedDict, section: str, group: str) -> MarkedDict:
-    """Return a section as a mapping. As in Ansible, a single name is a mapping with one key."""
+    """Return the `hosts`, `vars` or `children` section of an inventory group as a mapping.
+
+    As in Ansible, `hosts: n1` is short for a mapping with the single key `n1`.
+    """
     value = body[section]
     if value is None:
         return MarkedDict()

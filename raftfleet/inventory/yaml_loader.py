@@ -223,7 +223,7 @@ class _Reader:
         return Mark(self._file, mark.line + 1, mark.column + 1, self._text)
 
     def _value(self, event: Any, mark: Mark | None = None) -> Any:
-        """Build the value that starts with this event. ``mark`` is its position, if known."""
+        """Build the Python value of the YAML node that starts with the parser event ``event``."""
         if isinstance(event, yaml.AliasEvent):
             return self._alias(event)
         mark = mark or self._mark(event.start_mark)

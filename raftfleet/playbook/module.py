@@ -208,7 +208,7 @@ class RunsForAllHosts(Protocol):
     ) -> Iterator[tuple[int, Result]]:
         """Run the module for several hosts, and yield (index in ``calls``, result) as each finishes.
 
-        ``calls`` holds the arguments and the context of each host. If this method raises an
-        exception, it applies to all hosts that have no result yet.
+        ``calls`` holds the arguments and the context of each host. An exception from this method
+        fails the task on all hosts that have no result yet.
         """
         ...

@@ -76,7 +76,10 @@ class Recap(Record):
 
     @property
     def exit_code(self) -> ExitCode:
-        """The exit code for these results. A failed task outranks an unreachable host."""
+        """The process exit code for these results: 2 if a task failed, else 4 if a host was unreachable.
+
+        Otherwise it is 0.
+        """
         if any(counters.failed for counters in self.hosts.values()):
             return ExitCode.TASK_FAILED
         if any(counters.unreachable for counters in self.hosts.values()):

@@ -26,7 +26,10 @@ def nearest_spelling(word: str, known: Iterable[str]) -> str | None:
 
 
 def _edit_distance(word: str, other: str, limit: int) -> int:
-    """Return the Damerau-Levenshtein distance, or any larger value if it exceeds ``limit``."""
+    """Return the number of typos between two words (their Damerau-Levenshtein distance).
+
+    A result above ``limit`` is not exact.
+    """
     if abs(len(word) - len(other)) > limit:
         return limit + 1
     above: list[int] = []

@@ -74,14 +74,17 @@ class DrillResult(Record, frozen=True):
 
 
 class Runner(Protocol):
-    """A callback that runs the drills of one schedule on the calling thread."""
+    """A callback that runs the drills of one schedule when the schedule is due."""
 
     def __call__(self, schedule: Schedule, daemon: Daemon) -> DrillResult:
-        """Run the schedule's drills and return their result.
+        """Run the schedule's drills on the calling thread, and return their result.
 
-        An implementation must pass the run's event recorder to `Daemon.show`, which exports its
-        live metrics. It also handles signals while it runs. It must check `Daemon.stopping` for a
-        signal that arrived earlier, and call `Daemon.stop` if a signal arrives during the run.
+        An implementation has these duties:
+
+        * Pass the run's event recorder to `Daemon.show`, so that `/metrics` includes the running
+        drill.
+        * Check `Daemon.stopping`, in case a signal arrived just before the run.
+        * Handle SIGINT and SIGTERM during the run, and call `Daemon.stop` if either arrives.
         """
         ...
 
@@ -135,8 +138,9 @@ class Daemon:
     def metric_values(self) -> MetricValues:
         """Return the current metrics of the monitored cluster, for `/metrics`.
 
-        While a drill is polling the nodes, its values replace those of the background monitoring,
-        because the drill polls more often. Drills that have ended are reported as inactive (0).
+        During a drill, the values come from the drill's own polling of the nodes, which is more
+        frequent than the background monitoring. The gauge that shows whether a drill is active is 0
+        for drills that have ended.
         """
         metric_values = MetricValues()
         if self._ended_drills:
@@ -236,7 +240,7 @@ class Daemon:
     # --- due drills --------------------------------------------------------------------------
 
     def _queue_due(self, wall: float) -> None:
-        """Queue the schedules that are due at Unix time ``wall``, unless long overdue."""
+        """Queue the schedules that are due at Unix time ``wall``. Skip any that are over 60 s late."""
         for due in self.timetable.take(wall):
             if due.missed:
                 self._skip(due.name, "late", f"it was due {due.late:.0f} s ago")

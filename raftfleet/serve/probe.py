@@ -55,7 +55,7 @@ _IDENTIFY_TIMEOUT = 1.0
 class Target(Record, frozen=True):
     """The cluster that a `/probe` request checks, with a connection to each node's API.
 
-    All ``nodes`` are queried, but only the nodes named in ``wanted`` must be healthy.
+    The probe queries all ``nodes``, but only requires those named in ``wanted`` to be healthy.
     """
 
     cluster: str

@@ -51,10 +51,11 @@ def reason_of(error: UnreachableError) -> str:
 
 
 class RetryingTransport(WrappedTransport):
-    """A transport that waits before it reconnects, and doubles the wait after each failure.
+    """A host connection that reconnects with exponential backoff.
 
-    During the wait, calls raise the error of the last attempt. `error` holds that error, or None
-    while connected. The transport is thread-safe, and only one thread connects at a time.
+    Until the next attempt is due, every call raises the error of the last attempt. `error` holds
+    that error, or None while connected. The class is thread-safe, and only one thread connects at a
+    time.
     """
 
     def __init__(self, inner: Transport, clock: Clock) -> None:
@@ -71,7 +72,7 @@ class RetryingTransport(WrappedTransport):
         return 0.0 if self.error is None else max(0.0, self._next_attempt - self._clock.monotonic())
 
     def connect(self, *, timeout: float) -> None:
-        """Open the connection. During the backoff, raise the last error immediately."""
+        """Connect to the host. If the next retry is not due yet, raise the last attempt's error."""
         with self._connected(timeout):
             return
 

@@ -63,7 +63,7 @@ class ServeOptions(Record, frozen=True, kw_only=True):
 
 
 def check_files(options: ServeOptions) -> Iterator[str]:
-    """Validate the configuration for `serve --check`, and yield lines on what `serve` would do."""
+    """Validate the configuration for `serve --check`, and yield a summary of it line by line."""
     address = _address(options)
     files = _read_files(options, _read_web_config(options))
     fleet = files.session.fleet
@@ -154,7 +154,7 @@ def _read_settings(path: Path | None) -> Settings:
 def _steps_of(session: Session, schedule: Schedule) -> list[Step]:
     """Return the playbooks that a schedule runs, after validating them and their variables.
 
-    An error without a file position is reported at the schedule's line in `serve.yml`.
+    If a validation error has no file position of its own, it points to the schedule in `serve.yml`.
     """
     try:
         steps = steps_of(schedule.drills, schedule.rounds, clean=False, given=schedule.variables)
@@ -286,8 +286,8 @@ class _Server:
     def _past_figures(self) -> MetricValues:
         """Return the metrics of past drills, with zeros for scheduled drills that never ran.
 
-        If the state file is damaged, return no metrics. Counters that dropped to 0 and then
-        recovered would look like new events to Prometheus.
+        If the file that stores these metrics is damaged, return no metrics instead of zeros.
+        Prometheus would read a counter that drops to 0 and later recovers as a burst of new drills.
         """
         try:
             metric_values = self._state.metric_values()

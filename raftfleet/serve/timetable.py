@@ -94,7 +94,7 @@ class Due(Record, frozen=True):
 
     @property
     def missed(self) -> bool:
-        """Whether the due time passed more than `LATE` seconds ago, so that the run is skipped."""
+        """Whether the schedule is more than 60 seconds (`LATE`) overdue, in which case it is skipped."""
         return self.late > LATE
 
 

@@ -47,12 +47,14 @@ _JOIN = 15.0
 
 
 class Watch:
-    """A context manager that monitors the nodes of one inventory group.
+    """A context manager that monitors the nodes of one inventory group in the background.
 
-    ``period`` is the poll interval in seconds. ``root`` overrides raftfleet's state directory on
-    the hosts. While `paused` is set, node processes are not checked, because the running drill
-    checks them. `trouble` maps each node whose host check failed to a reason (one of
-    `retry.REASONS`, or ``failed``) and the error message.
+    It polls each node's status every ``period`` seconds, and periodically checks on each host that
+    the node's process is running. Set the event `paused` to suspend the process checks while a
+    drill makes its own. ``root`` overrides raftfleet's state directory on the hosts.
+
+    `trouble` lists the nodes whose host could not be checked. Each value is a short reason, such as
+    `authentication`, and the error message.
     """
 
     def __init__(
@@ -111,9 +113,9 @@ class Watch:
 
     @property
     def ready(self) -> bool:
-        """Whether the first check of all hosts has finished, which `/-/ready` waits for.
+        """Whether every host has been contacted once since startup, successfully or not.
 
-        By then every node has also had time to respond to a status query.
+        `/-/ready` reports this. By then every node has also had time to respond to a status query.
         """
         return self._hosts_checked
 
@@ -136,7 +138,8 @@ class Watch:
     def locked(self) -> str | None:
         """Return a description of the cluster lock's holder, or None if the lock is free.
 
-        Raise `UnreachableError` if a host is unreachable now or was at its last check.
+        Raise `UnreachableError` if a host does not respond. A host that was unreachable at its last
+        periodic check also causes this error.
         """
         for _, message in list(self.trouble.values()):
             raise UnreachableError(message)

@@ -69,7 +69,7 @@ class Handler(Protocol):
 
 
 def text(status: int, message: str, **headers: str) -> Reply:
-    """Return a plain text response. Underscores in header names become hyphens."""
+    """Return a plain text response. Keyword arguments become headers, with `_` replaced by `-`."""
     named = {name.replace("_", "-"): value for name, value in headers.items()}
     plain = {"Content-Type": "text/plain; charset=utf-8", **named}
     return Reply(status, f"{message}\n".encode(), plain)
@@ -217,7 +217,7 @@ class _Server(HTTPServer):
         self.stop()
 
     def process_conn(self, conn: _Connection) -> None:
-        """Pass a connection to a thread. A new connection first waits until data arrives."""
+        """Hand a connection to a thread, but only after the client has sent some data."""
         if conn.admitted:
             super().process_conn(conn)
         elif self.web.admit(conn):
@@ -238,7 +238,7 @@ class _Server(HTTPServer):
 
 
 class _Threads:
-    """Replaces cheroot's thread pool with a thread per connection. Connections are limited."""
+    """A replacement for cheroot's thread pool that starts one thread per connection."""
 
     min = 0
 
@@ -280,7 +280,7 @@ class _Connection(HTTPConnection):
         self.dropped = False
 
     def communicate(self) -> bool:
-        """Serve one request. Count the connection as broken if no request arrives."""
+        """Serve one HTTP request. If none arrives, count the connection as failed in the metrics."""
         with suppress(OSError):
             if isinstance(self.socket, ssl.SSLSocket):
                 self.socket.do_handshake()

@@ -37,7 +37,7 @@ def flag(value: Any, scope: Scope, *, key: str) -> bool:
 
 
 def number(value: Any, scope: Scope, *, key: str, default: float = 0.0) -> float:
-    """Template a keyword's value and convert it to a number. `omit` gives ``default``."""
+    """Template a keyword's value and convert it to a number, or to ``default`` if it is `omit`."""
     templated = scope.template(value)
     if isinstance(templated, Omit):
         return default

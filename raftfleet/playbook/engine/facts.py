@@ -29,10 +29,10 @@ class HostFacts(Record):
 
 
 class FactCache:
-    """The `HostFacts` of all hosts, carried over from one playbook to the next.
+    """The facts and registered variables of all hosts, kept from one playbook to the next.
 
-    It is only written between tasks, so a task's threads can read it without a lock. ``placements``
-    records the inventory changes of `add_host` and `group_by`, in order.
+    The cache is only written between tasks, so a task's threads can read it without a lock.
+    ``placements`` records the inventory changes of `add_host` and `group_by`, in order.
     """
 
     def __init__(self) -> None:

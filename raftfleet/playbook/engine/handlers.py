@@ -57,11 +57,11 @@ def _name(name: str | None, scope: Scope) -> str | None:
 
 
 def notify(state: PlayState, names: Sequence[str], host: Host, *, flushing: bool) -> None:
-    """Queue a host's `notify` names. Raise `SourceError` if a name matches no handler.
+    """Queue the handler names that a task on ``host`` notifies with `notify`.
 
-    The handlers for a name are chosen only at the next flush, because an included role can still
-    add another handler with that name. If a flush is in progress (``flushing``), they are chosen
-    immediately.
+    A name is normally resolved to a handler only when handlers next run, because an included role
+    can still add a handler with that name. If handlers are already running (``flushing``), it is
+    resolved immediately. Raises `SourceError` if a name matches no handler.
     """
     for name in names:
         if not list(_notified_by(state, name)):
@@ -73,7 +73,7 @@ def notify(state: PlayState, names: Sequence[str], host: Host, *, flushing: bool
 
 
 def assign_notifications(state: PlayState, hosts: Sequence[Host]) -> None:
-    """Mark the handlers that these hosts have notified, so that the next flush runs them."""
+    """Resolve the queued `notify` names of these hosts, and schedule the matching handlers."""
     for host in hosts:
         for name in state.pending.pop(host.name, {}):
             for entry in _notified_by(state, name):

@@ -102,9 +102,10 @@ class Includes:
         return connection.flag(job.inherited.value("run_once"), job.scope(host), key="run_once")
 
     def _collect(self, job: Job, host: Host, inclusions: list[_Inclusion]) -> None:
-        """Add the files or roles that one host includes, one per loop item, to ``inclusions``.
+        """Add the files or roles that an include task names on ``host`` to ``inclusions``.
 
-        If the include task has `register`, its result is stored too.
+        A task with a loop adds one entry per item. If the task has `register`, its result is
+        stored.
         """
         scope, loop = job.scope(host), job.task.loop
         if loop is None:
@@ -174,7 +175,7 @@ class Includes:
         return nodes, inner
 
     def _add_roles(self, nodes: Iterable[Node], inherited: Inherited) -> None:
-        """Add included roles to the play: their handlers and, if public, their variables."""
+        """Add the handlers of included roles to the play, and their variables if `public: true`."""
         used_roles = list(imported_by(nodes, inherited))
         scope = self._run.services.variables.of_play(self._state.play.settings.variables)
         add_role_handlers(self._state, used_roles, scope)

@@ -42,15 +42,15 @@ class Inherited(Record, frozen=True):
     in_handler: bool = False
 
     def enter(self, settings: Settings) -> Inherited:
-        """Return a copy that also has the keywords and variables of a nested block or task."""
+        """Return these inherited keywords and variables, extended by those of a nested block or task."""
         layers = (settings.variables, *self.layers) if settings.variables else self.layers
         return replace(self, settings=self.settings.with_inner(_bare(settings)), layers=layers)
 
     def enter_role(self, use: RoleUse) -> Inherited:
-        """Return the keywords and variables that the tasks of the given role inherit.
+        """Return the keywords and variables that the tasks of the role in ``use`` inherit.
 
-        A role that imports or includes another role passes on its own parameters. They take
-        precedence over the parameters of the other role's dependencies.
+        If role A imports or includes role B, the tasks of B also inherit the parameters of A. Those
+        take precedence over the parameters of B's dependencies.
         """
         inner = self.enter(use.settings)
         parent = self.uses[-1].parameters if use.imported and self.uses else {}
@@ -66,7 +66,7 @@ class Inherited(Record, frozen=True):
         return inherited.enter(apply) if apply else inherited
 
     def in_block(self, *, rescue: bool, always: bool) -> Inherited:
-        """Return a copy that records whether a `rescue` or `always` section runs after a failure."""
+        """Return a copy for a block's tasks that notes whether `rescue` or `always` follows them."""
         return replace(
             self, has_rescue=self.has_rescue or rescue, always_follows=self.always_follows or always
         )
@@ -88,10 +88,10 @@ class Inherited(Record, frozen=True):
 
     @property
     def role_variables(self) -> Iterator[Mapping[str, Any]]:
-        """The variables of the enclosing roles, highest precedence first.
+        """The variables of the roles that enclose the task, highest precedence first.
 
-        The `vars` of a role entry override the role's own variables only inside that role, and not
-        in the roles that it includes.
+        For the innermost role, the `vars:` of its entry in `roles:` override its `vars/main.yml`.
+        For the roles further out, the order is reversed.
         """
         *outer, inner = self.uses or (None,)
         if inner is not None:

@@ -15,9 +15,10 @@ __all__ = ["LiveInventory"]
 
 
 class LiveInventory:
-    """Holds the current inventory. Changes replace it, so other threads can keep reading.
+    """Holds the inventory of a running playbook, which `add_host` and `group_by` can change.
 
-    ``read`` reloads the inventory files. Without it, the files are assumed not to change.
+    A change creates a new `Inventory` object, so other threads can keep reading the old object.
+    ``read`` is an optional function that reloads the inventory files.
     """
 
     def __init__(

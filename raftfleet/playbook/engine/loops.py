@@ -50,7 +50,10 @@ def _items(loop: Loop, scope: Scope, action: str) -> list[Any]:
 
 
 def _terms(loop: Loop, scope: Scope) -> list[Any]:
-    """Return the terms for a `with_*` lookup. `first_found` skips undefined terms."""
+    """Return the arguments for the lookup plugin of a `with_*` loop.
+
+    For `with_first_found`, arguments that use an undefined variable are left out.
+    """
     if loop.form != "with_first_found" or not isinstance(loop.items, MarkedList):
         value = scope.template(loop.items)
         return value if isinstance(value, list) else [value]

@@ -74,7 +74,7 @@ class ModuleCall(Record, frozen=True):
         return call.run_on(acting)
 
     def _complete(self) -> ModuleCall:
-        """Return this call with a templated `action` resolved and `module_defaults` applied."""
+        """Return a copy of this call with the module name templated and `module_defaults` applied."""
         task, defaults = self.job.task, self.job.inherited.settings.module_defaults
         if not defaults and not isinstance(task.module, TemplatedAction):
             return self
@@ -204,7 +204,10 @@ class ModuleCall(Record, frozen=True):
         return connection.number(background.seconds, self.scope, key="async") if background else 0
 
     def _leave_after(self) -> float | None:
-        """Return the `async` time limit in seconds if the task has `poll: 0`, else None."""
+        """Return the time limit in seconds of a fire-and-forget task (`async` with `poll: 0`).
+
+        Return None for any other task.
+        """
         return None if self._poll() else self._async() or None
 
     def _poll(self) -> float:
@@ -260,7 +263,7 @@ class ModuleCall(Record, frozen=True):
     def _run_module(
         self, module: Module, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Outcome:
-        """Run the module. An expected error becomes a failed result, which can be retried."""
+        """Run the module, and turn an error that it reports into a failed result that can be retried."""
         shared_call = self.job.shared_call
         try:
             # hasattr is used because isinstance() with a protocol is slow.

@@ -51,8 +51,8 @@ class Options(Record, frozen=True, kw_only=True):
     def named(cls, given: Mapping[str, Any]) -> Options:
         """Build playbook options from a mapping of names to values.
 
-        A key that is not a field of `Options` becomes the default for the playbook keyword of that
-        name.
+        A key that is not a field of `Options`, such as `become`, sets the default value of the
+        playbook keyword with the same name.
         """
         options = {name: value for name, value in given.items() if name in cls.__struct_fields__}
         keywords = {

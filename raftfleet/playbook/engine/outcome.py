@@ -24,7 +24,7 @@ __all__ = ["Outcome", "plain_data"]
 
 
 class Outcome(Record):
-    """The result of a task on one host, with the side effects that the engine has to apply."""
+    """The result of a task on one host, including any facts and inventory changes to apply."""
 
     values: dict[str, Any]
     """The values that `register` stores."""
@@ -57,7 +57,7 @@ class Outcome(Record):
 
     @property
     def status(self) -> Status:
-        """The task's status. Unreachable outranks failed, which outranks the other statuses."""
+        """The task's status, such as ok or changed. `unreachable` takes precedence over `failed`."""
         if self.values.get("unreachable"):
             return Status.UNREACHABLE
         if self._failed:
@@ -68,7 +68,7 @@ class Outcome(Record):
 
     @property
     def _failed(self) -> bool:
-        """Whether the task failed. If it has `failed_when`, only that result counts."""
+        """Whether the task failed. `failed_when`, if set, overrides the module's own result."""
         results = [self.values, *(part.values for part in self.parts)]
         judged = [values for values in results if "failed_when_result" in values]
         if judged:
@@ -166,10 +166,10 @@ _PLAIN: Final = frozenset({type(None), bool, int, float})
 
 
 def plain_data(value: Any) -> Any:
-    """Convert a value to plain dicts, lists, strings and scalars.
+    """Convert a value to plain dicts, lists, strings and scalars that can be written as JSON.
 
-    The result can be written as JSON. It has no source marks, which guarantees that output from a
-    host is never templated.
+    Plain strings are never evaluated as templates, so this also makes output from a host safe to
+    store in a variable.
     """
     if type(value) in _PLAIN or (type(value) is str and value.isascii()):
         return value  # fast path; isinstance with abstract types is ten times slower

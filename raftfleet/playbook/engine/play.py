@@ -57,7 +57,7 @@ class PlayRun:
         return header_of(play, roles_of(play), self._services.variables, self._services.loader)
 
     def run(self) -> None:
-        """Run the play, wrapped in the setup and cleanup of extra keywords such as `drill:`.
+        """Run the play. If it has raftfleet's `drill:` keyword, also set up and clean up the drill.
 
         Errors from that setup and cleanup propagate, as does `InterruptedRun`.
         """
@@ -126,9 +126,10 @@ class PlayRun:
         return self._services.variables.of_task(host, state, state.inherited, search_path, {})
 
     def _read_vars_files(self, state: PlayState, *, facts: bool) -> None:
-        """Read `vars_files` for the hosts that have not loaded all of them yet.
+        """Load the `vars_files` whose names depend on facts, for each host in the current batch.
 
-        If ``facts`` were gathered, an undefined variable in a file name raises `SourceError`.
+        This does nothing unless ``facts`` is true, which means that facts have been gathered.
+        Raises `SourceError` if a file name still uses an undefined variable.
         """
         if not self._play.vars_files:
             return

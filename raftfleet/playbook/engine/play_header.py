@@ -46,7 +46,7 @@ def header_of(
     """Return a play's host-independent variables: extra vars, play vars and role vars.
 
     ``uses`` are the play's roles. `vars_files` are included if their names do not depend on a host.
-    ``inherited`` adds the variables of the blocks and roles that enclose a particular task.
+    To get the variables of one task, pass its enclosing blocks and roles as ``inherited``.
     """
     roles = [use.role for use in reversed(uses) if use.public]
     weaker = chain(

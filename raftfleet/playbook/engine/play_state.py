@@ -87,7 +87,7 @@ class PlayState(Record):
     """Hosts with unread `vars_files`, whose names depend on facts that are not gathered yet."""
 
     def begin(self, batch: list[Host]) -> None:
-        """Start the next batch of hosts and discard pending notifications."""
+        """Start the next `serial` batch of hosts, and discard pending handler notifications."""
         self.batch = batch
         self.batch_ended = False
         self.pending.clear()
@@ -100,13 +100,14 @@ class PlayState(Record):
             self.all_hosts = [*self.all_hosts, Host(name)]
 
     def mark_active(self, role: Role, name: str) -> None:
-        """Record that the host ``name`` ran at least one task of a role instead of skipping them all."""
+        """Record that a task of ``role`` ran, and was not skipped, on the host ``name``."""
         self.active.setdefault(role.path, set()).add(name)
 
     def leave_block(self, failed: set[str]) -> set[str]:
-        """Return and forget the hosts that failed only because another host failed a `run_once` task.
+        """Return the hosts in ``failed`` that must skip the `rescue` of the block that just ended.
 
-        Call this when a block, role or play section ends. These hosts skip the block's `rescue`.
+        These hosts count as failed only because a `run_once` task failed on another host. Each host
+        is returned only once. Call this at the end of every block, role and play section.
         """
         failed_run_once = self.failed_run_once & failed
         self.failed_run_once -= failed_run_once

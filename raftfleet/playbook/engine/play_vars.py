@@ -36,9 +36,9 @@ def read_vars_files(play: Play, scope: Scope, loader: Loader) -> tuple[Mapping[s
 def read_known_vars_files(
     play: Play, scope: Scope, loader: Loader
 ) -> tuple[tuple[Mapping[str, Any], ...], bool]:
-    """Read the `vars_files` whose names can be evaluated. Also return whether all could.
+    """Return the variables of the `vars_files` that can be read before facts are gathered.
 
-    The remaining names depend on facts that are not gathered yet.
+    The second return value is False if a file was left out because its name depends on facts.
     """
     layers: list[Mapping[str, Any]] = []
     for entry in play.vars_files:

@@ -58,7 +58,7 @@ class Recorder:
         self._write(PlayStarted(play=name, hosts=names, unmatched=tuple(unmatched), check=check))
 
     def play_ended(self, name: str, *, cut: bool = False) -> None:
-        """Record the end of a play. ``cut`` means that a failure ended it for all hosts."""
+        """Record the end of a play. ``cut`` is true if a failure aborted the play on all hosts."""
         self._write(PlayEnded(play=name, cut=cut))
 
     def task_started(

@@ -17,17 +17,17 @@ __all__ = ["UsedRole", "dependencies_of", "imported_by", "roles_of", "used_roles
 
 
 class UsedRole(NamedTuple):
-    """A role at one place in a play, with the keywords and variables that its tasks inherit there."""
+    """One use of a role in a play, with the keywords and variables that the role's tasks inherit."""
 
     use: RoleUse
     inherited: Inherited
 
 
 def used_roles(play: Play, inherited: Inherited) -> tuple[list[UsedRole], list[UsedRole]]:
-    """Return a play's `roles:` entries, and the roles that its tasks import.
+    """Return two lists: the roles in a play's `roles:`, and the roles that it imports.
 
-    Imports inside the entries come first, followed by the imports in `pre_tasks`, `post_tasks` and
-    `tasks`. A nested import comes before the role that imports it.
+    The second list starts with the roles that other roles in `roles:` import. The imports in
+    `pre_tasks`, `post_tasks` and `tasks` follow. If role A imports role B, B is listed before A.
     """
     entries = [UsedRole(use, inherited.enter_role(use)) for use in play.roles]
     imports = [used for entry in entries for used in _inside(entry.use.role, entry.inherited)]

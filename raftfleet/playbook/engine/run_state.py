@@ -1,4 +1,4 @@
-"""The state that all plays of a run share: services, failed hosts and task numbers."""
+"""The state that all plays of a run share, such as options, connections and failed hosts."""
 
 from __future__ import annotations
 
@@ -65,10 +65,10 @@ class RunState(Record):
     """The mutable state of a playbook run.
 
     * ``failed`` and ``unreachable`` hosts are excluded from later plays.
-    * ``failed_with_others`` are hosts that are only in ``failed`` because another host became
-    unreachable and that ended the play.
-    * ``rescued_from_others`` are hosts that were rescued from another host's fatal error. Later
-    plays treat them as failed.
+    * ``failed_with_others`` are the hosts in ``failed`` that had no error of their own. Their play
+    was aborted because another host became unreachable.
+    * ``rescued_from_others`` are hosts that ran a `rescue` section only because another host failed
+    under `any_errors_fatal`. Later plays treat them as failed.
     * ``stopped`` means that no further play runs.
     * ``start_at`` is the name from `--start-at-task`, until that task is reached.
     * ``defects`` are unexpected exceptions, which indicate bugs.

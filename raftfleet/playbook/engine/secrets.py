@@ -52,7 +52,8 @@ def masked(value: Any, secrets: Collection[str]) -> Any:
 def masked_diff(diff: Any, secrets: Collection[str]) -> Any:
     """Return a module's `--diff` data with secrets masked.
 
-    A masked secret on a changed line is labelled "(new)", so that the change remains visible.
+    Masking would make an old and a new secret look identical, so "(new)" is appended to the mask on
+    a changed line.
     """
     if isinstance(diff, list | tuple):
         return [masked_diff(entry, secrets) for entry in diff]

@@ -27,10 +27,10 @@ def ordered(hosts: Sequence[Host], order: str) -> list[Host]:
 
 
 def batches(hosts: Sequence[Host], serial: Sequence[Any]) -> list[list[Host]]:
-    """Split hosts into `serial` batches. The last batch size repeats.
+    """Split hosts into batches of the sizes that the play keyword `serial` lists.
 
-    A percentage refers to all hosts, and is rounded down to at least one host. A size of 0 means
-    all remaining hosts.
+    The last size is repeated until no host is left. A percentage refers to all hosts and is rounded
+    down, but a batch has at least one host. A size of 0 means all remaining hosts.
     """
     if not serial or not hosts:
         return [list(hosts)] if hosts else []

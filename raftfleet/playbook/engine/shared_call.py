@@ -1,4 +1,4 @@
-"""Batch the per-host calls of a task into one `run_all` call, for modules that support it."""
+"""Run a task for several hosts in one module call, if the module has a `run_all` method."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ class _Call(Record, eq=False):
 
 
 class SharedCall:
-    """Collects the module calls of a task's hosts and runs them as one batch.
+    """Combines the module calls that a task makes for its hosts into one `run_all` call.
 
-    At most ``max_parallel`` host threads run concurrently. A call waits until every other running
-    host has either called too or finished, for example because its `when` is false or its loop has
-    ended. The batch then starts.
+    Each host has its own thread, and at most ``max_parallel`` threads run concurrently. The
+    combined call starts when every running thread has either submitted its call or finished, for
+    example because `when` is false for its host.
     """
 
     def __init__(self, hosts: int, max_parallel: int) -> None:
@@ -47,7 +47,7 @@ class SharedCall:
 
     @contextmanager
     def host(self) -> Iterator[None]:
-        """Count the calling host as running for the duration of the `with` block."""
+        """Register a host's thread during a `with` block, so that the batch waits for its call."""
         with self._changed:
             self._expected -= 1
             self._present += 1
@@ -61,7 +61,7 @@ class SharedCall:
     def run(
         self, module: RunsForAllHosts, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Add this host's call to the batch, and wait for its result."""
+        """Submit one host's module call, wait until it has run with the others, and return its result."""
         call = _Call(module, arguments, context)
         with self._changed:
             self._waiting.append(call)

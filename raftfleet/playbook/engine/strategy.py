@@ -96,7 +96,10 @@ class LinearStrategy:
         return self._any_selected((task,), inherited.settings.tags)
 
     def _always_runs(self, inherited: Inherited) -> bool:
-        """Return whether a task with the tag `always` and these inherited tags would be selected."""
+        """Return whether `--tags` and `--skip-tags` would select a task that is tagged `always`.
+
+        The task is assumed to also have the tags in ``inherited``.
+        """
         return self.run.services.options.selection.takes(inherited.settings.tags | _ALWAYS)
 
     def _any_selected(self, nodes: Sequence[Node], tags: frozenset[str]) -> bool:
@@ -151,7 +154,10 @@ class LinearStrategy:
         return failed
 
     def role(self, use: RoleUse, hosts: Sequence[Host], inherited: Inherited) -> set[str]:
-        """Run a role and its dependencies, skipping hosts that already ran it with these parameters."""
+        """Run a role and its dependencies. Return the names of the hosts that failed.
+
+        As in Ansible, a host can skip a role that it already ran with the same parameters.
+        """
         done = self.state.done_roles.setdefault(use.identity, set())
         running = [host for host in hosts if not (use.once and host.name in done)]
         if not running:
@@ -190,6 +196,6 @@ class LinearStrategy:
         return failed
 
     def _eligible(self, among: Sequence[Host], failed: set[str]) -> list[Host]:
-        """Return the hosts that can run handlers. Failed hosts need `force_handlers`."""
+        """Return the hosts that can run handlers, including failed hosts only with `force_handlers`."""
         out = failed if self.state.force_handlers else failed | self.state.failed
         return [host for host in self.state.remaining(among) if host.name not in out]

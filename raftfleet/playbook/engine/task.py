@@ -80,10 +80,10 @@ def in_check_mode(job: Job, host: Host) -> bool:
 
 
 def result_hosts(run: RunState, state: PlayState, host: Host, *, once: bool) -> list[str]:
-    """Return the names of the hosts on which a task's result is stored.
+    """Return the names of the hosts that receive the facts and the `register` result of a task.
 
-    The result of a task that ran ``once`` is stored on the whole batch, including failed hosts but
-    not unreachable hosts.
+    Normally that is only ``host``. If the task ran once for all hosts (``once``, as with
+    `run_once`), it is every host of the current `serial` batch that is not unreachable.
     """
     all_hosts = (member.name for member in state.batch if member.name not in run.unreachable)
     return list(all_hosts) if once else [host.name]
@@ -121,7 +121,10 @@ class TaskRun:
         return connection.flag(self._job.inherited.value(key), scope, key=key)
 
     def run(self) -> set[str]:
-        """Run the task. Return the hosts that failed, including through another host's failure."""
+        """Run the task, and return the names of the hosts that count as failed.
+
+        With `any_errors_fatal`, for example, this includes hosts on which the task succeeded.
+        """
         if self._keyword_error is not None:
             return self.fail(self._keyword_error)
         hosts = self._hosts[:1] if self._once else self._hosts
@@ -174,7 +177,7 @@ class TaskRun:
         )
 
     def _store_result(self, result: HostResult) -> None:
-        """Store the facts and the registered result, on all hosts if the task ran only once."""
+        """Store a host's new facts and `register` result. With `run_once`, store them on all hosts."""
         fact_cache = self._run.services.variables.fact_cache
         outcome = result.outcome
         hosts = result_hosts(self._run, self._state, result.host, once=self._once)

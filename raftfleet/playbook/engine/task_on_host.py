@@ -51,7 +51,7 @@ class HostTask:
         self._clock = job.services.clock
 
     def run(self) -> HostResult:
-        """Run the task and return its result. Only `InterruptedRun` is raised."""
+        """Run the task and return its result. Any error except an interruption gives a failed result."""
         began = self._clock.monotonic()
         scope = self._job.scope(self._host)
         loop = self._job.task.loop
@@ -64,7 +64,7 @@ class HostTask:
         return HostResult(self._host, outcome, self._clock.monotonic() - began)
 
     def _run_and_finish(self, work: Callable[[], Outcome], scope: Scope) -> Outcome:
-        """Call ``work`` and return its result after applying `ignore_errors`, `notify` and the like.
+        """Call ``work``, and apply task keywords such as `ignore_errors` and `notify` to its result.
 
         An error in ``work`` becomes a failed result.
         """
@@ -133,7 +133,7 @@ class HostTask:
         return outcome
 
     def _add_display_values(self, outcome: Outcome, scope: Scope) -> None:
-        """Add the values for display: the delegated host, and the diff with secrets masked."""
+        """Add the `delegate_to` host and the diff, with secrets masked, to a result for display."""
         inherited, variables = self._job.inherited, self._job.services.variables
         if outcome.delegated == self._host.name:
             outcome.delegated = ""

@@ -76,9 +76,10 @@ def evaluate_play_tags(play: Play, scope: Scope) -> Play:
 
 
 def evaluate_tags(nodes: tuple[_NodeT, ...], scope: Callable[[], Scope]) -> tuple[_NodeT, ...]:
-    """Return tasks, blocks and roles with their templated tags evaluated.
+    """Return tasks, blocks and roles with the templates in their tags evaluated.
 
-    ``scope`` is only called if a tag is a template, which is rare. Raises `SourceError`.
+    ``scope`` is a function that returns the variables. It is only called if a tag contains a
+    template. Raises `SourceError` if a template fails.
     """
     return tuple(_node(node, scope) for node in nodes)
 
@@ -103,7 +104,7 @@ def _node(node: _NodeT, scope: Callable[[], Scope]) -> _NodeT:
 def _changed(
     parts: dict[str, tuple[Node, ...]], scope: Callable[[], Scope]
 ) -> dict[str, tuple[Node, ...]]:
-    """Evaluate the tags in each list of tasks, and return only the lists that changed."""
+    """Evaluate templated tags in several task lists, and return the lists that had such tags."""
     done = {name: evaluate_tags(nodes, scope) for name, nodes in parts.items()}
     return {
         name: nodes
@@ -149,10 +150,10 @@ def has_task(play: Play, wanted: str) -> bool:
 
 
 def which_starts(playbooks: Sequence[Playbook], title: str | None) -> int:
-    """Return the index of the playbook with the `--start-at-task` task, or 0 without the option.
+    """Return the index of the playbook that has the task which `--start-at-task` names.
 
-    Raises `UsageError` if no playbook has the task. Otherwise nothing would run, and the run would
-    look successful.
+    Return 0 if the option is not used. Raise `UsageError` if no playbook has the task, because a
+    run that skips every task would look successful.
     """
     if title is None:
         return 0

@@ -1,4 +1,4 @@
-"""Special transports for `-vvv`, for `no_log` tasks and for local modules."""
+"""Host connection wrappers that log commands (`-vvv`), hide them (`no_log`) or forbid them."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ class NoLogTransport(WrappedTransport):
 
 
 class LoggedTransport(WrappedTransport):
-    """A transport wrapper that calls ``log(what, line, become)`` before commands and transfers."""
+    """A wrapper around a host connection that logs each command and file transfer, for `-vvv`."""
 
     def __init__(self, within: Transport, log: Callable[[str, str, str | None], None]) -> None:
         super().__init__(within)

@@ -166,9 +166,10 @@ def magic_of_play(state: PlayState, inherited: Inherited) -> dict[str, Callable[
 
 
 class Provided(Lazy):
-    """A thread-safe mapping of variables, such as `raft`, that are computed on first access.
+    """A thread-safe mapping of raftfleet's own template variables, such as `raft`.
 
-    All hosts of a task share one instance, so each variable is computed at most once per task.
+    Each variable is computed on first access. All hosts of a task share one instance, so each
+    variable is computed at most once per task.
     """
 
     def __init__(self, providers: Mapping[str, Callable[[], object]]) -> None:
@@ -200,7 +201,10 @@ class Variables:
         provided: Mapping[str, Any],
         fresh: Mapping[str, Any] | None = None,
     ) -> Scope:
-        """Return a task's variables on a host. ``fresh`` holds facts from earlier loop items."""
+        """Return the variables that a task sees on a host.
+
+        ``fresh`` holds the facts that earlier iterations of the task's loop have set.
+        """
         host = self.live_inventory.inventory.host(host.name) or host  # picks up groups added since
         host_facts = self.fact_cache[host.name]
         functions = {**magic_of_host(host, self), **magic_of_play(state, inherited)}
@@ -246,7 +250,7 @@ class Variables:
         return Scope((Lazy(magic_of_host(host, self)), *self._combined(layers)))
 
     def _combined(self, layers: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
-        """Return the layers unchanged or, with `hash_behaviour=merge`, as one merged layer."""
+        """Merge dicts of variables into one if `hash_behaviour` is `merge`, else leave them separate."""
         return (_Merged(layers),) if self.options.merge else layers
 
     def include(self, host: str, variables: Mapping[str, Any]) -> None:

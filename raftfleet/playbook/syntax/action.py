@@ -183,10 +183,11 @@ class ActionReader:
     def _for_background(
         self, module: Module, background: Background | None, mark: Mark | None
     ) -> Module:
-        """Return the module that will run a task, taking `async` with `poll: 0` into account.
+        """Return a module that can run in the background if the task has `async` with `poll: 0`.
 
-        If raftfleet's module cannot run in the background, the installed Ansible's module is used.
-        Raises `SourceError` if that is not possible either.
+        This is ``module`` itself if it supports that, or else the module of the same name from the
+        installed Ansible. Raises `SourceError` if neither can be used. For any other task,
+        ``module`` is returned unchanged.
         """
         if not _may_detach(background) or getattr(module, "can_run_in_background", False):
             return module

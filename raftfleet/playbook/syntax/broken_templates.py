@@ -18,10 +18,10 @@ __all__ = ["without_broken_templates"]
 
 
 def without_broken_templates(reader: Reader, *, but: Collection[str]) -> Reader:
-    """Return the task without the keywords that contain invalid templates.
+    """Return a task without the keywords that contain invalid templates, so that it can be parsed.
 
-    The `when` conditions before the first invalid condition are kept. If one of them is false,
-    Ansible never evaluates the invalid condition.
+    A `when` list is only cut at its first invalid condition. The conditions before it can still
+    skip the task, in which case Ansible reports no error either.
     """
     data = reader.data
     kept = {}

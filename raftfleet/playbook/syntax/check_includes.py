@@ -41,7 +41,10 @@ _INCLUDES: Final = ("include_tasks", "include_role")
 
 
 class Reached(enum.IntEnum):
-    """How certain it is that a task will run, from unconditional to conditional or allowed to fail."""
+    """Whether a task always runs, runs as a handler or rescue, has a `when`, or ignores errors.
+
+    This decides whether an invalid task stops the playbook before it starts.
+    """
 
     SURELY = 0
     AFTER_AN_EVENT = 1  # a handler, or a task in `rescue`
@@ -73,11 +76,11 @@ class ModuleUse(Record, frozen=True):
 def check_includes(
     plays: Iterable[Play], loader: Loader, playbook_dir: Path
 ) -> tuple[ModuleUse, ...]:
-    """Validate every included task file and role whose name is not a template.
+    """Validate included task files and roles before the run, and return the module of each task.
 
-    This finds invalid arguments before any host is touched. A missing file is only reported at run
-    time. An unsupported feature behind a condition only causes a warning, because the condition
-    might never be true. Returns the module that each task uses. Raises `SourceError`.
+    Invalid arguments raise `SourceError` before any host is touched. Includes whose name is a
+    template, and missing files, are left for run time. An unsupported feature in a task with `when`
+    only causes a warning, because the condition might never be true.
     """
     check = _Check(loader, playbook_dir)
     for play in plays:
@@ -92,10 +95,10 @@ def check_includes(
 
 
 def _raise_argument_errors(uses: Iterable[ModuleUse]) -> None:
-    """Raise the argument errors of all tasks that are not behind a condition.
+    """Raise `SourceError` if a task that does not depend on a `when` has invalid arguments.
 
-    Ansible only checks arguments when it reaches a task. Roles therefore often have outdated
-    arguments in branches for other operating systems.
+    Conditional tasks are exempt, because Ansible only checks arguments when it reaches a task.
+    Working roles therefore often have outdated arguments in branches for other operating systems.
     """
     errors: dict[str, SourceError] = {}  # a file can be checked twice
     for use in uses:
@@ -110,7 +113,10 @@ def _raise_argument_errors(uses: Iterable[ModuleUse]) -> None:
 
 
 def _reachability(settings: Settings, outer: Reached) -> Reached:
-    """Return how certain a task, block or role is to run, given its `when` and its parent."""
+    """Classify a task, block or role as certain to run, conditional, or allowed to fail.
+
+    ``outer`` is the classification of the enclosing block or role.
+    """
     return Reached.IF_A_CONDITION_HOLDS if settings.conditions else outer
 
 
@@ -141,8 +147,6 @@ def check_vars_files(play: Play, warnings: PlaybookWarnings) -> None:
 
 
 class _Place(Record, frozen=True):
-    """A task, block or role to validate, with its role's directory and how certain it is to run."""
-
     node: Node
     role_path: Path | None
     reached: Reached

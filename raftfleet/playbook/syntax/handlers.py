@@ -83,7 +83,7 @@ class HandlerReader:
 
 
 def _handler(node: object, reader: Reader) -> Handler:
-    """Return the task as a handler. Reject roles and the `meta` actions that cannot be handlers."""
+    """Convert a task to a handler. Raise `SourceError` for a role or a disallowed `meta` action."""
     if not isinstance(node, Task) or node.action == "include_role":
         key = next(word for word in reader.data if short_name(word) in _ROLES)
         raise SourceError("a role cannot be a handler", reader.key_at(key), hint=_NO_ROLE)
@@ -132,9 +132,10 @@ def _static_roles(play: Play) -> list[RoleUse]:
 
 
 def check_notifications(play: Play, warnings: PlaybookWarnings) -> None:
-    """Raise `SourceError` for a `notify` without a handler, or only warn if it is conditional.
+    """Raise `SourceError` if a task notifies a handler that does not exist.
 
-    Templated names, and plays whose includes could add handlers, are checked at run time instead.
+    If `when` can skip the task, only a warning is added. The check is postponed to run time if
+    handler names are templates, or if an include could still add handlers.
     """
     roles = [use.role for use in _static_roles(play)]
     known = _names(play, roles)

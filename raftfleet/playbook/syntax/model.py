@@ -39,9 +39,10 @@ __all__ = [
 class Settings(Record, frozen=True):
     """The keywords that plays, blocks, role entries and tasks have in common.
 
-    ``values`` holds simple keywords such as `become` and `no_log`. For those and for ``notify``,
-    the innermost definition wins. The other fields accumulate from the play down to the task. Tags
-    can be templates until their play or include starts.
+    ``values`` holds single-valued keywords such as `become` and `no_log`. For these and for
+    ``notify``, a task overrides its block and its play. For the other fields, such as tags, the
+    values of the play, the blocks and the task are combined. Tags can contain templates, which are
+    evaluated when their play or include starts.
     """
 
     values: Mapping[str, Any] = field(default_factory=dict)
@@ -129,7 +130,10 @@ class Task(Record, frozen=True):
 
     @property
     def title(self) -> str:
-        """The untemplated task name. It defaults to the action, plus the role for `include_role`."""
+        """The task's name as written. An unnamed task uses its action, such as `command`.
+
+        For an unnamed `include_role` task, the name of the role is appended.
+        """
         action = self.action_key or self.action
         if self.name is None and self.action == "include_role":
             return f"{action} : {self.arguments.get('name')}"
@@ -198,10 +202,10 @@ class RoleUse(Record, frozen=True):
 
     @property
     def identity(self) -> str:
-        """A key that is equal for two uses of a role that Ansible treats as duplicates.
+        """A key for detecting repeated uses of a role, which Ansible runs only once.
 
-        It covers the role's path, parameters and variables. It also covers `when` and tags, unless
-        a task imports or includes the role.
+        The key consists of the role's path, parameters and variables. For an entry in `roles:` or a
+        dependency, it also contains `when` and the tags.
         """
         differences: tuple[object, ...] = (self.parameters, self.variables, self.imported)
         if not self.imported:
@@ -215,8 +219,10 @@ Node: TypeAlias = Task | Block | RoleUse
 class Prompt(Record, frozen=True):
     """An entry of `vars_prompt`. It is skipped if the variable is passed with `-e`.
 
-    ``hidden`` is `private`: the input is not echoed. ``confirm`` asks twice. ``plain`` is `unsafe`:
-    the answer is never templated. ``hashed`` is the `encrypt` method.
+    * ``hidden`` (Ansible's `private`) means that the input is not echoed.
+    * ``confirm`` means that the user has to enter the answer twice.
+    * ``plain`` (Ansible's `unsafe`) means that the answer is never templated.
+    * ``hashed`` is the hash method that Ansible's `encrypt` names.
     """
 
     name: str
@@ -230,10 +236,10 @@ class Prompt(Record, frozen=True):
 
 
 class Play(Record, frozen=True):
-    """A parsed play. Its own keywords can be templates until it starts.
+    """A parsed play. Templates in keywords such as `hosts` are evaluated when the play starts.
 
-    ``file`` is the playbook that defines it. ``extensions`` holds the parsed values of additional
-    keywords such as `drill:`.
+    ``file`` is the playbook that defines it. ``extensions`` holds the parsed values of keywords
+    that Ansible does not have, such as `drill:`.
     """
 
     name: str | None

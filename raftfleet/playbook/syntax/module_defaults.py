@@ -53,9 +53,10 @@ def check_names(layers: Iterable[MarkedDict], modules: Mapping[str, Module]) -> 
 def defaults_for(
     module: Module, layers: Iterable[MarkedDict], modules: Mapping[str, Module]
 ) -> list[Any]:
-    """Return the default arguments for a module: those of its action groups, then its own.
+    """Return the default arguments that `module_defaults` defines for a module.
 
-    An inner definition for a name replaces an outer definition completely.
+    Defaults for the module itself override those for its action groups (`group/NAME`). If a play, a
+    block and a task define the same entry, only the innermost definition is used.
     """
     by_name: dict[str, Any] = {}
     for layer in layers:

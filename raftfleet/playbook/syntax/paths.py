@@ -68,7 +68,7 @@ class Location(Record, frozen=True):
         return MarkedStr(_FOLDER.sub(folder, name), name.mark)
 
     def inside(self, file: Path, mark: Mark | None) -> Location:
-        """Return the location inside an imported file. Raise `SourceError` on an import cycle."""
+        """Return the `Location` for resolving paths in an imported file. Reject import cycles."""
         if len(self.opened) > _DEEPEST:
             raise SourceError(f"imports are nested deeper than {_DEEPEST} files", mark)
         if file in self.opened:
@@ -81,7 +81,7 @@ class Location(Record, frozen=True):
 
 
 def exists(path: Path, kind: Callable[[Path], bool]) -> bool:
-    """Return ``kind(path)``, such as `Path.is_file`, or False if the OS rejects the path."""
+    """Apply a test such as `Path.is_file` to a path. Return False if the path is invalid."""
     try:
         return kind(path)
     except OSError:

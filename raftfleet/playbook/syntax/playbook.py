@@ -81,13 +81,15 @@ def load_playbook(
 ) -> Playbook:
     """Load a playbook with all its imports, and validate everything that is not templated.
 
-    Roles are searched in `roles` next to the playbook, in `roles` next to its directory, and then
-    in ``role_paths``. ``alternatives`` maps unsupported modules to hints. ``load_library`` loads
-    modules from the `library` and `action_plugins` directories of playbooks and roles, and from
-    ``module_folders``. ``other_modules`` is the fallback for all other module names.
+    Roles are searched in `roles/` and `../roles/` relative to the playbook, then in ``role_paths``.
 
-    Raises `SourceError` for the first error, with the errors of other tasks and plays in its
-    ``more``. Raises `UsageError` for an unreadable file.
+    * ``alternatives`` maps the names of unsupported modules to hints for error messages.
+    * ``load_library`` is a function that loads custom modules from a directory. It is used for
+    `library/`, `action_plugins/` and ``module_folders``.
+    * ``other_modules`` provides the installed Ansible's modules for names that are not built in.
+
+    Raises `SourceError` for the first invalid task or play, and lists any further errors in that
+    exception's ``more`` attribute. Raises `UsageError` for an unreadable file.
     """
     loader = Loader(modules, role_paths, alternatives, load_library, module_folders, other_modules)
     reader = PlayReader(loader, extensions or {})

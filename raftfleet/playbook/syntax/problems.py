@@ -41,14 +41,15 @@ class ErrorCollector:
             self._fatal = True
 
     def note(self, error: SourceError) -> None:
-        """Store a non-fatal error, for a task that might never run.
+        """Store an error in a task that might never run.
 
-        It is reported only if the playbook also has a fatal error.
+        Such an error does not stop the playbook from loading. It is only shown together with other
+        errors that do.
         """
         self._errors.append(error)
 
     def raise_all(self) -> None:
-        """Raise the collected errors in file order, if any of them is fatal."""
+        """Raise the collected errors in file order, unless all are in tasks that might never run."""
         self._raised = True
         if not self._fatal:
             return
@@ -62,7 +63,7 @@ class ErrorCollector:
 
 
 def raise_together(errors: Sequence[SourceError]) -> None:
-    """Raise the first error with the other errors in its ``more``. Do nothing if there are none."""
+    """Raise the first of ``errors``, if any, with the rest attached as its ``more`` attribute."""
     if errors:
         first, *more = errors
         first.more = tuple(more)

@@ -94,7 +94,7 @@ class Reader:
         return Reader(MarkedDict(given, data.mark, keys, values), self.what, self.mark)
 
     def only(self, known: Iterable[str], *, also: Iterable[str] = ()) -> None:
-        """Raise `SourceError` for any key that is not in ``known`` or ``also``."""
+        """Raise `SourceError` if the mapping has a key that is in neither ``known`` nor ``also``."""
         known = set(known)
         for key in self.data:
             if not isinstance(key, str):

@@ -94,7 +94,7 @@ def _no_role(name: str, folders: list[Path], mark: Mark | None) -> SourceError:
 
 
 def _require_unless_main(folder: Path, name: str, mark: Mark | None) -> None:
-    """Raise `SourceError` for a missing role file, unless it is the optional `main`."""
+    """Raise `SourceError` for a role file that was not found. A missing `main.yml` is allowed."""
     if is_text_template(name):
         message = f"{folder.name}_from: the name cannot be a template"
         raise SourceError(message, find_mark(name, mark), hint="use include_role", unsupported=True)
@@ -129,7 +129,7 @@ class RoleReader:
         self._known: dict[tuple[str, Path, RoleFiles], Role] = {}
 
     def entry(self, item: Any, location: Location, mark: Mark | None) -> RoleUse:
-        """Parse an entry of `roles:` or `dependencies:`. Keys that are not keywords are parameters."""
+        """Parse an entry of `roles:` or `dependencies:`. Unknown keys become the role's parameters."""
         if isinstance(item, str):
             item = MarkedDict({"role": item}, find_mark(item, mark))
         reader = Reader(item, "a role", mark)
@@ -163,7 +163,7 @@ class RoleReader:
         location: Location,
         mark: Mark | None,
     ) -> RoleUse:
-        """Parse the role that an `import_role` or a running `include_role` names."""
+        """Parse the role that an `import_role` or `include_role` task names."""
         at = arguments.value_mark("name") if isinstance(arguments, MarkedDict) else None
         role = self.role(arguments["name"], RoleFiles.of(arguments), location, at or mark)
         if not arguments.get("rolespec_validate", True):

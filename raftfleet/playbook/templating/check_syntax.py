@@ -164,7 +164,7 @@ def _first_problem(text: str, *, names: bool) -> _Problem | None:
 
 
 def _plain_message(message: str) -> str:
-    """Rewrite a Jinja error message without its parser terms and character offset."""
+    """Remove parser jargon and the character offset from a Jinja error message."""
     message = message.replace("unexpected 'end of print statement'", "the expression ends too soon")
     return _AT.sub("", _END.sub("the end of the expression", message))
 

@@ -64,8 +64,8 @@ def _holds(condition: Any, scope: Scope) -> bool:
 def _evaluated(condition: str, scope: Scope) -> Any:
     """Evaluate a conditional that is written as a single template, such as `when: "{{ x }}"`.
 
-    If the result is a string from a source file, other than a single word, it is evaluated again as
-    an expression.
+    If the playbook defines `x` as an expression in a string, such as "a > 1", that expression is
+    evaluated too. A single word such as "abc" is not treated as an expression.
     """
     value = scope.evaluate(MarkedStr(condition.strip(), mark_of(condition)))
     word = isinstance(value, str) and value.isidentifier() and value not in {"true", "false"}

@@ -94,7 +94,7 @@ class _EmbeddedTemplates(NodeTransformer):
         self._depth = int(everywhere)
 
     def visit_Call(self, node: nodes.Call) -> nodes.Node:  # noqa: N802 - Jinja's name
-        """Visit a call, enabling embedded templates in the arguments of lookups."""
+        """Visit a function call. If it is a lookup, evaluate `{{ }}` inside its string arguments."""
         inside = isinstance(node.node, nodes.Name) and node.node.name in _LOOKUPS
         self._depth += inside
         self.generic_visit(node)
@@ -196,14 +196,20 @@ class _Environment(SandboxedEnvironment):
         return tree
 
     def call(self, context: Context, function: Any, /, *arguments: Any, **options: Any) -> Any:
-        """Call a function, propagating undefined values: `nosuch.split(',') | default([])` is `[]`."""
+        """Call a function from a template, or return an undefined value if the call uses one.
+
+        This lets `undefined_variable.split(',') | default([])` evaluate to `[]`.
+        """
         work = functools.partial(super().call, context)
         if isinstance(function, Macro):  # a macro can have a default for an undefined argument
             return work(function, *arguments, **options)
         return _result(work, (function, *arguments), options)
 
     def is_safe_attribute(self, owner: Any, name: str, value: Any) -> bool:
-        """Also allow the bitwise methods of integers, because Jinja has no bitwise operators."""
+        """Return whether the sandbox lets a template access an attribute.
+
+        The bitwise methods of integers are allowed, because Jinja has no bitwise operators.
+        """
         bitwise = isinstance(owner, int) and name in _BITWISE
         return bitwise or super().is_safe_attribute(owner, name, value)
 
@@ -223,7 +229,10 @@ class _Environment(SandboxedEnvironment):
 
 
 def _output_frame(template: types.GeneratorType[Any, Any, Any]) -> types.FrameType | None:
-    """Return the frame that produced a template's latest output, following includes and extends."""
+    """Return the Python stack frame of the template that produced the latest output.
+
+    This can be a template that ``template`` includes or extends.
+    """
     while True:
         frame = template.gi_frame
         # Jinja's generated code iterates over an included template in a variable named `gen`.
@@ -282,10 +291,10 @@ _KINDS: dict[str, type[_Environment]] = {
 def _result(
     work: Callable[..., Any], arguments: tuple[Any, ...], options: Mapping[str, Any]
 ) -> Any:
-    """Call a filter, test or function and return its result, converting an iterator to a list.
+    """Call the Jinja filter, test or function ``work``, converting an iterator result to a list.
 
-    If an argument is undefined, or the call uses an undefined value, return that value instead of
-    raising an error.
+    If the call uses an undefined value, the result is undefined too, so that a later `default()`
+    can replace it.
     """
     given = (*arguments, *options.values())
     for value in given:
@@ -304,9 +313,9 @@ def _result(
 
 
 def _propagating_undefined(work: Callable[..., Any]) -> Callable[..., Any]:
-    """Wrap a filter or test so that it propagates undefined values.
+    """Wrap a Jinja filter or test so that an undefined input gives an undefined result.
 
-    `nosuch | upper | default('x')` then gives `x`, and `nosuch is string` raises when it is used.
+    For example, `undefined_variable | upper | default('x')` then evaluates to `x`.
     """
 
     @functools.wraps(work)
@@ -317,9 +326,10 @@ def _propagating_undefined(work: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _raising_on_error(work: Callable[..., Any]) -> Callable[..., Any]:
-    """Wrap a filter or test such as `default` or `defined` so that it hides only undefined values.
+    """Wrap a filter or test such as `default` or `defined` so that it does not hide real errors.
 
-    If the value's own template failed for another reason, that error is raised.
+    If the input is a variable whose own template failed, that error is raised, unless the cause was
+    only an undefined variable.
     """
 
     @functools.wraps(work)

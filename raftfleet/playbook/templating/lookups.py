@@ -132,7 +132,7 @@ def password(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]
 
 
 def _stored_password(path: Path, settings: dict[str, Any]) -> str:
-    """Read or create a password file, locking it against other hosts' threads and other runs."""
+    """Read or create a password file, under a lock that excludes other threads and processes."""
     try:
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         with os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT, 0o600), "r+") as file:
@@ -161,7 +161,10 @@ def _new_password(settings: dict[str, Any]) -> str:
 
 
 def _letters(chars: Any) -> Iterable[str]:
-    """Yield the character sets in `chars`: names from Python's `string` module, or literals."""
+    """Yield the characters that a generated password can use, from the lookup option `chars`.
+
+    Each entry is either a name from Python's `string` module, such as `digits`, or literal text.
+    """
     if isinstance(chars, str):
         comma = [","] if ",," in chars else []
         chars = [part for part in chars.replace(",,", ",").split(",") if part] + comma
@@ -218,7 +221,7 @@ def ini(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> 
 def csvfile(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
     """Implement the `csvfile` lookup: find each key's first row, and return its column `col`.
 
-    A key without a row gives the option `default`.
+    If no row has the key, the value of the option `default` is returned instead.
     """
     values: list[Any] = []
     for term in terms:
@@ -361,7 +364,7 @@ def _candidates(terms: list[Any], options: dict[str, Any]) -> tuple[list[str], b
 
 
 def _several(value: Any, separators: str) -> list[str]:
-    """Return the names in a list or in a string with separators."""
+    """Return a list of names, splitting strings at any of the ``separators``."""
     parts = value if isinstance(value, list | tuple) else [value]
     return [name for part in parts if part for name in re.split(f"[{separators}]", str(part))]
 
@@ -426,9 +429,10 @@ def _varnames(scope: TemplateVariables, terms: list[Any], options: dict[str, Any
 
 
 def _subelements(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
-    """Pair each dict with each item of its named sublist, which is removed from the dict.
+    """Implement the `subelements` lookup: pair each dict with each item of a list inside it.
 
-    Registered results of skipped loop items are ignored.
+    That list is removed from the returned dicts. Dicts that are the registered results of skipped
+    loop items are ignored.
     """
     del scope, options
     elements, path, *flags = terms

@@ -46,11 +46,11 @@ class Scope(TemplateVariables):
         self.find = find
 
     def over(self, *layers: Mapping[str, Any]) -> Scope:
-        """Return a new scope with these layers added at a higher precedence."""
+        """Return a new scope in which the given dicts of variables override the current variables."""
         return Scope((*layers, *self._layers), find=self.find)
 
     def nothing(self) -> Scope:
-        """Return an empty scope with the same file search path."""
+        """Return a scope that has no variables but finds files in the same directories as this scope."""
         return Scope((), find=self.find)
 
     def raw(self, name: str) -> Any:
@@ -96,7 +96,11 @@ class Scope(TemplateVariables):
         return self.evaluate(value) if is_text_template(value) else value
 
     def evaluate(self, text: str, *, of_file: bool = False, condition: bool = False) -> Any:
-        """Render a template to its final value. See `TemplateVariables.evaluate`."""
+        """Render a template to its final value.
+
+        Set ``of_file`` for a template file, in which Jinja's backslash escapes apply. Set
+        ``condition`` for a conditional such as `when`, whose string literals can contain templates.
+        """
         from .render import finished  # noqa: PLC0415 - import Jinja lazily
 
         return finished(text, self, of_file=of_file, condition=condition)
@@ -131,7 +135,7 @@ def run_lookup(
 
 
 def undefined(why: UsageError) -> Any:
-    """Return an undefined value that raises this error when it is used."""
+    """Return an undefined value that raises the error ``why`` when a template uses it."""
     mark = why.mark if isinstance(why, SourceError) else None
     return _deferred(TemplatingError(why.message, mark, hint=why.hint, undefined=True))
 
@@ -143,7 +147,10 @@ def _deferred(failure: TemplatingError) -> Any:
 
 
 def _resolved(raw: Any, scope: Scope) -> Any:
-    """Template a variable's value. An error in a list or dict item is deferred until its use."""
+    """Evaluate the templates in a variable's value, including those in nested lists and dicts.
+
+    If the template of a nested item fails, the error is only raised when that item is used.
+    """
     if isinstance(raw, MarkedDict):
         return {key: _part(item, scope) for key, item in raw.items()}
     if isinstance(raw, MarkedList):

@@ -85,7 +85,7 @@ class Missing(StrictUndefined):
 
     @property
     def broken(self) -> bool:
-        """Whether this value stands for a real template error, which `default()` must not hide."""
+        """Whether this value is undefined because of a template error that `default()` must not hide."""
         return self._failure is not None and not self._failure.undefined
 
     def error(self, place: TemplateLine | None = None) -> MissingUsedError:

@@ -73,7 +73,7 @@ class TemplateVariables(Mapping[str, Any]):
 
     @abstractmethod
     def over(self, *layers: Mapping[str, Any]) -> TemplateVariables:
-        """Return these variables with more layers added at a higher precedence."""
+        """Return a new set of variables in which the given dicts override the current variables."""
 
     @abstractmethod
     def nothing(self) -> TemplateVariables:
@@ -91,6 +91,6 @@ class TemplateVariables(Mapping[str, Any]):
     def evaluate(self, text: str, *, of_file: bool = False, condition: bool = False) -> Any:
         """Render a template to its final value.
 
-        With ``of_file``, Jinja's backslash escapes apply. With ``condition``, string literals can
-        contain templates.
+        Set ``of_file`` for a template file, in which Jinja's backslash escapes apply. Set
+        ``condition`` for a conditional such as `when`, whose string literals can contain templates.
         """

@@ -31,7 +31,7 @@ class _Dumper(_SafeDumper):  # type: ignore[misc]
 
 
 def _bare(value: Any, named: Callable[[Any], Any] | None = None) -> Any:
-    """Convert a value to JSON-compatible types. ``named`` is a function to apply to dict keys."""
+    """Convert a value to JSON-compatible types, applying the function ``named`` to dict keys."""
     if isinstance(value, Mapping):
         return {(named or _bare)(key): _bare(item, named) for key, item in value.items()}
     if isinstance(value, str):

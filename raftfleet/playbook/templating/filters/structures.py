@@ -321,9 +321,10 @@ def _deep_matcher(how: str) -> Callable[[str, str], bool]:
 
 
 def _deep_keep_keys(data: Any, target: list[str], matching_parameter: str = "equality") -> Any:
-    """Return the data with only the keys that match ``target``, at any depth, and their parents.
+    """Implement `ansible.utils.keep_keys`: keep only matching keys, at any depth, and their parents.
 
-    A key whose value is a list or a dict has to equal a target, whatever ``matching_parameter`` is.
+    ``matching_parameter`` (such as `starts_with`) selects how keys are compared with the names in
+    ``target``. Keys that hold a list or a dict are always compared for equality.
     """
     matches = _deep_matcher(matching_parameter)
 
