@@ -88,7 +88,11 @@ class Tree(Record):
         """Make an inventory group the child of another. Raise `SourceError` on a cycle."""
         self.group(child)
         if child == "all" or parent in self.descendants(child):
-            raise SourceError(f"group {child!r} would contain itself through {parent!r}", mark)
+            raise SourceError(
+                f"group {child!r} would contain itself through {parent!r}",
+                mark,
+                hint="remove the cycle from the `children` of these groups",
+            )
         if child not in (children := self.group(parent).children):
             children.append(child)
 

@@ -37,7 +37,10 @@ def check_limit(inventory: HostsAndGroups, limit: str) -> None:
         raise UsageError(f"--limit: no host or group matches {', '.join(unknown)}", hint=hint)
     all_hosts = evaluate(inventory, ["all"])
     if not apply_limit(inventory, all_hosts, limit) and not evaluate(inventory, split(limit)):
-        raise UsageError(f"--limit {limit} leaves no host to run on")
+        raise UsageError(
+            f"--limit {limit} leaves no host to run on",
+            hint="check the pattern, especially its `!` and `&` parts",
+        )
 
 
 def split_limit(limit: str) -> list[str]:

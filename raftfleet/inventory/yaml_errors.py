@@ -47,7 +47,7 @@ def _line(mark: Mark) -> str:
 def _unquoted_template(mark: Mark) -> Mark | None:
     """Return the position of a value that starts with an unquoted `{{`, or None.
 
-    The search covers the line of the YAML error at ``mark`` and the text just above it.
+    The search covers the line of the YAML error at ``mark`` and the line above it.
     """
     lines = mark.lines
     for number in (mark.line, mark.line - 1):

@@ -261,7 +261,11 @@ class _Reader:
     def _check_depth(self, depth: int, mark: Mark) -> None:
         self._deepest = max(self._deepest, depth)
         if depth > _DEEPEST:
-            raise SourceError(f"the YAML is nested deeper than {_DEEPEST} levels", mark)
+            raise SourceError(
+                f"the YAML is nested deeper than {_DEEPEST} levels",
+                mark,
+                hint="check the indentation and the brackets",
+            )
 
     def _leave(self, anchor: str | None) -> None:
         self._depth -= 1
@@ -279,7 +283,11 @@ class _Reader:
         self._check_depth(self._depth + anchored.height, mark)
         self._count += anchored.size
         if self._count > _MOST:
-            raise SourceError(f"aliases expand this file to more than {_MOST} values", mark)
+            raise SourceError(
+                f"aliases expand this file to more than {_MOST} values",
+                mark,
+                hint="use fewer nested YAML aliases (*name), or split the file",
+            )
         return anchored.value
 
     @staticmethod
@@ -333,7 +341,11 @@ class _Reader:
         value = self._value(self._next())
         parts = value if isinstance(value, MarkedList) else [value]
         if not all(isinstance(part, MarkedDict) for part in parts):
-            raise SourceError("'<<' requires a mapping or a list of mappings", mark)
+            raise SourceError(
+                "'<<' requires a mapping or a list of mappings",
+                mark,
+                hint="'<<' is YAML's merge key: write `<<: *anchor`",
+            )
         return list(parts)
 
     def _scalar(self, event: Any, mark: Mark) -> Any:
@@ -356,7 +368,11 @@ class _Reader:
         except (ValueError, KeyError) as error:
             kind = tag.removeprefix(_PREFIX)
             shown = repr(value[:60])
-            raise SourceError(f"{shown} is not a value of type {kind}", mark) from error
+            raise SourceError(
+                f"{shown} is not a value of type {kind}",
+                mark,
+                hint="correct the value, or quote it and remove any YAML tag (!!type)",
+            ) from error
 
 
 def _short(mark: Mark) -> str:

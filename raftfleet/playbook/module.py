@@ -38,7 +38,10 @@ def _never() -> bool:
 
 def _no_other(name: str, arguments: Mapping[str, Any]) -> Result:
     del arguments
-    raise TaskError(f"there is no module {name!r} here")
+    raise TaskError(
+        f"there is no module {name!r} here",
+        hint="this context cannot run one module from another module",
+    )
 
 
 class Status(enum.StrEnum):

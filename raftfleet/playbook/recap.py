@@ -76,7 +76,7 @@ class Recap(Record):
 
     @property
     def exit_code(self) -> ExitCode:
-        """The process exit code for these results: 2 if a task failed, else 4 if a host was unreachable.
+        """The exit code of the run: 2 if a task failed, else 4 if a host was unreachable.
 
         Otherwise it is 0.
         """

@@ -82,7 +82,10 @@ class RetryingTransport(WrappedTransport):
     @contextmanager
     def _connected(self, timeout: float) -> Iterator[None]:
         if not self._lock.acquire(timeout=timeout):
-            raise UnreachableError(f"{self.host}: a connection attempt is still in progress")
+            raise UnreachableError(
+                f"{self.host}: a connection attempt is still in progress after {timeout:g} s",
+                hint="check that the host is reachable over SSH",
+            )
         try:
             if self.error is not None and self._clock.monotonic() < self._next_attempt:
                 raise self.error

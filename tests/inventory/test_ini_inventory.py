@@ -84,7 +84,7 @@ def test_sections_and_values(tmp_path: Path) -> None:
         ("\x7fELF\n", 1, "is not a host name", None),
         ('[web]\nn1 x="open\n', 2, "invalid host line", None),
         ("[web]\nn[3:1]\n", 2, "ends before it begins", None),
-        ("[a:children]\nb\n[b:children]\na\n", 4, "contain itself", None),
+        ("[a:children]\nb\n[b:children]\na\n", 4, "contain itself", "remove the cycle"),
     ],
 )
 def test_an_invalid_line_is_refused_with_its_place(

@@ -152,9 +152,14 @@ REFUSED = [
     ("", (1, 1), "mapping of groups", "all:"),
     ("plugin: aws_ec2\n", (1, 1), "plugins are not supported", "--list --yaml"),
     ("all:\n  hosts:\n    n[3:1]:\n", (3, 5), "ends before it begins", "n[01:10]"),
-    ("a:\n  children:\n    b:\n      children:\n        a:\n", (5, 9), "contain itself", None),
-    ("a:\n  children:\n    a:\n", (3, 5), "contain itself", None),
-    ("a:\n  children:\n    all:\n", (3, 5), "contain itself", None),
+    (
+        "a:\n  children:\n    b:\n      children:\n        a:\n",
+        (5, 9),
+        "contain itself",
+        "remove the cycle",
+    ),
+    ("a:\n  children:\n    a:\n", (3, 5), "contain itself", "remove the cycle"),
+    ("a:\n  children:\n    all:\n", (3, 5), "contain itself", "remove the cycle"),
     ("all:\n  hosts:\n    n1:\n    n1:\n", (4, 5), "appears twice", "remove one"),
 ]
 

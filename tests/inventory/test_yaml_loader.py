@@ -214,10 +214,10 @@ REFUSED = [
     ("a: 1\n---\nb: 2", (2, 1), "second document", None),
     ("é: 1\na: \x01", (2, 4), "U+0001", "remove"),
     ("a: &x [*x]", (1, 8), "a value that contains it", None),
-    ("<<: 1", (1, 1), "'<<'", None),
+    ("<<: 1", (1, 1), "'<<'", "merge key"),
     ("? [1]\n: 2", (1, 3), "key must be", None),
-    ("a: !!int x", (1, 4), "'x'", None),
-    ("a: !!bool maybe", (1, 4), "'maybe'", None),
+    ("a: !!int x", (1, 4), "'x'", "YAML tag"),
+    ("a: !!bool maybe", (1, 4), "'maybe'", "YAML tag"),
     ('sh: "x" > /tmp/y', (1, 11), "block scalar", "quotes"),
     ("- a\nb: 1", (2, 1), "'- '", "compare the indentation"),
 ]

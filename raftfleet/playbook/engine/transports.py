@@ -26,7 +26,8 @@ class NoTransport:
 
     def _refuse(self, *_args: object, **_options: object) -> NoReturn:
         raise TaskError(
-            f"the module is declared to need no connection to {self.host}, but uses one"
+            f"the module is declared to need no connection to {self.host}, but uses one",
+            hint="this is a bug in the module: it must not set `local = True`",
         )
 
     def close(self) -> None:

@@ -84,7 +84,9 @@ def _pairs(module: ArgumentSpec, words: list[Word], mark: Mark | None) -> Marked
             hint = f'put a value with spaces in quotes: {[*arguments][-1]}="..."'
             raise ArgumentsError(f"{module.name}: {word.value!r} is not KEY=VALUE", at, hint=hint)
         if key in arguments:
-            raise SourceError(f"{module.name}: {key} appears twice", at)
+            raise SourceError(
+                f"{module.name}: {key} appears twice", at, hint="give each argument only once"
+            )
         arguments[key] = word.value
         if at:
             marks[key] = at

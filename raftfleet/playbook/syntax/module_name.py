@@ -129,7 +129,11 @@ def with_module_as_key(reader: Reader) -> Reader:
         return reader
     name, value, mark = _named(reader, word)
     if name in reader:
-        raise SourceError(f"{word} and {name} are both given", reader.key_at(word))
+        raise SourceError(
+            f"{word} and {name} are both given",
+            reader.key_at(word),
+            hint="a task names its module only once: remove one of the two keys",
+        )
     data = reader.data
     items = {name if key == word else key: item for key, item in data.items()} | {name: value}
     if word == "local_action":

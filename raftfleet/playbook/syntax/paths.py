@@ -70,7 +70,11 @@ class Location(Record, frozen=True):
     def inside(self, file: Path, mark: Mark | None) -> Location:
         """Return the `Location` for resolving paths in an imported file. Reject import cycles."""
         if len(self.opened) > _DEEPEST:
-            raise SourceError(f"imports are nested deeper than {_DEEPEST} files", mark)
+            raise SourceError(
+                f"imports are nested deeper than {_DEEPEST} files",
+                mark,
+                hint="check for task files that import each other",
+            )
         if file in self.opened:
             raise SourceError(
                 f"{file.name} imports itself",

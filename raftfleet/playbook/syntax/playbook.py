@@ -145,9 +145,15 @@ def _imported(
         raise SourceError(message, mark, hint=_COPY, unsupported=True)
     file = find_file([path.parent / name], name, mark).absolute()
     if len(opened) > _DEEPEST:
-        raise SourceError(f"playbook imports are nested deeper than {_DEEPEST} files", mark)
+        raise SourceError(
+            f"playbook imports are nested deeper than {_DEEPEST} files",
+            mark,
+            hint="check for playbooks that import each other",
+        )
     if file in opened:
-        raise SourceError(f"{name} imports itself", mark)
+        raise SourceError(
+            f"{name} imports itself", mark, hint="remove the import_playbook that causes the cycle"
+        )
     settings = read_settings(entry)
     plays = _plays(file, loader, reader, (*opened, file))
     return [

@@ -42,7 +42,9 @@ def unknown_keyword(word: str, known: Iterable[str], what: str, mark: Mark | Non
 
 def non_string_key(key: object, mark: Mark | None) -> SourceError:
     """Return the error for a key that YAML does not parse as a string, such as `no` or `~`."""
-    return SourceError(f"a keyword must be a string, but YAML parses this key as {key}", mark)
+    return SourceError(
+        f"a keyword must be a string, but YAML parses this key as {key}", mark, hint="quote the key"
+    )
 
 
 class Reader:

@@ -136,7 +136,9 @@ class RoleReader:
         key = "role" if "role" in reader else "name"
         name = reader.text(key)
         if not name:
-            raise SourceError("a role entry needs role: NAME", reader.mark)
+            raise SourceError(
+                "a role entry needs role: NAME", reader.mark, hint="for example `- role: common`"
+            )
         check_keywords(reader.data)
         parameters = {}
         for word, value in reader.data.items():
@@ -192,7 +194,11 @@ class RoleReader:
                 hint="remove the role from its own dependencies and imports",
             )
         if len(location.opened) > _DEEPEST:
-            raise SourceError(f"roles are nested deeper than {_DEEPEST} levels", mark)
+            raise SourceError(
+                f"roles are nested deeper than {_DEEPEST} levels",
+                mark,
+                hint="check for roles that include each other",
+            )
         key = (name, path, files)
         if key not in self._known:
             self._known[key] = self._read(name, path, files, location, mark)

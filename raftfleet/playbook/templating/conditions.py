@@ -43,6 +43,7 @@ def expression(text: str, scope: Scope) -> Any:
         raise TemplatingError(
             f"{text!r} does not come from a playbook or variables file, so it is not evaluated",
             None,
+            hint="write the expression in the playbook: text from a host is never run as code",
         )
     return scope.evaluate(MarkedStr("{{ " + text + " }}", text.mark), condition=True)
 

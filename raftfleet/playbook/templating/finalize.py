@@ -49,7 +49,9 @@ def finalize(value: Any) -> Any:
         return value
     if isinstance(value, Undefined):
         if not isinstance(value, Missing):
-            raise UndefinedError("the inline `if` is false and has no else")
+            raise UndefinedError(
+                "the inline `if` is false and has no else branch to supply a value"
+            )
         value.raise_error()
     value = listed(value)
     if isinstance(value, _CALLABLE):

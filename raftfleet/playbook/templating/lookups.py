@@ -80,7 +80,11 @@ def _numbers(settings: dict[str, Any]) -> list[str]:
             f"sequence has no option {unknown[0]!r}; known: {', '.join(_KEYS)}", None
         )
     if ("count" in settings) == ("end" in settings):
-        raise TemplatingError("sequence needs either count or end", None)
+        raise TemplatingError(
+            "sequence needs either count or end",
+            None,
+            hint="give exactly one of them, for example `start=1 end=5`",
+        )
     start, stride = _whole(settings.get("start", 1)), _whole(settings.get("stride", 1))
     count = _whole(settings["count"]) if "count" in settings else None
     end = _whole(settings["end"]) if count is None else start + count * stride - 1
@@ -418,7 +422,9 @@ def _dict(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -
     pairs: list[Any] = []
     for term in terms:
         if not isinstance(term, Mapping):
-            raise TemplatingError(f"dict needs a mapping, not {type(term).__name__}", None)
+            raise TemplatingError(
+                f"the lookup dict needs a mapping, not {type(term).__name__}", None
+            )
         pairs += [{"key": key, "value": value} for key, value in term.items()]
     return pairs
 

@@ -67,7 +67,7 @@ class ParsedAddress(Record, frozen=True):
     def usable(self) -> tuple[int, int]:
         """The first and last usable host addresses, as integers."""
         if self.alone:
-            raise ValueError(f"{self.ip} is not a network: it has no prefix")
+            raise ValueError(f"{self.ip} is not a network: it has no prefix length, such as /24")
         inner = int(self.size > 2)
         return int(self.network[0]) + inner, int(self.network[-1]) - inner
 

@@ -81,7 +81,9 @@ def _items2dict(items: Any, key_name: str = "key", value_name: str = "value") ->
 def _rekey_on_member(items: Any, key: str, duplicates: str = "error") -> dict[Any, Any]:
     """Index a list of dicts, or the values of a dict, by each item's value for ``key``."""
     if duplicates not in ("error", "overwrite"):
-        raise ValueError(f"duplicates must be one of error, overwrite, not {duplicates!r}")
+        raise ValueError(
+            f"rekey_on_member: duplicates must be one of error, overwrite, not {duplicates!r}"
+        )
     if not isinstance(items, Mapping | list | tuple):
         raise TypeError(
             f"rekey_on_member needs a list or a mapping, not a value of type {type(items).__name__}"

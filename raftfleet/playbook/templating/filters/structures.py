@@ -128,7 +128,10 @@ def _groupby_as_dict(items: Any, attribute: str) -> dict[Any, Any]:
     by_attribute: dict[Any, Any] = {}
     for item in _list(items, "groupby_as_dict"):
         if item[attribute] in by_attribute:
-            raise ValueError(f"groupby_as_dict: several items have {item[attribute]!r}")
+            raise ValueError(
+                f"groupby_as_dict: several items have {item[attribute]!r} "
+                f"as their {attribute!r}, which must be unique"
+            )
         by_attribute[item[attribute]] = item
     return by_attribute
 
@@ -202,7 +205,9 @@ def _random_mac(prefix: Any, seed: Any = None) -> str:
     if len(prefix_bytes) > 5 or not all(
         re.fullmatch(r"[0-9a-f]{2}", byte) for byte in prefix_bytes
     ):
-        raise ValueError(f"random_mac needs the first one to five bytes, not {prefix!r}")
+        raise ValueError(
+            f"random_mac needs the first one to five bytes of a MAC address, not {prefix!r}"
+        )
     rng = random.SystemRandom() if seed is None else random.Random(seed)  # noqa: S311 - not a secret
     digits = f"{rng.randint(0x1000000000, 0xFFFFFFFFFF):x}"
     return ":".join([*prefix_bytes, *(digits[at : at + 2] for at in range(0, 10, 2))][:6])

@@ -44,7 +44,9 @@ def _regex_replace(
     expression = re.compile(pattern, flags(ignorecase=ignorecase, multiline=multiline))
     replaced, times = expression.subn(replacement, str(value), count)
     if mandatory_count and times != mandatory_count:
-        raise ValueError(f"{pattern!r} matched {times} times, not {mandatory_count}")
+        raise ValueError(
+            f"{pattern!r} matched {times} times, not {mandatory_count} as mandatory_count requires"
+        )
     return replaced
 
 
@@ -105,7 +107,7 @@ _COMMENTS: dict[str, dict[str, Any]] = {
 def _comment(value: Any, style: str = "plain", **options: Any) -> str:
     """Format text as a comment block in the given style."""
     if style not in _COMMENTS:
-        raise ValueError(f"there is no style {style!r}; known: {', '.join(_COMMENTS)}")
+        raise ValueError(f"comment: there is no style {style!r}; known: {', '.join(_COMMENTS)}")
     layout = {"newline": "\n", **_COMMENTS[style], **options}
     newline, mark = layout["newline"], layout["decoration"]
     border = mark.rstrip()
