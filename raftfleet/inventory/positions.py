@@ -90,7 +90,7 @@ class _Walk(Record):
         return self.index
 
     def _step(self, at: int) -> int | None:
-        """Move the cursor past one character, escape sequence or run of line breaks in the YAML file.
+        """Advance in the YAML file by one character, escape sequence or run of line breaks.
 
         ``at`` is the corresponding index in the parsed string. Return by how many characters that
         index advances, or None if the file does not match the parsed string there.

@@ -94,7 +94,7 @@ class InventoryPrinter(Record, frozen=True):
         return self._body(group, hosts, children)
 
     def _direct(self, group: Group) -> Iterator[str]:
-        """Yield the hosts listed directly in an inventory group, or nothing if the group is `all`."""
+        """Yield the direct hosts of an inventory group, or nothing if the group is `all`."""
         if group.name != "all":
             yield from (name for name in group.direct if name in self.hosts)
 

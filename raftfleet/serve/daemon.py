@@ -240,7 +240,7 @@ class Daemon:
     # --- due drills --------------------------------------------------------------------------
 
     def _queue_due(self, wall: float) -> None:
-        """Queue the schedules that are due at Unix time ``wall``. Skip any that are over 60 s late."""
+        """Queue the schedules that are due at Unix time ``wall``, unless over 60 s late."""
         for due in self.timetable.take(wall):
             if due.missed:
                 self._skip(due.name, "late", f"it was due {due.late:.0f} s ago")

@@ -94,7 +94,7 @@ class Due(Record, frozen=True):
 
     @property
     def missed(self) -> bool:
-        """Whether the schedule is more than 60 seconds (`LATE`) overdue, in which case it is skipped."""
+        """Whether the run is skipped because it is more than 60 seconds (`LATE`) overdue."""
         return self.late > LATE
 
 

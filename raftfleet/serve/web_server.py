@@ -280,7 +280,7 @@ class _Connection(HTTPConnection):
         self.dropped = False
 
     def communicate(self) -> bool:
-        """Serve one HTTP request. If none arrives, count the connection as failed in the metrics."""
+        """Serve one HTTP request. If none arrives, count the connection as unanswered."""
         with suppress(OSError):
             if isinstance(self.socket, ssl.SSLSocket):
                 self.socket.do_handshake()

@@ -42,7 +42,7 @@ class Inherited(Record, frozen=True):
     in_handler: bool = False
 
     def enter(self, settings: Settings) -> Inherited:
-        """Return these inherited keywords and variables, extended by those of a nested block or task."""
+        """Return a copy that adds the keywords and variables of a nested block or task."""
         layers = (settings.variables, *self.layers) if settings.variables else self.layers
         return replace(self, settings=self.settings.with_inner(_bare(settings)), layers=layers)
 
@@ -66,7 +66,7 @@ class Inherited(Record, frozen=True):
         return inherited.enter(apply) if apply else inherited
 
     def in_block(self, *, rescue: bool, always: bool) -> Inherited:
-        """Return a copy for a block's tasks that notes whether `rescue` or `always` follows them."""
+        """Return a copy that notes whether the enclosing block has a `rescue` or `always`."""
         return replace(
             self, has_rescue=self.has_rescue or rescue, always_follows=self.always_follows or always
         )

@@ -74,7 +74,7 @@ class ModuleCall(Record, frozen=True):
         return call.run_on(acting)
 
     def _complete(self) -> ModuleCall:
-        """Return a copy of this call with the module name templated and `module_defaults` applied."""
+        """Return this call with its module name templated and `module_defaults` applied."""
         task, defaults = self.job.task, self.job.inherited.settings.module_defaults
         if not defaults and not isinstance(task.module, TemplatedAction):
             return self
@@ -263,7 +263,7 @@ class ModuleCall(Record, frozen=True):
     def _run_module(
         self, module: Module, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Outcome:
-        """Run the module, and turn an error that it reports into a failed result that can be retried."""
+        """Run the module, and turn an error that it reports into a failed result."""
         shared_call = self.job.shared_call
         try:
             # hasattr is used because isinstance() with a protocol is slow.

@@ -57,7 +57,7 @@ class Outcome(Record):
 
     @property
     def status(self) -> Status:
-        """The task's status, such as ok or changed. `unreachable` takes precedence over `failed`."""
+        """The status of the task. `unreachable` takes precedence over `failed`."""
         if self.values.get("unreachable"):
             return Status.UNREACHABLE
         if self._failed:

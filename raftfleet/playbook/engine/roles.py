@@ -17,7 +17,7 @@ __all__ = ["UsedRole", "dependencies_of", "imported_by", "roles_of", "used_roles
 
 
 class UsedRole(NamedTuple):
-    """One use of a role in a play, with the keywords and variables that the role's tasks inherit."""
+    """One use of a role in a play, with the keywords and variables that its tasks inherit."""
 
     use: RoleUse
     inherited: Inherited

@@ -61,7 +61,7 @@ class SharedCall:
     def run(
         self, module: RunsForAllHosts, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Submit one host's module call, wait until it has run with the others, and return its result."""
+        """Add the module call of one host to the combined call, and wait for its result."""
         call = _Call(module, arguments, context)
         with self._changed:
             self._waiting.append(call)

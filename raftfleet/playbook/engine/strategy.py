@@ -196,6 +196,6 @@ class LinearStrategy:
         return failed
 
     def _eligible(self, among: Sequence[Host], failed: set[str]) -> list[Host]:
-        """Return the hosts that can run handlers, including failed hosts only with `force_handlers`."""
+        """Return the hosts that can run handlers. Failed hosts can only with `force_handlers`."""
         out = failed if self.state.force_handlers else failed | self.state.failed
         return [host for host in self.state.remaining(among) if host.name not in out]

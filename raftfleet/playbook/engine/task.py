@@ -177,7 +177,7 @@ class TaskRun:
         )
 
     def _store_result(self, result: HostResult) -> None:
-        """Store a host's new facts and `register` result. With `run_once`, store them on all hosts."""
+        """Store new facts and the `register` result on the host, or on all with `run_once`."""
         fact_cache = self._run.services.variables.fact_cache
         outcome = result.outcome
         hosts = result_hosts(self._run, self._state, result.host, once=self._once)

@@ -51,7 +51,7 @@ class HostTask:
         self._clock = job.services.clock
 
     def run(self) -> HostResult:
-        """Run the task and return its result. Any error except an interruption gives a failed result."""
+        """Run the task. Any error except an interruption is returned as a failed result."""
         began = self._clock.monotonic()
         scope = self._job.scope(self._host)
         loop = self._job.task.loop
@@ -64,7 +64,7 @@ class HostTask:
         return HostResult(self._host, outcome, self._clock.monotonic() - began)
 
     def _run_and_finish(self, work: Callable[[], Outcome], scope: Scope) -> Outcome:
-        """Call ``work``, and apply task keywords such as `ignore_errors` and `notify` to its result.
+        """Call ``work``, and apply keywords such as `ignore_errors` and `notify` to its result.
 
         An error in ``work`` becomes a failed result.
         """

@@ -250,7 +250,7 @@ class Variables:
         return Scope((Lazy(magic_of_host(host, self)), *self._combined(layers)))
 
     def _combined(self, layers: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
-        """Merge dicts of variables into one if `hash_behaviour` is `merge`, else leave them separate."""
+        """Merge dicts of variables into one, but only if `hash_behaviour` is `merge`."""
         return (_Merged(layers),) if self.options.merge else layers
 
     def include(self, host: str, variables: Mapping[str, Any]) -> None:

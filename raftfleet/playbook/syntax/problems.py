@@ -49,7 +49,7 @@ class ErrorCollector:
         self._errors.append(error)
 
     def raise_all(self) -> None:
-        """Raise the collected errors in file order, unless all are in tasks that might never run."""
+        """Raise the collected errors, unless all are in tasks that might never run."""
         self._raised = True
         if not self._fatal:
             return

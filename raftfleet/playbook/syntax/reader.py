@@ -96,7 +96,7 @@ class Reader:
         return Reader(MarkedDict(given, data.mark, keys, values), self.what, self.mark)
 
     def only(self, known: Iterable[str], *, also: Iterable[str] = ()) -> None:
-        """Raise `SourceError` if the mapping has a key that is in neither ``known`` nor ``also``."""
+        """Raise `SourceError` for any key that is in neither ``known`` nor ``also``."""
         known = set(known)
         for key in self.data:
             if not isinstance(key, str):

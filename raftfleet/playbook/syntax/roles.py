@@ -129,7 +129,7 @@ class RoleReader:
         self._known: dict[tuple[str, Path, RoleFiles], Role] = {}
 
     def entry(self, item: Any, location: Location, mark: Mark | None) -> RoleUse:
-        """Parse an entry of `roles:` or `dependencies:`. Unknown keys become the role's parameters."""
+        """Parse an entry of `roles:` or `dependencies:`. Unknown keys are role parameters."""
         if isinstance(item, str):
             item = MarkedDict({"role": item}, find_mark(item, mark))
         reader = Reader(item, "a role", mark)

@@ -94,7 +94,7 @@ class _EmbeddedTemplates(NodeTransformer):
         self._depth = int(everywhere)
 
     def visit_Call(self, node: nodes.Call) -> nodes.Node:  # noqa: N802 - Jinja's name
-        """Visit a function call. If it is a lookup, evaluate `{{ }}` inside its string arguments."""
+        """Visit a function call, and enable `{{ }}` in its string arguments if it is a lookup."""
         inside = isinstance(node.node, nodes.Name) and node.node.name in _LOOKUPS
         self._depth += inside
         self.generic_visit(node)

@@ -39,7 +39,7 @@ class TemplatingError(SourceError):
         return "\n".join([super().__str__(), *map(_link, self.chain)])
 
     def through(self, name: str, mark: Mark | None) -> Self:
-        """Return a copy of this error, noting that it occurred while evaluating the variable ``name``."""
+        """Return a copy of this error that names the variable which was being evaluated."""
         return type(self)(
             self.message,
             self.mark or mark,

@@ -46,11 +46,11 @@ class Scope(TemplateVariables):
         self.find = find
 
     def over(self, *layers: Mapping[str, Any]) -> Scope:
-        """Return a new scope in which the given dicts of variables override the current variables."""
+        """Return a new scope in which the given dicts override the current variables."""
         return Scope((*layers, *self._layers), find=self.find)
 
     def nothing(self) -> Scope:
-        """Return a scope that has no variables but finds files in the same directories as this scope."""
+        """Return a scope without variables that searches the same directories for files."""
         return Scope((), find=self.find)
 
     def raw(self, name: str) -> Any:

@@ -85,7 +85,7 @@ class Missing(StrictUndefined):
 
     @property
     def broken(self) -> bool:
-        """Whether this value is undefined because of a template error that `default()` must not hide."""
+        """Whether the value results from a template error that `default()` must not hide."""
         return self._failure is not None and not self._failure.undefined
 
     def error(self, place: TemplateLine | None = None) -> MissingUsedError:

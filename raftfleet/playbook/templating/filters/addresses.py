@@ -76,7 +76,7 @@ class ParsedAddress(Record, frozen=True):
         return shown(type(self.ip)(number))
 
     def near(self, steps: int) -> str | None:
-        """Return the address ``steps`` after this one, or None if it is outside the usable host range."""
+        """Return this address plus ``steps``, or None if that is not a usable host address."""
         first, last = self.usable
         number = int(self.ip) + steps
         return self.at(number) if self.size > 1 and first <= number <= last else None

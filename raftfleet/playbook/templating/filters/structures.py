@@ -326,7 +326,7 @@ def _deep_matcher(how: str) -> Callable[[str, str], bool]:
 
 
 def _deep_keep_keys(data: Any, target: list[str], matching_parameter: str = "equality") -> Any:
-    """Implement `ansible.utils.keep_keys`: keep only matching keys, at any depth, and their parents.
+    """Implement `keep_keys`: keep only matching keys, at any depth, and their parents.
 
     ``matching_parameter`` (such as `starts_with`) selects how keys are compared with the names in
     ``target``. Keys that hold a list or a dict are always compared for equality.
