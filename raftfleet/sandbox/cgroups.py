@@ -79,7 +79,7 @@ def remove(name: str) -> list[str]:
 
 
 def _removed(cgroup: Path) -> bool:
-    """Remove a cgroup and its descendants. Return False if any still contains a process."""
+    """Try to remove a cgroup and its descendants. Return False if any still contains a process."""
     for directory, _, _ in os.walk(cgroup, topdown=False):
         with suppress(FileNotFoundError):
             try:

@@ -62,7 +62,7 @@ def up(
 
 
 def _up_rootless(name: str, hosts: int, disk_mb: int, progress: Callable[[str], None]) -> Sandbox:
-    """Create a rootless sandbox: first its user namespace, then the hosts inside it."""
+    """Create a sandbox for an unprivileged user: first a user namespace, then the hosts in it."""
     require_user_namespaces()
     with rootless.user_lock() as lock:
         old = state.read(name)
@@ -139,7 +139,10 @@ def _reserve(name: str, hosts: int, disk_mb: int, init: Init) -> tuple[Sandbox, 
 
 
 def _create_resources(sandbox: Sandbox, lock: int, progress: Callable[[str], None]) -> Sandbox:
-    """Create the sandbox's resources, in an order that ``down`` can undo from any point."""
+    """Create a sandbox's files, SSH keys, network and hosts, and return the running sandbox.
+
+    The steps are ordered so that ``down`` can clean up after an interruption at any point.
+    """
     progress("files")
     hide(sandbox.directory / "hidden", sandbox.init)
     for host in sandbox.hosts:

@@ -1,12 +1,12 @@
-"""Prepare the files of a sandbox host, and hide the machine's own files from it.
+"""Prepare the file system of a sandbox host, and hide the controller's own files from it.
 
-When root creates a host, its file system is an overlay of two layers on the machine's root file
-system. The ``hidden`` layer hides everything outside the operating system, such as home
-directories, data and the raftfleet checkout. A controller path that is used on a host by mistake
-therefore fails, as it would on a real host. The ``seed`` layer adds the host's own files.
+When root creates a host, two overlayfs layers are put on top of the controller's root file system.
+The ``hidden`` layer hides everything outside the operating system, such as home directories, data
+and the raftfleet checkout. A controller path that is used on a host by mistake therefore fails, as
+it would on a real host. The ``seed`` layer adds the host's own files, such as /etc/passwd.
 
-A rootless host has no overlay. It gets the same seed on top of copies and bind mounts (see
-copies.sh).
+A host that an unprivileged user creates has no overlay. copies.sh builds its file system from
+copies and bind mounts, and then adds the same files.
 """
 
 from __future__ import annotations
@@ -76,12 +76,12 @@ Subsystem sftp internal-sftp
 
 
 def host_directory(sandbox: Sandbox, host: SandboxHost) -> Path:
-    """Return the directory outside a sandbox host that holds its initial files and its log."""
+    """Return the controller's directory for one sandbox host's initial files and boot log."""
     return sandbox.directory / host.name
 
 
 def hide(directory: Path, init: Init) -> None:
-    """Create the overlayfs layer of whiteouts that hides the machine's own files from hosts."""
+    """Create the overlayfs layer that hides the controller's non-system files from the hosts."""
     if owner.INSIDE:
         return  # rootless hosts have no overlay and see only copied files
     directory.mkdir()
@@ -95,9 +95,10 @@ def hide(directory: Path, init: Init) -> None:
 
 
 def write_seed(sandbox: Sandbox, host: SandboxHost) -> None:
-    """Write the initial files of a sandbox host (the "seed"), except for its SSH keys.
+    """Write the files that are specific to one sandbox host, such as its /etc/passwd.
 
-    They are laid over the machine's operating system files to form the host's root file system.
+    They are laid over the controller's operating system files to form the host's root file system.
+    SSH keys are written separately.
     """
     directory = host_directory(sandbox, host)
     (directory / "disk").mkdir(parents=True)

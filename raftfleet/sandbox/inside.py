@@ -1,7 +1,7 @@
-"""The entry point that creates a rootless sandbox's hosts, as root of its user namespace.
+"""The child process that creates the hosts of an unprivileged user's sandbox.
 
-Only the ``rootless`` module runs it. An error is printed to stdout as JSON with the keys
-``message`` and ``hint``.
+`rootless.make_inside` starts it as root of the sandbox's user namespace. An error is printed to
+stdout as JSON with the keys ``message`` and ``hint``.
 """
 
 from __future__ import annotations

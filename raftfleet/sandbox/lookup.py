@@ -52,11 +52,11 @@ def load(name: str = "raftfleet") -> Sandbox:
 
 
 def join(variables: Iterable[Mapping[str, object]]) -> None:
-    """Enter the namespaces of the rootless sandbox that the given host variables refer to.
+    """Make the hosts of an unprivileged user's sandbox reachable, by entering its namespaces.
 
-    Hosts of a rootless sandbox have its name in ``raftfleet_sandbox``. If no host has that
-    variable, this does nothing. Call it before starting any thread or contacting any host. Raises
-    SandboxError if the hosts are not all in the same sandbox.
+    ``variables`` holds the inventory variables of the hosts, in which ``raftfleet_sandbox`` names
+    the sandbox. If no host has that variable, this does nothing. Call it before starting any thread
+    or contacting any host. Raises SandboxError if only some of the hosts are in that sandbox.
     """
     wanted = {str(v[SANDBOX_VARIABLE]) if SANDBOX_VARIABLE in v else None for v in variables}
     names = sorted(filter(None, wanted))

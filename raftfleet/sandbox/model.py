@@ -80,14 +80,17 @@ class SandboxHost(msgspec.Struct, frozen=True):
 
     @property
     def init_pid(self) -> int:
-        """The machine's PID for the host's init process. Raises SandboxError if never started."""
+        """The PID of the host's init process, as seen from outside the sandbox host.
+
+        Raises SandboxError if the host was never started.
+        """
         if self.init is None:
             raise SandboxError(f"host {self.name} was never started")
         return self.init.pid
 
     @property
     def root(self) -> Path:
-        """The path through which the machine can access the running host's root file system."""
+        """The path under /proc at which the running host's files are accessible from outside."""
         return Path(f"/proc/{self.init_pid}/root")
 
 
@@ -123,7 +126,7 @@ class Sandbox(msgspec.Struct, frozen=True):
 
     @property
     def gateway(self) -> str:
-        """The machine's IPv4 address on the sandbox's bridge."""
+        """The controller's IPv4 address on the sandbox's network bridge."""
         return str(ipaddress.ip_network(self.subnet)[1])
 
     @property
@@ -143,7 +146,10 @@ class Sandbox(msgspec.Struct, frozen=True):
 
     @property
     def can_lose_power(self) -> bool:
-        """Whether hosts can simulate a power loss, which needs root and loop-mounted disks."""
+        """Whether drills can simulate a power loss on these hosts.
+
+        This requires a sandbox that root created, with the hosts' disks on loop devices.
+        """
         return not self.rootless and all((host.root / "opt").is_mount() for host in self.hosts)
 
     def host(self, name: str) -> SandboxHost:
@@ -180,11 +186,11 @@ class Sandbox(msgspec.Struct, frozen=True):
         return "\n".join(lines) + "\n"
 
     def ssh_argv(self, host: str, command: Sequence[str] = ()) -> list[str]:
-        """Return an ssh(1) command line for a host that verifies its key and ignores ~/.ssh.
+        """Return an ssh(1) command line that runs ``command`` on a sandbox host.
 
-        A ``command`` of one element is interpreted by the host's shell. Several elements are
-        quoted, and arrive unchanged as a program and its arguments. An empty command opens a login
-        shell.
+        It verifies the host key and ignores ~/.ssh. A ``command`` of one element is interpreted by
+        the host's shell. Several elements arrive unchanged as a binary and its arguments. An empty
+        command opens a login shell.
         """
         options = {
             "IdentityFile": self.key_file,
@@ -209,7 +215,7 @@ class Sandbox(msgspec.Struct, frozen=True):
 def link_prefix(name: str) -> str:
     """Return the name of a sandbox's bridge, which is also the prefix of its other interfaces.
 
-    It is a hash, because an interface name is limited to 15 characters.
+    It contains a hash of the sandbox's name, because an interface name is limited to 15 characters.
     """
     return f"rf-{_digest(name):064x}"[:11]
 

@@ -67,11 +67,11 @@ def free_subnet(name: str, taken: Collection[str], *, lock_fd: int) -> str:
 
 
 def make_bridge(sandbox: Sandbox, *, lock_fd: int) -> None:
-    """Create the sandbox's bridge and assign the machine's address to it.
+    """Create the sandbox's network bridge, and give the controller an address on it.
 
-    An unreachable route is added first, so that packets for the hosts never take the default route
-    while the bridge is missing. The bridge's MAC address is fixed. Otherwise it would change as
-    ports are added and leave stale ARP entries on the hosts.
+    A route of type ``unreachable`` is added for the subnet first, so that packets for the hosts
+    never take the default route while the bridge is missing. The bridge's MAC address is fixed.
+    Otherwise it would change as hosts are attached and leave stale ARP entries on them.
     """
     bridge = sandbox.bridge
     subnets = [sandbox.subnet, *filter(None, [sandbox.subnet6])]
@@ -114,7 +114,7 @@ def links(name: str) -> list[str]:
 
 
 def remove_links(name: str, *, lock_fd: int) -> None:
-    """Remove a sandbox's interfaces, tolerating that the kernel removes some concurrently."""
+    """Remove a sandbox's network interfaces, ignoring any that disappear in the meantime."""
 
     def check() -> str | None:
         left = links(name)
@@ -127,7 +127,10 @@ def remove_links(name: str, *, lock_fd: int) -> None:
 
 
 def remove_routes(name: str, *, lock_fd: int) -> list[str]:
-    """Remove a sandbox's unreachable routes and return their destinations."""
+    """Remove a sandbox's routes of type ``unreachable``, and return the subnets that they covered.
+
+    These routes keep packets for the hosts off the default route while the bridge is missing.
+    """
     mark = _mark(name)
     routes: list[_Route] = []
     for family in ("-4", "-6"):

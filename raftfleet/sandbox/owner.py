@@ -45,10 +45,10 @@ HOME = _home()
 
 
 def prepare(home: Path) -> Path:
-    """Create an unprivileged user's directory for sandbox state, and return its parent.
+    """Create ``home``, the directory for an unprivileged user's sandbox state. Return its parent.
 
-    Raises SandboxError if the runtime directory is not private, because another user with write
-    access could replace the sandbox.
+    The parent is the user's runtime directory. Raises SandboxError if other users can access it,
+    because they could then replace a sandbox.
     """
     runtime = home.parents[1]
     try:

@@ -37,7 +37,10 @@ _TIMEOUT = 10.0
 
 
 class Process(msgspec.Struct, frozen=True):
-    """A PID and its start time in clock ticks since boot (field 22 of /proc/PID/stat)."""
+    """A process identity that is safe against PID reuse: the PID and the process's start time.
+
+    The start time is in clock ticks since boot (field 22 of /proc/PID/stat).
+    """
 
     pid: int
     start: int

@@ -23,7 +23,7 @@ _TIMEOUT = 30.0
 
 
 class Removed(msgspec.Struct, frozen=True):
-    """The names of the resources that ``down`` removed. It is false if nothing was removed."""
+    """The names of the resources that ``down`` removed. An instance is falsy if there were none."""
 
     hosts: tuple[str, ...] = ()
     mounts: tuple[str, ...] = ()
@@ -49,8 +49,9 @@ class Removed(msgspec.Struct, frozen=True):
 def down(name: str = "raftfleet", *, progress: Callable[[str], None] = lambda _: None) -> Removed:
     """Remove a sandbox, if it exists, and return the resources that were removed.
 
-    This also cleans up after an interrupted ``up`` or ``down``, and after the state directory was
-    deleted by hand. If an ``up`` is still running, it waits 30 s and then raises SandboxError.
+    This also works after an interrupted ``up`` or ``down``, or if the state directory was deleted
+    by hand. If another process is still creating the sandbox, this waits up to 30 s for it to
+    finish and otherwise raises SandboxError.
     """
     check_name(name)
     if owner.ROOTLESS:

@@ -1,15 +1,13 @@
-"""Create, find and join the user namespace of a rootless sandbox.
+"""Create, find and join the namespaces of a rootless sandbox, which needs no root privileges.
 
-Each rootless sandbox has a user namespace that maps the user's subordinate IDs, with its own
-network, mount and PID namespaces. The user is root inside, so ``up`` creates hosts there in the
-same way as root does on the machine. PID 1 of these namespaces is called the keeper. When it exits,
-the kernel removes everything inside. It is found by a tag in its environment, and is not recorded
-in the state file.
+Each rootless sandbox has its own user, network, mount and PID namespaces. The user is root inside
+them, so the hosts are created there in the same way as in a sandbox that root owns. PID 1 of these
+namespaces is called the keeper. When it exits, the kernel removes everything inside. The keeper is
+identified by an environment variable, and is not recorded in the state file.
 
-The hosts' addresses are unreachable from outside. A command that uses the hosts therefore joins the
-sandbox: it enters the user and network namespaces, but keeps the machine's mount and PID
-namespaces. It then reaches the hosts directly over the bridge, so its measurements match those of a
-sandbox that root created. A proxy would have added latency to every timed poll.
+The hosts' addresses are unreachable from outside. A raftfleet command that uses the hosts therefore
+enters the sandbox's user and network namespaces, and keeps its original mount and PID namespaces. A
+proxy is not used, because its latency would distort the measured failover times.
 """
 
 from __future__ import annotations

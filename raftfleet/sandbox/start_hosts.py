@@ -101,14 +101,17 @@ class StartingHost:
             os.write(self._input, b"go\n")
 
     def close(self) -> None:
-        """Close the pipes to the host's init process, which exits if `go` has not been called."""
+        """Close the pipes to the host's init process. If it has not booted yet, the host exits."""
         for descriptor in (self._output, self._input):
             os.close(descriptor)
 
 
 @contextmanager
 def starting_hosts(sandbox: Sandbox) -> Iterator[list[StartingHost]]:
-    """Create all hosts' namespaces and yield the hosts. Each boots when its `go` is called."""
+    """Create the namespaces of all sandbox hosts, and yield the hosts without booting them.
+
+    The caller boots each host with `StartingHost.go`.
+    """
     tree = "copies.sh" if owner.INSIDE else "overlay.sh"
     scripts = {"build.sh": "build.sh", "tree.sh": tree}
     if sandbox.init is Init.SYSTEMD:

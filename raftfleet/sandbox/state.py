@@ -1,14 +1,15 @@
-"""Store sandbox state on disk, with one locked directory per sandbox and a registry lock.
+"""Store each sandbox's state in a directory of its own, and lock it against concurrent changes.
 
 These rules let ``down`` find every resource after a SIGKILL at any point:
 
 * A sandbox's directory is renamed into place with its state file already inside.
 * Every resource is recorded before it is created.
-* A process that creates or removes a sandbox locks its directory. The kernel releases the lock
-  when that process and all of its children have exited.
+* A process that creates or removes a sandbox locks its directory until it and its children exit.
 * The directory is renamed away atomically after everything else has been removed.
-* Names and subnets are allocated and freed under the registry lock. The lock order is directory,
-  then registry. A new directory is the exception, because it is locked before it becomes visible.
+
+Names and subnets are allocated and freed under one lock for all sandboxes, the registry lock. To
+avoid deadlocks, a directory is locked before the registry. A new directory is exempt, because no
+other process can see it yet.
 """
 
 from __future__ import annotations
@@ -124,15 +125,15 @@ def registry_lock(*, seconds: float = 20.0) -> Iterator[int]:
 
 
 def subnets() -> set[str]:
-    """Return the subnets of all sandboxes. The caller must hold the registry lock."""
+    """Return the subnets of all sandboxes. The caller must hold `registry_lock`."""
     records = (read(name) for name in registered())
     return {record.subnet for record in records if record}
 
 
 def publish(sandbox: Sandbox) -> int:
-    """Create a sandbox's directory and state file, and return the directory's lock.
+    """Create a sandbox's directory and state file. Return a descriptor that locks the directory.
 
-    The caller must hold the registry lock.
+    The caller must hold `registry_lock`.
     """
     draft = HOME / f"{_NEW}{sandbox.name}"
     draft.mkdir(mode=0o700)
@@ -148,12 +149,15 @@ def publish(sandbox: Sandbox) -> int:
 
 
 def directories(name: str) -> list[Path]:
-    """Return all paths that a sandbox's directory can have, including the temporary ones."""
+    """Return the permanent path and the temporary paths of a sandbox's state directory."""
     return [HOME / f"{stage}{name}" for stage in ("", _NEW, _GONE)]
 
 
 def erase(name: str) -> bool:
-    """Remove a sandbox's directory and return whether it existed. Requires the registry lock."""
+    """Remove a sandbox's directory and return whether it existed.
+
+    The caller must hold `registry_lock`.
+    """
     gone = HOME / f"{_GONE}{name}"
     try:
         (HOME / name).rename(gone)
@@ -168,8 +172,8 @@ def erase(name: str) -> bool:
 def sweep() -> list[str]:
     """Delete the temporary directories of interrupted ``up`` or ``down`` calls. Return their names.
 
-    The caller must hold `registry_lock`. A directory that still contains a mount is left for the
-    ``down`` of its own sandbox.
+    The caller must hold `registry_lock`. A directory that still contains a mount is skipped, and is
+    removed later by ``raftfleet sandbox down`` for that sandbox.
     """
     swept = []
     for entry in HOME.iterdir():

@@ -105,16 +105,19 @@ def _kernel_problems() -> Iterator[tuple[str, str]]:
 
 
 def call(argv: Sequence[str], *, lock_fd: int, stdin: str = "") -> str:
-    """Run one command and return its stdout. See `call_all` for ``lock_fd`` and errors."""
+    """Run one command and return its stdout. Raise SandboxError with its stderr if it fails.
+
+    The command inherits the lock descriptor ``lock_fd``, so the lock stays held until it exits.
+    """
     return call_all([argv], lock_fd=lock_fd, stdin=stdin)[0]
 
 
 def call_all(commands: Sequence[Sequence[str]], *, lock_fd: int, stdin: str = "") -> list[str]:
     """Run commands in parallel and return their stdout.
 
-    The commands inherit the lock descriptor ``lock_fd``. If this process is killed, the lock is held
-    until they have all exited, so the next holder sees everything they created. Raises SandboxError
-    with the stderr of the first command that fails.
+    The commands inherit ``lock_fd``, the descriptor of a sandbox lock. Even if this process is
+    killed, no cleanup can then start until they have all exited. Raises SandboxError with the
+    stderr of the first command that fails.
     """
     with ExitStack() as ends:
         started = [ends.enter_context(_running(argv, lock_fd)) for argv in commands]

@@ -82,7 +82,10 @@ def _subid_problems() -> Iterator[tuple[str, str]]:
 
 
 def _granted(file: Path) -> int:
-    """Return the size of this user's first subordinate ID range. unshare(1) uses no other."""
+    """Return the size of this user's first ID range in /etc/subuid or /etc/subgid.
+
+    Later ranges are ignored, because unshare(1) uses only the first.
+    """
     names = {_user(), str(os.getuid())}
     return next((count for name, _, count in _ranges(file) if name in names), 0)
 

@@ -268,9 +268,9 @@ def _health(check: str, *, ready: bool) -> Response:
 
 
 def _padded(status: Json) -> Json:
-    """Return a Raft group's metrics with the admin API's two extra fields.
+    """Return a Raft group's metrics with ``last_quorum_acked`` and ``heartbeat`` added.
 
-    ``last_quorum_acked`` and ``heartbeat`` are inserted where the real broker has them.
+    Both hold placeholder values, and are at the same positions as in the real broker's admin API.
     """
     result = {}
     for key, value in status.items():
@@ -288,7 +288,7 @@ def _query(request: Request) -> dict[str, str]:
 
 
 def _shuffled(items: Json) -> list[Json]:
-    """Return the items in the random order of Rust's hash maps."""
+    """Return the items in random order, to imitate the real broker's iteration over a hash map."""
     shuffled = list(items)
     random.shuffle(shuffled)
     return shuffled

@@ -1,11 +1,13 @@
-"""A broker's cache of tenants, nodes and topics, loaded at startup and updated by pushes.
+"""A broker's in-memory cache of tenants, nodes and topics, and the RPCs that update it.
 
-The cache is separate from the Raft state machine. The node that made a change pushes it to all
-nodes in its own cache. It gives up after three rounds of three attempts, so a node that is down
-misses the change. Nothing is pushed if the client abandoned the write before it was committed.
+The cache is loaded at startup and is separate from the Raft state machine. The node that made a
+change pushes it to every node that it has cached. It gives up after nine attempts, so a node that
+is down misses the change. Nothing is pushed if the client abandoned the write before it was
+committed.
 
-With the ``cache-gap`` defect, a missed change stays missing until the node restarts. Without it,
-the cached tenants and nodes also follow the local state machine.
+Normally the cached tenants and nodes are also updated from the local state machine, which repairs a
+missed change. The simulated bug ``cache-gap`` disables this, so the change stays missing until the
+node restarts.
 """
 
 from __future__ import annotations
@@ -80,9 +82,9 @@ class Cache:
 class Pusher:
     """Sends cache updates to all brokers in parallel, in ordered batches.
 
-    A leader that has just restarted can commit a write before `start` is called. Normally the
-    update is queued until then. With ``refuses``, the client gets an error instead, which imitates
-    a bug of the real broker.
+    A leader that has just restarted can commit a write before it has started sending. Normally the
+    update is queued. If ``refuses`` is true, the client gets an error instead, which imitates a bug
+    of the real broker.
     """
 
     def __init__(
@@ -98,21 +100,21 @@ class Pusher:
         self._tasks: list[asyncio.Task[None]] = []
 
     def start(self) -> None:
-        """Start pushing, beginning with the updates that were queued earlier."""
+        """Start sending cache updates to the brokers, beginning with any queued updates."""
         self._started = True
         for change in self._early:
             self._dispatch(change)
         self._early.clear()
 
     def stop(self) -> None:
-        """Stop all push workers."""
+        """Stop the background tasks that send cache updates to the brokers."""
         for task in self._tasks:
             task.cancel()
 
     def push(self, what: str, key: str | int, value: Json) -> None:
         """Queue a cache update for every known broker, including this one.
 
-        Before `start`, this raises `RefusedError` if ``refuses`` is set.
+        With the simulated bug ``cache-gap``, raises `RefusedError` if sending has not started yet.
         """
         change = [what, key, value]
         if self._started:

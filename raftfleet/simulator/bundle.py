@@ -1,8 +1,9 @@
-"""Pack the simulator into one executable file that is deployed like the real binary.
+"""Pack the simulator into one executable file that is deployed like the real broker binary.
 
-The file is a zip archive with a ``#!`` line. It contains the sources and their bytecode. A host
-with the same Python version starts twice as fast, and any other version compiles the sources. The
-output is reproducible for a given Python version, so hosts can be compared by digest.
+The file is a zip archive with a ``#!`` line. It contains the sources and their bytecode. The
+bytecode halves the startup time on hosts with the controller's Python version, and other versions
+ignore it. The output is reproducible for a given Python version, so the copies on different hosts
+can be compared by digest.
 """
 
 from __future__ import annotations
@@ -61,7 +62,7 @@ def _members() -> dict[str, bytes]:
 
 
 def _bytecode(name: str, source: bytes) -> bytes:
-    """Compile a source to .pyc bytes. Marshal version 2 is the newest reproducible format."""
+    """Compile a source to .pyc bytes, in a format that is identical on every run (marshal 2)."""
     code = compile(source, name, "exec", dont_inherit=True)
     checksum = importlib.util.source_hash(source)
     return b"".join([importlib.util.MAGIC_NUMBER, UNCHECKED, checksum, marshal.dumps(code, 2)])

@@ -48,7 +48,10 @@ class StartError(Exception):
 
 
 class NotLeaderError(Exception):
-    """A request that needs the leader reached another node. The message names the known leader."""
+    """A node that is not the leader received a request that only the leader can handle.
+
+    The message names the leader, if it is known.
+    """
 
     def __init__(self, leader: int | None, address: str | None) -> None:
         self.leader = leader

@@ -1,11 +1,11 @@
-"""Drive one Raft group by connecting its Raft core to the clock, network and disk.
+"""Drive one Raft group by connecting the Raft algorithm to the clock, network and disk.
 
-Everything runs on the event loop. After each event, `_end_step` flushes storage, applies newly
+Everything runs on the event loop. After each event, the node flushes storage, applies newly
 committed entries and only then sends messages.
 
-After a pause (SIGSTOP), a node checks its timers before it reads from its sockets, and responds to
-peers slightly later, as the broker does. A follower that was paused for longer than its election
-timeout therefore starts an election immediately.
+When it resumes from SIGSTOP, a node checks its timers before it handles waiting messages, as the
+real broker does. A follower that was paused for longer than its election timeout therefore starts
+an election immediately.
 """
 
 from __future__ import annotations
@@ -46,8 +46,9 @@ SNAPSHOT_DELAY = (0.005, 0.03)
 class Group:
     """One node's replica of a Raft group, such as ``metadata_0``, ``offset_0`` or ``data_0``.
 
-    Two options inject defects. For the first ``acks_early`` seconds, writes are acknowledged before
-    a majority has them. With ``skips_log``, committed entries are treated as already applied.
+    Two options simulate bugs. For ``acks_early`` seconds after startup, writes are acknowledged
+    before a majority has them. With ``skips_log``, the entries in the log at startup are never
+    applied.
 
     ``on_leading`` is called when the node becomes leader. ``on_deposed`` is called when it steps
     down, before it applies any entry from the new leader.
@@ -118,7 +119,7 @@ class Group:
     # -- queries and RPCs ------------------------------------------------------------------
 
     def status(self) -> Json:
-        """Return the Raft group's metrics in the format of `ClusterStatus`."""
+        """Return the Raft group's metrics in the format of the broker's `ClusterStatus` RPC."""
         self._run_due_tick()
         return metrics_of(
             self.core, self._applied, quorum_ack_age=self._ack_age(), stopped=self._stopped
@@ -242,7 +243,7 @@ class Group:
         self._end_step()
 
     def log_leadership(self) -> None:
-        """Start logging a line whenever this node becomes leader."""
+        """Start logging a line whenever this node becomes leader of the Raft group."""
         self._watching = True
         self._notice_leader()
 
@@ -272,7 +273,10 @@ class Group:
         return position, future
 
     def require_leader(self) -> Leadership:
-        """Return this node's leader state, or raise a `RefusedError` that names the leader."""
+        """Return the Raft leader's volatile state, such as each follower's replication progress.
+
+        If this node is not the leader, raises a `RefusedError` that names the leader.
+        """
         self._require_running()
         try:
             return self.core.require_leader()

@@ -1,7 +1,7 @@
 """A minimal HTTP/1.1 server with keep-alive, which handles one request per connection at a time.
 
-The gRPC port also uses it. A connection that starts with the preface of `peer_frames` is handed
-over to that protocol.
+It also listens on the gRPC port. Connections from other simulated nodes are recognised by their
+first bytes, and are handed over to the RPC server in `peer_frames`.
 """
 
 from __future__ import annotations

@@ -17,7 +17,10 @@ WEBSOCKET = "network_server::websocket::server"
 
 
 class Listener(NamedTuple):
-    """A protocol port that only accepts connections, with its setting and startup log line."""
+    """A messaging port, such as MQTT, that accepts connections but carries no messages.
+
+    It holds the port's configuration key and the line that is logged at startup.
+    """
 
     setting: str
     server: str
@@ -64,7 +67,7 @@ class PortError(Exception):
 
 
 class Hold(asyncio.Protocol):
-    """A protocol that keeps a connection open and silent until the client closes it."""
+    """An asyncio protocol that keeps a connection open without ever sending data."""
 
 
 async def open_port(

@@ -31,10 +31,10 @@ TARGET = "broker_core::heartbeat"
 
 
 class HeartbeatTracker:
-    """Tracks the wall clock time of each broker's last heartbeat, as the real broker does.
+    """Tracks when each broker last sent a heartbeat, to detect dead brokers.
 
-    If the leader's clock jumps in either direction, all brokers therefore appear to time out
-    together.
+    Like the real broker, it uses the wall clock. If the leader's clock jumps in either direction,
+    all brokers therefore appear to time out together.
     """
 
     def __init__(self, store: Store, timeout: float, period: float, node_log: LogFile) -> None:

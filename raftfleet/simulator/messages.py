@@ -28,9 +28,8 @@ class VoteRequest(NamedTuple):
 class VoteReply(NamedTuple):
     """A RequestVote reply: whether the vote was granted, and the voter's vote and last log ID.
 
-    Only ``granted`` shows the decision. ``vote`` can name the candidate even in a refusal, because
-    a deposed leader adopts the higher vote that a follower reports without checking the candidate's
-    log.
+    Use only ``granted`` to count votes. ``vote`` can name the candidate even in a refusal, because
+    a deposed leader copies that vote from a follower without checking the candidate's log.
     """
 
     granted: bool
@@ -109,10 +108,10 @@ class SnapshotRequest(NamedTuple):
 
 
 class AppendReply(NamedTuple):
-    """The reply to AppendEntries or InstallSnapshot. Both fields are None on success.
+    """The reply to an AppendEntries or InstallSnapshot request. Both fields are None on success.
 
-    ``higher`` is the follower's greater vote, which made it reject the request. ``conflict`` is the
-    index from which the leader must resend, because the previous entry did not match.
+    If the sender is an outdated leader, ``higher`` holds the follower's newer term and vote. If the
+    logs do not match, ``conflict`` is the index from which the leader must resend.
     """
 
     higher: Vote | None = None

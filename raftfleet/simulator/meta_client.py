@@ -1,11 +1,11 @@
-"""The broker's client for the meta service, with retries, leader redirects and logging.
+"""The broker's client for the meta service (its Raft-backed metadata store), with retries.
 
-A call is tried three times, and each attempt follows at most one redirect. The leader named in a
-redirect is cached per method, and writes go to it until it becomes unreachable. Other calls try the
-``meta_addrs`` in the lexical order of their keys.
+A call is tried three times, and each attempt follows at most one redirect to the leader. That
+leader is cached per RPC method, and writes go to it until it becomes unreachable. Other calls try
+the addresses in the ``meta_addrs`` setting, in the lexical order of their keys.
 
 An attempt times out after 5 s, but that timeout does not apply after a redirect. A call that is
-redirected over a dead connection therefore hangs until the channel times out.
+redirected over a dead connection therefore hangs until the connection itself times out.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ LEADER = re.compile(r'rpc_addr: \\"([^"\\]+)')
 
 
 class GrpcError(Exception):
-    """A call failed after all retries. The message is passed on to the broker's client."""
+    """A call to the meta service failed after all retries. The API client receives this message."""
 
 
 class MetaClient:

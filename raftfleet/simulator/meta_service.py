@@ -1,4 +1,4 @@
-"""One node's meta service, which brokers and tools call on the gRPC port.
+"""One node's meta service: the Raft-backed metadata store that is served on the gRPC port.
 
 Only the leader of a Raft group accepts writes. Other nodes reject them and name the leader. Reads
 are served from the local state machine and can be stale.
@@ -99,7 +99,10 @@ class MetaService:
             asyncio.get_running_loop().call_later(STALE, self._stop_serving_stale)
 
     def save_for_stale_reads(self) -> None:
-        """Save the data when leadership is lost, to simulate the ``old-answers`` bug later."""
+        """Copy this node's data as it loses leadership, to serve outdated reads from later.
+
+        This is the first step of the simulated bug ``old-answers``.
+        """
         self._saved_data = asyncio.get_running_loop().time(), dict(self.store.keys)
 
     def serve_saved(self) -> None:

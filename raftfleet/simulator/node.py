@@ -113,13 +113,20 @@ class Node:
         return self._incarnation == 1
 
     def random(self, purpose: str) -> Random:
-        """Return a random generator, which is deterministic per node and start if a seed is set."""
+        """Return a random number generator for one named ``purpose``.
+
+        If ``RAFTFLEET_SIMULATOR_SEED`` is set, its sequence depends only on that seed, the purpose,
+        the node ID and the number of times that the node has started.
+        """
         if self._seed is None:
             return Random()
         return Random(f"{self._seed}/{self.settings.node}/{self._incarnation}/{purpose}")
 
     def _open_directory(self) -> int:
-        """Lock the data directory and return the new start count, or raise `LockedError`."""
+        """Lock the data directory, and return how many times a node has started with it.
+
+        The count includes this start. Raises `LockedError` if another process holds the lock.
+        """
         self._directory.mkdir(parents=True, exist_ok=True)
         path = self._directory / "LOCK"
         self._lock = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)

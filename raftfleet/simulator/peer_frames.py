@@ -1,8 +1,9 @@
-"""The wire format and the server side of RPCs between nodes.
+"""The wire format and the server side of RPCs between simulated nodes.
 
-After the preface, each frame is a little-endian u32 length followed by JSON. A call is ``[number,
-method, body]`` and its reply is ``[number, error or null, result]``. ``[number]`` cancels a call.
-``[]`` is a keepalive, and the reply to it is another ``[]``.
+A connection starts with a fixed byte string that identifies the protocol. Each frame after it is a
+little-endian u32 length followed by JSON. A call is ``[number, method, body]`` and its reply is
+``[number, error or null, result]``. ``[number]`` cancels a call. ``[]`` is a keepalive, and the
+reply to it is another ``[]``.
 """
 
 from __future__ import annotations

@@ -22,11 +22,11 @@ PREFIX = "RAFTFLEET_SIMULATOR_"
 
 
 class Preset(NamedTuple):
-    """The timing parameters of one simulated node.
+    """The timing parameters of one simulated node, such as its election timeout.
 
-    A follower starts an election when the leader's lease plus its own timeout (drawn from
-    ``election``) have passed since the last contact. Timers are checked only once per ``tick``.
-    `heartbeat` is therefore the minimum interval between heartbeats, not the typical one.
+    A follower starts an election after it has had no contact with the leader for ``lease`` seconds
+    plus a random timeout from the range ``election``. Timers are checked only every ``tick``
+    seconds, so heartbeats are usually further apart than ``heartbeat``.
     """
 
     heartbeat: float
@@ -71,7 +71,7 @@ class Preset(NamedTuple):
 
     @property
     def tick(self) -> float:
-        """The period of openraft's timer, which is 1.5 heartbeat intervals."""
+        """The seconds between two checks of the Raft timers, which is 1.5 heartbeat intervals."""
         return 1.5 * self.heartbeat
 
     @property

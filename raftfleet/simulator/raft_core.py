@@ -115,7 +115,10 @@ class Core:
         return self.vote.node if self.vote.committed else None
 
     def require_leader(self) -> Leadership:
-        """Return this node's leader state, or raise a `NotLeaderError` that names the leader."""
+        """Return the Raft leader's volatile state, such as each follower's replication progress.
+
+        If this node is not the leader, raises a `NotLeaderError` that names the leader.
+        """
         if self.leadership:
             return self.leadership
         leader = self.leader
@@ -291,7 +294,7 @@ class Core:
     def snapshot_built(self, snapshot: Snapshot) -> None:
         """Record that a snapshot is on disk, and purge the log entries that it covers.
 
-        The last ``log_kept`` of those entries are retained.
+        The newest of those entries are retained. The preset's ``log_kept`` sets how many.
         """
         self.snapshot = snapshot
         self.storage.save_snapshot(snapshot)
@@ -346,7 +349,7 @@ class Core:
             self._step_down_if_removed()
 
     def _step_down_if_removed(self) -> None:
-        """Step down once a membership that excludes this node is committed."""
+        """Step down as leader once a membership change that removes this node is committed."""
         position, membership = self.log.membership
         out = self.node not in membership.voters
         if out and position and position.index <= self.committed and self.leadership:
@@ -374,7 +377,10 @@ class Progress:
 
 
 class Leadership:
-    """A leader's volatile state, from its election or restart until it sees a greater vote."""
+    """A leader's volatile state, such as each follower's replication progress.
+
+    It is discarded when the node steps down.
+    """
 
     def __init__(self, core: Core, now: float) -> None:
         self._core = core
@@ -424,7 +430,7 @@ class Leadership:
         )
 
     def has_unsent(self, peer: int) -> bool:
-        """Return whether there are entries or a commit index that the peer has not received."""
+        """Return whether the leader has log entries or a newer commit index to send to a peer."""
         core = self._core
         progress = self.followers.get(peer)
         return progress is not None and (
@@ -434,7 +440,10 @@ class Leadership:
     def answered(
         self, peer: int, request: AppendRequest | SnapshotRequest, reply: AppendReply, sent: float
     ) -> None:
-        """Update a peer's progress from its reply. An outdated success changes nothing."""
+        """Update a follower's replication progress from its reply to a replication request.
+
+        A delayed successful reply never moves the progress backwards.
+        """
         progress = self.followers.get(peer)
         if progress is None:
             return
@@ -469,7 +478,10 @@ class Leadership:
             core.commit(entry.id.index)
 
     def quorum_acked(self, now: float) -> float | None:
-        """Return the send time of the latest request that a quorum acknowledged, or None."""
+        """Return the latest time at which a quorum is known to have accepted this leader, or None.
+
+        This is the send time of the newest request that a quorum acknowledged.
+        """
         acked = {p: f.acked for p, f in self.followers.items() if f.acked is not None}
         times = [
             _majority_value(config, {**acked, self._core.node: now}) for config in self._configs
@@ -483,7 +495,10 @@ class Leadership:
 
 
 def _majority_value(config: tuple[int, ...], values: Mapping[int, float]) -> float:
-    """Return the highest value that a majority of the voters has reached. Missing values are -1."""
+    """Return the highest value, such as a log index, that a majority of the voters has reached.
+
+    A voter that is missing from ``values`` counts as -1.
+    """
     ranked = sorted((values.get(node, -1) for node in config), reverse=True)
     return ranked[len(config) // 2]
 

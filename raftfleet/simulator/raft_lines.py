@@ -66,7 +66,10 @@ class RaftLines(Observer):
         )
 
     def vote_changed(self, old: Vote, new: Vote) -> None:
-        """Log a vote change, plus openraft's "ignored" warning if the vote is for another node."""
+        """Log that the node's vote changed, with the same lines as openraft.
+
+        Like openraft, this adds a warning if the new vote is for another node.
+        """
         self._log.info(VOTES, f"vote is changing from {old} to {new}")
         if new.node == self._node:
             return
@@ -171,7 +174,7 @@ class RaftLines(Observer):
         self._log.info(STATES, "quit leader", id=self._node)
 
     def transition(self, previous: int | None) -> None:
-        """Log that the node became leader of the metadata Raft group."""
+        """Log the broker's own message that this node became leader of the metadata Raft group."""
         before = "None" if previous is None else f"Some({previous})"
         self._log.info(
             LEADERSHIP,
@@ -200,7 +203,7 @@ class RaftLines(Observer):
             self._log.warn(PROGRESS, f"heartbeat error: {cause}, no update to inflight data")
 
     def higher_vote(self, peer: int, higher: Vote, mine: Vote) -> None:
-        """Log that a follower replied with a greater vote than this leader's."""
+        """Log that a follower rejected this leader because it has seen a newer term or leader."""
         cause = f"seen a higher vote: {higher} GT mine: {mine}"
         self._log.warn(REPLICATION, f"error replication to target={peer}", error=cause)
         received = f"received Notify::HigherVote: {HANDLE}::handle_notify"
@@ -216,7 +219,7 @@ class RaftLines(Observer):
             )
 
     def membership_committed(self, at: object, membership: Membership) -> None:
-        """Log that the final step of a membership change was committed."""
+        """Log that a membership change is complete: its final configuration is committed."""
         configs = ", ".join("{" + ", ".join(map(str, c)) + "}" for c in membership.configs)
         nodes = ", ".join(
             f'{n}: Node {{ node_id: {n}, rpc_addr: "{address}" }}'

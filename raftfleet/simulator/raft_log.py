@@ -67,8 +67,9 @@ class Log:
     def holds(self, position: LogId | None) -> bool:
         """Return whether the log has an entry with this log ID, for Raft's consistency check.
 
-        None stands for the start of the log and always matches. So does an ID before the last
-        purged entry, because purged entries are committed and no leader can have different ones.
+        The result is also True for None, which stands for the start of the log. It is True for an
+        ID before the last purged entry too, because purged entries are committed and cannot
+        conflict.
         """
         if position is None or position.index < self.first - 1:
             return True
@@ -82,9 +83,9 @@ class Log:
     def needed_from(self, previous: LogId, committed: int) -> int:
         """Return the index from which the leader must resend after a failed consistency check.
 
-        ``previous`` is the leader's log ID that did not match. The result is the end of this log if
-        it is too short, or else the first index of the conflicting term. It is always above
-        ``committed``.
+        ``previous`` is the leader's log ID that did not match. If this log ends before that ID, the
+        result is its next free index. Otherwise it is the first index of the conflicting term. The
+        result is always above the commit index ``committed``.
         """
         index = min(previous.index, self.next)
         wrong = self.at(index)

@@ -12,7 +12,11 @@ __all__ = ["metrics_of"]
 
 
 def metrics_of(core: Core, applied: int, *, quorum_ack_age: int | None, stopped: bool) -> Json:
-    """Return a Raft group's metrics. ``quorum_ack_age`` is in ms and is shown only for a leader."""
+    """Return a Raft group's status, such as its term, leader and log indexes, as JSON values.
+
+    ``quorum_ack_age`` is the time in milliseconds since a quorum last acknowledged the leader. It
+    is reported only by a leader.
+    """
     last_applied = core.log.position(applied)
     position, membership = core.log.membership
     return {

@@ -1,8 +1,9 @@
 """Send a Raft group's RPCs: vote requests to all voters, and entries to each follower.
 
-Each follower has at most one request in flight. After a connection failure, the sender backs off
-until the follower responds again, as in openraft. It then retries entries every half second, or
-waits for the next heartbeat if there are none. A timeout alone does not cause a backoff.
+Each follower has at most one request in flight. As in openraft, a connection failure starts a
+backoff that lasts until the follower responds again. During the backoff, pending entries are
+retried every half second, and otherwise only heartbeats are sent. A request that merely times out
+starts no backoff.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ __all__ = ["Replication"]
 
 
 class Replication:
-    """The RPC sender of one Raft group. ``after_step`` is called after every reply."""
+    """Sends one Raft group's RPCs to its peers, and calls ``after_step`` after each reply."""
 
     def __init__(
         self,

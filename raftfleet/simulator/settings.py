@@ -193,7 +193,7 @@ class SettingsError(Exception):
 
 
 class Settings:
-    """The effective configuration. ``tree`` is the merged document that is logged at startup."""
+    """A simulated broker's configuration. ``tree`` holds all settings, with defaults filled in."""
 
     def __init__(self, tree: Json, version: str) -> None:
         self.tree = tree
@@ -215,7 +215,7 @@ class Settings:
 
     @property
     def address(self) -> str | None:
-        """The node's own address in ``meta_addrs``."""
+        """The node's own gRPC address, from the list of cluster nodes in ``meta_addrs``."""
         return self.meta_addrs.get(str(self.node))
 
     def port(self, path: str) -> int:
@@ -261,7 +261,10 @@ def _read(path: str, missing: str) -> Json:
 
 
 def _merged(defaults: Json, given: Json, where: str) -> Json:
-    """Merge the given values of known keys over the defaults, rejecting wrong types."""
+    """Return the default settings, overridden by the values from the configuration file.
+
+    Unknown keys are ignored. A value of the wrong type raises `SettingsError`.
+    """
     if where in OPEN_TABLES:
         return {
             str(key): _checked_type("", value, f"{where}.{key}") for key, value in given.items()

@@ -1,8 +1,8 @@
-"""Signal handling, graceful shutdown, and the watchdog that ends a shutdown that hangs.
+"""Signal handling, graceful shutdown, and a watchdog timer that forces a hung node to exit.
 
-SIGINT and SIGTERM only set a flag. The watchdog starts immediately, but the shutdown begins only
-after startup has completed. A node that is still waiting for its cluster is therefore ended by the
-watchdog.
+SIGINT or SIGTERM starts the watchdog timer immediately, but the graceful shutdown begins only after
+startup has completed. A node that is still waiting for its cluster to form therefore exits only
+when the timer expires.
 """
 
 from __future__ import annotations

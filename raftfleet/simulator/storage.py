@@ -100,7 +100,8 @@ class Storage(Protocol):
 class WalFile:
     """The write-ahead log file of one Raft group. Its methods raise OSError on disk errors.
 
-    ``synced_every`` is the minimum number of seconds between syncs, for the ``late-syncs`` defect.
+    ``synced_every`` simulates the bug ``late-syncs``, in which writes are acknowledged before they
+    are durable. It is the minimum number of seconds between two disk syncs.
     """
 
     def __init__(self, path: Path, synced_every: float = 0.0) -> None:
@@ -134,7 +135,7 @@ class WalFile:
         self._write("cut", index)
 
     def save_committed(self, index: int) -> None:
-        """Record the commit index. It survives a kill, but may not survive a power loss."""
+        """Record the commit index. It is not synced to disk, so a power loss can discard it."""
         self.saved.committed = index
         self._write("committed", index, durable=False)
 

@@ -1,4 +1,4 @@
-"""The replicated data of a simulated node: tenants, keys, registered nodes and inner topics.
+"""The replicated data of a simulated node: tenants, keys, registered nodes and system topics.
 
 Every node applies the same commands in the same order, so nodes with equal logs have equal data. A
 command has the form ``{"do": name, ...}``, and applying it returns the result for its client.

@@ -17,7 +17,7 @@ __all__ = ["Tokens", "is_loopback"]
 
 
 def is_loopback(peer: str) -> bool:
-    """Return whether a client address is a loopback address. Other local addresses are not."""
+    """Return whether a client address is a loopback address, such as 127.0.0.1."""
     return peer.startswith("127.") or peer in ("::1", "0:0:0:0:0:0:0:1")
 
 

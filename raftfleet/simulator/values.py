@@ -46,10 +46,11 @@ class LogId(NamedTuple):
 
 
 class Vote(NamedTuple):
-    """The candidate or leader that a node supports in a term. A greater vote overrides a lesser.
+    """The candidate or leader that a node supports in a term, as in openraft.
 
-    ``committed`` means that a quorum granted the vote, so ``node`` is or was the leader of
-    ``term``. Among candidates of one term the higher node ID wins, which avoids split votes.
+    Votes are ordered, and a node replaces its vote only with a greater one. ``committed`` means
+    that a quorum granted the vote, so ``node`` is or was the leader of ``term``. Among candidates
+    of one term the higher node ID is greater, which avoids split votes.
     """
 
     term: int

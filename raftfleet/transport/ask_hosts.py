@@ -47,10 +47,10 @@ def ask_all(
     ``reach`` connects to a host, and ``ask`` queries it. At most ``max_parallel`` hosts are handled
     concurrently. A `RaftfleetError` is yielded as the host's result. Any other exception is raised.
 
-    Once one host has connected, a host that is still connecting can be reported as unreachable.
-    This happens after ``timeout`` seconds, or after three times the slowest successful connection
-    if that is longer. The attempt continues in the background until its own deadline. There is no
-    time limit on the query of a connected host.
+    As soon as any host has connected, the other hosts get a time limit for connecting. The limit is
+    ``timeout`` seconds or three times the slowest successful connection, whichever is longer. A
+    host that exceeds it is reported as unreachable, although its connection attempt continues in
+    the background. The query of a connected host has no time limit.
     """
     parallel_query = _ParallelQuery(reach, ask, clock, hosts)
     for _ in range(min(max_parallel, len(hosts))):
@@ -62,7 +62,7 @@ def ask_all(
 
 
 class UnreachableTransport(WrappedTransport):
-    """A placeholder transport for an unreachable host. Every call raises the original error."""
+    """A transport for a host that could not be reached. Every call raises the connection error."""
 
     def __init__(self, within: Transport, error: UnreachableError) -> None:
         super().__init__(within)
@@ -129,7 +129,7 @@ class _ParallelQuery(Generic[T]):
             yield host, result
 
     def abandon_unresponsive(self, timeout: float) -> Iterator[tuple[str, UnreachableError]]:
-        """Abandon hosts that connect much more slowly than the rest, and yield their errors."""
+        """Yield (host, error) for each host that takes much longer to connect than the rest."""
         with self._changed:
             if self._slowest is None:
                 return

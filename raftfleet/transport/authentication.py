@@ -60,10 +60,9 @@ class _Agent(AgentSSH):
 
 
 class _AgentCertificate(AgentKey):
-    """A certificate held by an SSH agent.
+    """An SSH user certificate whose private key is held by an SSH agent.
 
-    The whole certificate is sent to the server, and it also identifies the key in signing requests
-    to the agent.
+    The agent is asked to sign with the whole certificate as the key's identifier.
     """
 
     def __init__(self, agent: _Agent, key: AgentKey) -> None:
@@ -218,7 +217,7 @@ class Keyring:
     def _raise_if_fatal(
         self, transport: FixedTransport, tried: list[str], error: Exception
     ) -> None:
-        """Raise if a failed login attempt is fatal. Return if the next key can be tried."""
+        """Raise the error of a failed SSH login attempt, unless another key can still be tried."""
         if "cannot be used for signing" in str(error):
             raise self._failure(tried, "the SSH agent refused to sign with that key") from error
         if disconnect_reason := transport.disconnect_reason:

@@ -12,7 +12,7 @@ LONGEST_LINE = 1024 * 1024
 
 
 class Sink(Protocol):
-    """A consumer of a command's output."""
+    """The interface of an object that receives a command's output in chunks as it arrives."""
 
     def feed(self, data: bytes) -> None:
         """Consume the next chunk of output."""
@@ -118,11 +118,11 @@ class Lines:
 
 
 class StartMarkerFilter:
-    """An output filter that separates a command's output from the login shell's output.
+    """An output filter that drops the login shell's own output, such as a greeting.
 
-    The host prints a marker line with the command's process group ID before the command starts.
-    Everything after that line is passed to the sink. Up to 64 KiB of earlier output is kept,
-    because it is the only diagnostic if the command never starts.
+    Just before a command starts, the host prints a marker line with the command's process group ID.
+    Only the output after that line is passed on. Up to 64 KiB of earlier output is kept, because it
+    is the only diagnostic if the command never starts.
     """
 
     def __init__(self, mark: bytes, sink: Sink) -> None:
@@ -132,7 +132,7 @@ class StartMarkerFilter:
         self.group: int | None = None
 
     def feed(self, data: bytes) -> None:
-        """Consume a chunk of output, passing it on once the marker line has been seen."""
+        """Pass on a chunk of the command's output, leaving out the login shell's own output."""
         if self.group is not None:
             self._sink.feed(data)
             return

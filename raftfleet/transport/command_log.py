@@ -29,7 +29,7 @@ _MAX_CHARACTERS = 300
 
 @contextmanager
 def commands_hidden() -> Iterator[None]:
-    """Log the commands that this thread starts without their text, for a `no_log` task."""
+    """Hide the text of this thread's commands in the debug log, as a `no_log` task requires."""
     token = _hidden.set(True)
     try:
         yield
@@ -51,7 +51,7 @@ class CommandLog:
         self._write("started")
 
     def ended(self, outcome: Outcome) -> None:
-        """Log the command's exit status, or why it has none."""
+        """Log how the command ended: its exit status, a signal, a timeout or a lost connection."""
         if isinstance(outcome, Exited):
             self._write(f"exit status {outcome.status}")
         elif isinstance(outcome, Signalled):

@@ -46,17 +46,17 @@ class CommandTransport(abc.ABC):
     def _begin(self, command: Command, feed: Feed | None, out: Sink, deadline: Deadline) -> Running:
         """Start a command on the host, with ``feed`` as its stdin and ``out`` receiving its stdout.
 
-        If ``feed`` is None, stdin stays open for `Running.send`. If this raises UnreachableError,
-        the command has not started. If it raises TimeoutError or `Broken`, the command may have
-        started.
+        If ``feed`` is None, stdin stays open so that the caller can write to it later. After an
+        UnreachableError, the command has certainly not started. After a TimeoutError or `Broken`
+        (the connection was lost), it may have started.
         """
 
     def run(self, command: Command, *, timeout: float, stdin: bytes = b"") -> Outcome:
         """Run a command and wait for it to finish. On timeout, kill its process group.
 
-        A command is finished when its output is closed. A background child that keeps the output
-        open therefore counts as still running, unless ``may_leave_children`` is set. Raises
-        UnreachableError if connecting fails, and TaskError if switching to the become user fails.
+        The wait also includes background children that keep stdout or stderr open, unless
+        ``command.may_leave_children`` is set. Raises UnreachableError if connecting fails, and
+        TaskError if sudo cannot switch to the user ``command.become``.
         """
         out = Capture()
         return self._perform(command, BytesFeed(stdin), out, timeout, capture=out)

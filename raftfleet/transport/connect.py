@@ -99,7 +99,7 @@ def _connect_with_retries(
 
 
 def _route(options: SshOptions) -> str:
-    """Return " via ..." for the log if a jump host or proxy is used, otherwise an empty string.
+    """Return the log text that names a host's jump host or proxy, or "" for a direct connection.
 
     The text of a ProxyCommand is not shown, because it can contain credentials.
     """

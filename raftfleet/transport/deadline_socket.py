@@ -1,4 +1,4 @@
-"""A socket adapter that runs http.client over a tunnel with one overall deadline."""
+"""A socket adapter that lets http.client use a `Tunnel` (a TCP connection) with one deadline."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ class DeadlineSocket:
 
 
 class _SocketReader(io.RawIOBase):
-    """A raw stream that reads from the tunnel of a `DeadlineSocket`."""
+    """A raw stream from which http.client reads a response before the request's deadline."""
 
     def __init__(self, sock: DeadlineSocket) -> None:
         self._sock = sock

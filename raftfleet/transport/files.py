@@ -41,7 +41,10 @@ _CLOCK = SystemClock()
 
 
 class _InterruptedError(Exception):
-    """The connection broke during a transfer. ``error`` is raised if no retry succeeds."""
+    """The connection broke during a file transfer, which can be retried.
+
+    The attribute ``error`` holds the exception to raise if all retries fail.
+    """
 
     def __init__(self, error: UnreachableError) -> None:
         super().__init__(error.message)
@@ -62,9 +65,9 @@ class _TransferJob(Record):
     ) -> int:
         """Run one shell command of a file transfer on the host, and return its exit status.
 
-        The status is 0, or `shell.PART_GONE` if the partial file to resume from no longer exists.
-        Any other outcome raises an exception. ``action`` describes the command in that error, and
-        in the debug log unless ``label`` is given.
+        The status is 0, or `shell.PART_GONE` if an upload cannot resume because its partial file
+        has disappeared. Any other outcome raises an error of the form "cannot ACTION", where
+        ``action()`` supplies the text. ``label`` replaces that text in the debug log.
         """
         command = Command(line, become=self.become, label=label or action())
         outcome = self.perform(command, feed, out, self.deadline.left)
@@ -76,10 +79,10 @@ class _TransferJob(Record):
         raise error
 
     def retry(self, once: Callable[[int], Transfer | None]) -> Transfer:
-        """Call ``once`` with the attempt number until it returns a result other than None.
+        """Retry a file transfer until it completes, and return its result.
 
-        An attempt is retried if its connection breaks. If the host is unreachable from the start,
-        the error is raised immediately.
+        ``once`` makes one attempt, given the attempt number. It is called again if it returns None
+        or its connection breaks. A host that is unreachable at the first attempt is not retried.
         """
         last_error: UnreachableError | None = None
         for attempt in attempts(self.deadline):
@@ -117,8 +120,8 @@ class _Upload(Record):
     def attempt(self, number: int) -> Transfer | None:
         """Make one upload attempt, sending only the bytes that the host does not have yet.
 
-        Returns None if the partial file of an earlier attempt has disappeared, so that a retry is
-        needed.
+        Returns the result of the upload. Returns None to request another attempt if the partial
+        file from which it was resuming has disappeared from the host.
         """
         size, digest = self.source.size, self.source.digest
         output = Capture()
@@ -229,7 +232,7 @@ def _failed(host: str, action: str, outcome: Outcome, timeout: float) -> Raftfle
 
 
 def remedy(message: str) -> str | None:
-    """Return a hint for a host's error message about writing a file, or None if there is none."""
+    """Return advice for a file write error that a host reported, or None for an unknown error."""
     for words, hint in {
         "No space left": "the host's disk is full. Free some space; the partial file was removed",
         "Disk quota": "the disk quota is exceeded. Free some space; the partial file was removed",

@@ -91,8 +91,8 @@ class Fleet:
     ) -> Iterator[tuple[str, T | Exception]]:
         """Call a function for several hosts in parallel, yielding (host, result) as each finishes.
 
-        An exception is yielded as the host's result. All calls are running or queued when this
-        method returns. Abandoning the iterator cancels the calls that have not started.
+        An exception is yielded as the host's result. The calls start immediately, even before the
+        caller iterates. Abandoning the iterator cancels the calls that are still queued.
         """
         transports = {host: self.of(host) for host in hosts}
         pool = self._threads()
@@ -135,7 +135,8 @@ class Fleet:
     def close(self) -> None:
         """Close all connections and terminate running commands.
 
-        Calls started by `each` may still be running and may reconnect. They get 5 s to finish.
+        Waits up to 5 s for per-host functions that are still running in the thread pool, because
+        they could reopen a connection.
         """
         with self._lock:
             pool, self._pool = self._pool, None

@@ -126,7 +126,7 @@ class Forwarder:
 
 
 def _upstream(client: socket.socket, channel: paramiko.Channel) -> bool:
-    """Relay the client's data to the channel. Return True if its EOF was forwarded too."""
+    """Copy a local client's data to an SSH channel. Return whether it was all sent, up to EOF."""
     try:
         while data := client.recv(_BLOCK):
             while data:

@@ -95,7 +95,7 @@ class KnownHosts:
     def remember(self, name: str, key: paramiko.PKey) -> list[KnownHostsEntry]:
         """Add a host's key to known_hosts, unless a key is already recorded for that host.
 
-        Returns the entries that were already recorded, or an empty list if there were none.
+        Returns the host's existing entries, so an empty list means that the host was new.
         """
         if self.path is None:
             return []
@@ -199,7 +199,7 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
         self._transport: FixedTransport | None = None
 
     def prefer(self, make: Callable[..., FixedTransport]) -> Callable[..., FixedTransport]:
-        """Wrap a paramiko transport factory so that it prefers the host's known key types."""
+        """Wrap a paramiko transport factory to prefer the key types recorded in known_hosts."""
         known = [*self._look_up(), *self._without_port()]
         types = {entry.key.kind for entry in known if not entry.marker}
         has_ca = any(entry.marker == "cert-authority" for entry in known)
@@ -244,8 +244,8 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
     def missing_host_key(self, client: Any, hostname: str, key: paramiko.PKey) -> None:  # noqa: ARG002
         """Verify the key that the host presented, and raise HostKeyError if it is not trusted.
 
-        paramiko calls this for every connection. A recorded key or a valid certificate is accepted.
-        So is the first key of a new host, unless checking is strict.
+        paramiko calls this for every connection. A key in known_hosts or a valid certificate is
+        accepted. The key of a new host is also accepted, unless StrictHostKeyChecking is ``yes``.
         """
         if isinstance(key, paramiko.RSAKey) and key.get_bits() < self._rules.min_rsa_bits:
             raise HostKeyError(
@@ -311,7 +311,7 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
         return certificate.problem(self._address, self._rules.signed_with)
 
     def _accept_new(self, key: paramiko.PKey, problem: str | None) -> None:
-        """Record the key of a new host, or raise HostKeyError if checking is strict."""
+        """Record a new host's key, or raise HostKeyError if StrictHostKeyChecking is ``yes``."""
         shown = f"{self._name} {key.get_name()} {key.fingerprint}"
         certificate = f"; its certificate was rejected: {problem}" if problem else ""
         if self._strict:

@@ -62,10 +62,10 @@ class KeyFile(Record, frozen=True):
     required: bool = False
 
     def load(self, host: str, notes: list[str], *, agent: bool) -> paramiko.PKey | None:
-        """Load the private key, or append the reason to ``notes`` and return None.
+        """Return the private key in this file, or None if the file is unusable and optional.
 
-        Raises AuthenticationError instead if the file is required. ``agent`` is whether an SSH
-        agent was already searched for this key.
+        The reason for None is appended to ``notes``. An unusable required file raises
+        AuthenticationError. ``agent`` indicates that an SSH agent was already searched for the key.
         """
         try:
             return paramiko.PKey.from_path(self.path)
@@ -122,8 +122,8 @@ def find_certificates(
 ) -> Iterator[tuple[Path, PublicBlob]]:
     """Yield (file, certificate) for each SSH certificate of the public key ``blob``.
 
-    The search covers the files in ``named``, and the ``-cert.pub`` file next to the key file
-    ``path``.
+    ``named`` lists certificate files to search. ``path`` is the private key file, and
+    ``PATH-cert.pub`` is searched too.
     """
     stem = path and (path.with_suffix("") if path.suffix == ".pub" else path)
     beside = (stem.with_name(f"{stem.name}-cert.pub"),) if stem else ()

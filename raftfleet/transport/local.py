@@ -116,7 +116,7 @@ class _Process:
 
     @property
     def startup_output(self) -> str:
-        """The last output of the shell or sudo, which explains why the command did not start."""
+        """The output of the login shell or sudo, to report if the command fails to start."""
         return self._preamble.decode("utf-8", "replace").strip()[-500:]
 
     @property
@@ -162,9 +162,10 @@ class _Process:
         return self._closed or (exited and (self._outputs == 0 or self._left))
 
     def drive(self, deadline: Deadline, enough: Callable[[], bool] = lambda: False) -> bool:
-        """Send the command's input and read its output until it finishes or ``enough()`` is true.
+        """Send the command's input and read its output until the command finishes.
 
-        Returns False if the deadline passes first.
+        Stops early once the callback ``enough`` returns true. Returns False if the deadline passed
+        first, otherwise True.
         """
         with self._driving:
             while not enough() and not self._finished:
@@ -178,7 +179,10 @@ class _Process:
             return True
 
     def send(self, data: bytes, deadline: Deadline) -> None:
-        """Write to stdin, possibly while another thread reads. Raise `OSError` if incomplete."""
+        """Write ``data`` to the command's stdin. Raise `OSError` if not all of it was written.
+
+        Another thread can read the command's output at the same time.
+        """
         with self._sending:
             if self._closed or self._stdin is None:
                 raise BrokenPipeError(errno.EPIPE, "the command was closed")

@@ -64,11 +64,10 @@ class HostKeyRules(Record, frozen=True, kw_only=True):
 
 
 class SshOptions(Record, frozen=True, kw_only=True):
-    """Options for connecting to a host over SSH.
+    """Options for connecting to a host over SSH, such as its address, user and keys.
 
-    ``query`` holds the arguments with which ``ssh -G`` looks up the host in ssh_config. If it is
-    set, the other fields hold only the inventory's values until `ssh_config.resolve` adds the
-    ssh_config settings. If it is None, ssh_config is not read.
+    ``query`` holds the arguments for looking the host up in ssh_config with ``ssh -G``, or None to
+    skip ssh_config. `ssh_config.resolve` performs that lookup and returns the completed options.
     """
 
     address: str
@@ -186,7 +185,11 @@ def options_from_variables(
 def add_defaults(
     variables: Mapping[str, object], defaults: Mapping[str, object]
 ) -> dict[str, object]:
-    """Return the variables plus each default that is not already set under any of its aliases."""
+    """Return a host's connection variables, with ``defaults`` added for those that are not set.
+
+    A variable also counts as set under an Ansible alias, such as ``ansible_ssh_user`` for
+    ``ansible_user``.
+    """
     names_set = {name for names in _ALIASES if any(map(variables.get, names)) for name in names}
     return {
         **{name: value for name, value in defaults.items() if name not in names_set},
@@ -206,7 +209,7 @@ class _Variables(Record, frozen=True):
     variables: Mapping[str, object]
 
     def text(self, *names: str) -> str | None:
-        """Return the value of the first of the named variables that is set, as a string."""
+        """Return an inventory variable as a string, using the first of its aliases that is set."""
         for name in names:
             value = self.variables.get(name)
             if value is None or value == "":

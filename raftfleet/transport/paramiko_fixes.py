@@ -81,7 +81,7 @@ class FixedTransport(paramiko.Transport):
         return parsed
 
     def send_keepalive(self) -> None:
-        """Send a keepalive request that every SSH server replies to, if only with a failure."""
+        """Send an SSH keepalive that requires a reply. Any reply shows that the host is up."""
         message = paramiko.Message()
         message.add_byte(cMSG_GLOBAL_REQUEST)
         message.add_string("keepalive@openssh.com")
@@ -124,10 +124,10 @@ class FixedTransport(paramiko.Transport):
 
 
 def keep_alive(transport: FixedTransport, wire: Wire, seconds: float, unanswered: int) -> None:
-    """Send a keepalive after every ``seconds`` of inactivity. A value of 0 disables keepalives.
+    """Send an SSH keepalive after every ``seconds`` of inactivity, or never if ``seconds`` is 0.
 
-    The connection is aborted if nothing is received for ``unanswered`` intervals. The traffic also
-    stops routers from dropping an idle connection.
+    The connection is aborted after ``unanswered`` consecutive keepalive intervals without any data
+    from the host. Keepalives also stop routers from dropping an idle connection.
     """
     sent = 0.0
 
@@ -155,7 +155,7 @@ def _close_message(number: int) -> paramiko.Message:
 
 
 def close_channel(channel: paramiko.Channel) -> None:
-    """Close a channel, or acknowledge the server's close. Nothing may be sent on it afterwards."""
+    """Close an SSH channel, even if the server closed it first. Do not send on it afterwards."""
     transport: Any = channel.transport
     with channel.lock:
         owed, channel.owed = getattr(channel, "owed", False), False
@@ -167,7 +167,10 @@ def close_channel(channel: paramiko.Channel) -> None:
 
 
 def _closed(channel: paramiko.Channel, message: paramiko.Message) -> None:  # noqa: ARG001
-    """Handle the server's channel close, leaving the acknowledgement to `close_channel`."""
+    """Handle the server's CLOSE message for an SSH channel without acknowledging it.
+
+    The thread that uses the channel acknowledges it later, so that no data follows the reply.
+    """
     transport: Any = channel.transport
     with channel.lock:
         answered = channel.closed

@@ -37,16 +37,16 @@ class Command:
     ``env`` is added to the environment. ``cwd`` is the working directory, and the command fails if
     it does not exist. ``become`` is the user to switch to with ``sudo -n``.
 
-    Set ``resumable`` for a command that must run at most once and whose result must be known. The
-    command keeps running if the connection breaks, and the host stores its result for the next
-    connection. This costs a few milliseconds. Output is delivered when the command finishes, and
-    later output of background children is lost. Death by a signal is reported as exit status 128
-    plus the signal number. If ``patient`` is also set, reconnection is retried until the timeout.
+    A ``resumable`` command runs at most once and keeps running if the connection breaks. The host
+    stores its result, which raftfleet fetches after reconnecting. This costs a few milliseconds.
+    Its output arrives only when it finishes, without any later output of background children. Death
+    by a signal is reported as exit status 128 plus the signal number. ``patient`` lifts the limit
+    on the number of reconnection attempts, leaving only the timeout.
 
-    With ``may_leave_children``, a background child that keeps the output open does not block the
-    command. The command is finished when it has exited and produced no output for one second.
+    With ``may_leave_children``, background children that keep stdout or stderr open are not waited
+    for. The command is finished when it has exited and produced no output for one second.
 
-    With ``keeps_input``, `Transport.open` leaves stdin open for `Stream.send`.
+    With ``keeps_input``, stdin stays open so that the caller can write to the running command.
 
     The debug log shows ``label`` instead of ``line`` if it is set, for example a script's name.
     """
@@ -66,10 +66,9 @@ class Command:
 class Outcome:
     """The result of running a command: `Exited`, `Signalled`, `TimedOut` or `Lost`.
 
-    ``stdout`` and ``stderr`` hold the output received. If it exceeds the size limit, the middle is
-    dropped and ``truncated`` is set. ``began`` and ``ended`` enclose the whole call on the
-    controller's monotonic clock. ``preamble`` is the login shell's output from before the command
-    started.
+    ``stdout`` and ``stderr`` hold the output received. Very long output loses its middle part, and
+    ``truncated`` is then set. ``began`` and ``ended`` are the controller's monotonic times before
+    and after the call. ``preamble`` is the login shell's output from before the command started.
     """
 
     stdout: bytes = b""
@@ -154,7 +153,7 @@ class Progress(Protocol):
 
 
 class Stream(Protocol):
-    """A running command whose output is read incrementally. Leaving its context kills it."""
+    """A running command whose output is read incrementally. Leaving its ``with`` block kills it."""
 
     def lines(self, *, timeout: float) -> Iterator[bytes]:
         """Yield output lines, without newlines, until the command ends.
@@ -164,10 +163,10 @@ class Stream(Protocol):
         ...
 
     def send(self, data: bytes, *, timeout: float) -> None:
-        """Write to the stdin of a command that was started with ``keeps_input``.
+        """Write to the stdin of the running command, which must have `Command.keeps_input` set.
 
-        Any thread can call this, even while another thread reads. Raises `OSError` if not all data
-        was sent, which is a `TimeoutError` if the timeout expired.
+        Any thread can call this, even while another thread reads the output. Raises `TimeoutError`
+        on timeout, and another `OSError` if the data could not all be sent for any other reason.
         """
         ...
 
@@ -189,10 +188,10 @@ class Stream(Protocol):
 
 
 class Tunnel(Protocol):
-    """A TCP connection that is opened from a host and relayed to the controller.
+    """A TCP connection from the controller to a service, normally relayed by a host's sshd.
 
-    One thread sends and receives, and any thread can close it. Calls raise `TimeoutError` after
-    ``timeout`` seconds, and another `OSError` if the connection breaks.
+    Only one thread is allowed to send and receive, but any thread can close it. Calls raise
+    `TimeoutError` when their timeout expires, and another `OSError` if the connection breaks.
     """
 
     def sendall(self, data: bytes, *, timeout: float) -> None:
@@ -267,11 +266,11 @@ class Transport(Protocol):
         ...
 
     def tunnel(self, host: str, port: int, *, timeout: float) -> Tunnel:
-        """Open a TCP connection from the host to an address, without a local listening port.
+        """Open a TCP connection to ``host:port``, relayed by this transport's machine.
 
-        Raises `ConnectionRefusedError` if the host cannot connect, and `TimeoutError` on timeout.
-        Raises `raftfleet.errors.ForwardingError` if sshd prohibits forwarding, and its base class
-        `UnreachableError` if the host itself is unreachable.
+        No local port is opened. Raises `ConnectionRefusedError` if that machine cannot connect, and
+        `TimeoutError` on timeout. Raises `raftfleet.errors.ForwardingError` if its sshd prohibits
+        forwarding, and the base class `UnreachableError` if the machine itself is unreachable.
         """
         ...
 

@@ -1,12 +1,12 @@
 """Run commands at most once, and recover their results after a broken connection.
 
-The host stores the command's output and exit status in a record: a private directory named by a
-random token. The command runs only if that directory does not exist yet. Otherwise the wrapper
-script waits for the first run to finish. It is therefore safe to send the same command again after
-a connection breaks.
+A wrapper script on the host stores a command's output and exit status in a private directory that
+is named by a random token. If that directory already exists, the script waits for the first run's
+result instead of running the command again. It is therefore safe to resend a command after a
+connection breaks.
 
-A later resumable command removes the record once its result has been delivered, or once it is ten
-minutes old. A record costs the host about four extra processes, so commands opt in with
+A later command removes the directory once its result has been delivered, or once it is ten minutes
+old. The wrapper costs the host about four extra processes, so it is used only for commands that set
 ``Command.resumable``.
 """
 
@@ -147,7 +147,7 @@ class ResumableRunner:
 
 
 def _is_final(outcome: Lost) -> bool:
-    """Return whether the host reported that a command's result is unrecoverable by retrying."""
+    """Return whether the host reported that a command's result is gone, so retrying is useless."""
     return outcome.reason in _REASONS.values()
 
 
@@ -170,7 +170,7 @@ def _recorded(command: Command, token: str, size: int, since: float, forget: str
 
 
 def _timed(outcome: Outcome, began: float, timeout: float) -> Outcome:
-    """Return the outcome with its timing measured from the first attempt."""
+    """Return a command's outcome with a duration that covers all attempts, not only the last."""
     if isinstance(outcome, TimedOut):
         return replace(outcome, began=began, after=timeout)
     return replace(outcome, began=began)

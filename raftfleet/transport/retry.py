@@ -27,7 +27,7 @@ CLOSED = "the connection was closed by raftfleet"
 def attempts(deadline: Deadline, *, patient: bool = False) -> Iterator[int]:
     """Yield attempt numbers from 1 until the deadline, sleeping with backoff between them.
 
-    There are at most `ATTEMPTS` attempts. With ``patient``, only the deadline limits them.
+    There are at most `ATTEMPTS` (8) attempts, unless ``patient`` is true.
     """
     for attempt in itertools.count(1) if patient else range(1, ATTEMPTS + 1):
         yield attempt

@@ -1,4 +1,4 @@
-"""Check host keys against RevokedHostKeys: a list of public keys or a binary OpenSSH KRL."""
+"""Check host keys against ssh's RevokedHostKeys file, which can be text or binary (KRL)."""
 
 from __future__ import annotations
 
@@ -20,11 +20,12 @@ _TIMEOUT = 10.0  # seconds for ssh-keygen, which only reads two files
 
 
 def revoked_by(path: Path, shown: str, blobs: set[bytes]) -> str | None:
-    """Return the file (and line) that revokes a host key, or None if the key is not revoked.
+    """Look a host key up in the RevokedHostKeys file ``path``. Return None if it is not revoked.
 
-    ``shown`` is the key or certificate as a line of text. ``blobs`` holds the host's key and its
-    signer's key. Raises `UsageError` if the file is unreadable, in which case ssh also rejects
-    every host.
+    For a revoked key, returns the file name and, for a text file, the line number. ``shown`` is the
+    key or certificate in the text format of a .pub file. ``blobs`` holds the host's key and its
+    CA's key in binary form. An unreadable file raises `UsageError`, because ssh rejects every host
+    in that case too.
     """
     try:
         data = path.read_bytes()
@@ -50,7 +51,7 @@ def revoked_by(path: Path, shown: str, blobs: set[bytes]) -> str | None:
 
 
 def _in_binary_list(path: Path, shown: str) -> bool:
-    """Check a key against a KRL with ssh-keygen, which also handles serials, IDs and hashes."""
+    """Return whether a binary OpenSSH key revocation list (KRL) revokes a key, using ssh-keygen."""
     with tempfile.NamedTemporaryFile("w", suffix=".pub", encoding="ascii") as file:
         file.write(f"{shown}\n")
         file.flush()

@@ -105,10 +105,10 @@ class _JumpConnection:
         self._error: Exception | None = None
 
     def acquire(self, deadline: Deadline, connect: Connect, jumps: Jumps) -> SshConnection:
-        """Take a reference to the connection, opening it if necessary.
+        """Start using the shared connection to the jump host, opening it if necessary.
 
-        If connecting fails, all waiting callers get the same error. If it times out, callers with a
-        later deadline try again.
+        Concurrent callers share one connection attempt and its error. If that attempt times out, a
+        caller that still has time left makes a new attempt.
         """
         with self._changed:
             self._users += 1
@@ -161,7 +161,7 @@ class _JumpConnection:
                 self._changed.notify_all()
 
     def release(self) -> None:
-        """Release a reference to the connection. Releasing the last reference closes it."""
+        """Stop using the shared connection to the jump host, and close it if it is now unused."""
         with _lock, self._changed:
             self._users -= 1
             if self._users:

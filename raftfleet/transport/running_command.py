@@ -93,18 +93,22 @@ class Running(Protocol):
 
     @property
     def startup_output(self) -> str:
-        """The last output of the shell or sudo, which explains why the command did not start."""
+        """The output of the login shell or sudo, to report if the command fails to start."""
         ...
 
     def drive(self, deadline: Deadline, enough: Callable[[], bool] = ...) -> bool:
-        """Send the command's input and read its output until it finishes or ``enough()`` is true.
+        """Send the command's input and read its output until the command finishes.
 
-        Returns False if the deadline passes first.
+        Stops early once the callback ``enough`` returns true. Returns False if the deadline passed
+        first, otherwise True.
         """
         ...
 
     def send(self, data: bytes, deadline: Deadline) -> None:
-        """Write to stdin from one thread at a time. Raise `OSError` if not all data was sent."""
+        """Write ``data`` to the command's stdin. Raise `OSError` if not all of it was written.
+
+        Do not call this from several threads concurrently.
+        """
         ...
 
     def fields(self, stdout: bytes, *, truncated: bool) -> OutcomeFields:

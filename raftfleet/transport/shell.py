@@ -49,8 +49,8 @@ _QUOTED_RISKY = re.compile(r"[\\\n!']")
 def inner(command: Command, prelude: str = "") -> str:
     """Return a shell script that runs its argument $1 with the command's user and environment.
 
-    The script switches to the become user, runs the shell code in ``prelude``, and changes to the
-    working directory. It reads the environment variables from stdin (see `environment_line`),
+    The script first switches user with sudo if ``command.become`` is set, runs the shell code in
+    ``prelude``, and changes to ``command.cwd``. It reads the environment variables from stdin,
     because every user on the host can read sudo's arguments.
     """
     _check(command)
@@ -127,10 +127,10 @@ def mark(token: str) -> bytes:
 def login_line(command: Command, token: str) -> bytes:
     """Return the command line to send over SSH, which prints a start marker and runs the command.
 
-    The marker separates the login shell's own output from the command's, and includes the process
-    group ID. That ID is read from /proc because the login shell may have forked. The marker is
-    split in the source text, so that a login shell with ``set -x`` does not print it. It is printed
-    after sudo, so a command that sudo rejects counts as not started.
+    The marker lets the controller separate the login shell's own output from the command's. It
+    includes the process group ID, which is read from /proc because the login shell may have forked.
+    The marker is printed after sudo, so a command that sudo rejects counts as not started. It is
+    assembled from two strings, so that a shell trace (``set -x``) cannot be mistaken for it.
     """
     print_marker = f'echo "rf""-{token} ${{4:-$$}}"'
     prelude = f'read -r s </proc/$$/stat; set -- "$1" ${{s#*) }}; {print_marker}; {print_marker} >&2; set -- "$1"; unset s'
@@ -168,12 +168,12 @@ def _octal(text: str) -> str:
 
 
 def kill_script(group: int) -> str:
-    """Return a script that kills a process group and prints ``gone``, or ``alive`` on failure.
+    """Return a script that kills a process group. It prints ``gone`` on success, else ``alive``.
 
-    SIGCONT is sent too, because a stopped process does not handle SIGTERM. Zombies count as gone,
-    since some init processes never reap them. The script reads /proc because ``kill -0`` counts
-    zombies and fails for other users' processes. It uses `cat` because the shell's `read` makes one
-    system call per byte.
+    The script sends SIGCONT as well as SIGTERM, because a stopped process does not handle SIGTERM.
+    Zombies count as gone, since some init processes never reap them. The script checks /proc,
+    because ``kill -0`` counts zombies and fails for other users' processes. It reads /proc with
+    `cat`, because the shell's `read` makes one system call per byte.
     """
     if group <= 1:
         raise ValueError(f"{group} is not a process group that can be killed")
@@ -206,11 +206,12 @@ echo alive
 def compare_script(
     target: PurePosixPath, *, size: int, digest: str, mode: int, name: str | None = None
 ) -> str:
-    """Return a shell script that checks whether ``target`` already has a given size and digest.
+    """Return a shell script that checks whether a file on the host needs to be uploaded.
 
-    If it does, the script sets the file mode, removes partial files from earlier attempts and
-    prints ``same``. Otherwise it prints ``differs`` and the size of the largest partial file, from
-    which the upload can resume. ``name`` identifies this upload's partial files.
+    If ``target`` already has the given size and digest, the script sets its mode, removes partial
+    uploads and prints ``same``. Otherwise it prints ``differs`` and the size of the largest partial
+    upload, from which the transfer can resume. ``name`` is the part of the file name that
+    identifies this upload's partial files.
     """
     parts = f'"$t".part.{name}.*' if name else ""
     return f"""
@@ -238,12 +239,12 @@ def upload_script(
     attempt: int = 1,
     offset: int = 0,
 ) -> str:
-    """Return a script that writes stdin to a partial file, verifies it and renames it to target.
+    """Return a shell script that receives an uploaded file on stdin and installs it as ``target``.
 
-    Each attempt writes its own partial file. An earlier attempt may still be running on a dead
-    connection, and two inventory names of one machine may upload the same file concurrently. The
-    first ``offset`` bytes are copied from an earlier attempt of the upload ``name``. If that file
-    is gone, the script exits with `PART_GONE`.
+    The data goes to a partial file, which is verified and then renamed. Each attempt has its own
+    partial file, because an earlier attempt or another upload of the same file may still be
+    running. To resume, the first ``offset`` bytes are copied from an earlier partial file of the
+    upload identified by ``name``. If that file is gone, the exit status is `PART_GONE`.
 
     If stdin ends early, the partial file is kept for `PART_TIMEOUT` seconds so that the next
     attempt can resume. Any other failure removes it. A successful upload also removes partial files

@@ -1,8 +1,8 @@
 """The SSH transport, which runs commands, transfers and tunnels over one reused connection.
 
-Files are transferred through the stdin and stdout of commands instead of SFTP. This is 1.5 times as
-fast, because there is no round trip per block. The host verifies, renames and cleans up files even
-if the connection breaks. No session stays occupied, and threads share no SFTP client.
+Files are transferred through the stdin and stdout of shell commands instead of SFTP. This is 1.5
+times as fast, because there is no round trip per block. It also lets the host clean up an
+incomplete file if the connection breaks, and avoids a permanent SFTP session shared by threads.
 """
 
 from __future__ import annotations
@@ -55,7 +55,10 @@ class SshTransport(CommandTransport):
         self._records = ResumableRunner(self._run_once)
 
     def run(self, command: Command, *, timeout: float, stdin: bytes = b"") -> Outcome:
-        """Run a command and wait for it. A resumable command survives a broken connection."""
+        """Run a command and wait for it to finish.
+
+        If ``command.resumable`` is set, its result is recovered even if the connection breaks.
+        """
         run = self._records.run if command.resumable else super().run
         return run(command, timeout=timeout, stdin=stdin)
 
@@ -131,10 +134,10 @@ class SshTransport(CommandTransport):
         )
 
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:
-        """Forward a local TCP port to an address that is reachable from the host.
+        """Forward a local TCP port to an address that is reachable from the host, like ``ssh -L``.
 
-        Each accepted connection uses the current SSH connection. It is reset if the tunnel is not
-        established within ``timeout`` seconds.
+        Forwarding continues to work after an SSH reconnect. A client's connection is reset if the
+        address cannot be reached within ``timeout`` seconds.
         """
         self.connect(timeout=timeout)
 
@@ -148,10 +151,9 @@ class SshTransport(CommandTransport):
         return forwarder.endpoint
 
     def tunnel(self, host: str, port: int, *, timeout: float) -> ChannelTunnel:
-        """Open a TCP connection from the host to an address, over a direct-tcpip channel.
+        """Open a TCP connection to ``host:port`` through the SSH server, like ``ssh -W``.
 
-        Raises the errors listed for `Transport.tunnel`. The channel does not count against
-        MaxSessions.
+        It does not count against sshd's MaxSessions. See `Transport.tunnel` for the errors.
         """
         deadline = Deadline.after(timeout, _CLOCK)
         link = self._connected(deadline)
@@ -186,10 +188,11 @@ class SshTransport(CommandTransport):
 
 
 class ChannelTunnel:
-    """A TCP connection that the host opens and relays over an SSH channel.
+    """A TCP connection to a service, relayed by a host's sshd over an SSH channel.
 
-    A local listener would need two more threads, and three more thread switches per request.
-    `tests/bench/bench_api_via.py` compares the two methods.
+    The caller uses the channel directly. Forwarding a local port (``ssh -L``) would need two more
+    threads, and three more thread switches per request. `tests/bench/bench_api_via.py` compares the
+    two methods.
     """
 
     def __init__(self, link: SshConnection, channel: paramiko.Channel) -> None:

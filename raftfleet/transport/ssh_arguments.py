@@ -44,7 +44,7 @@ _YES_NO = {"true": "yes", "false": "no"}
 
 
 class Arguments(Record, frozen=True):
-    """Parsed ssh arguments, and the values that are needed before ``ssh -G`` has run.
+    """The ssh command-line arguments from an inventory variable, with the files that they name.
 
     ``config`` is the value of -F, which is a file or ``none``. ``known_hosts`` lists the
     UserKnownHostsFile files, and ``keys`` lists the identity files.
@@ -114,7 +114,10 @@ def _keyword(where: str, text: str) -> Arguments:
 
 
 def _check(keyword: str, where: str, value: str) -> None:
-    """Validate an option's value here, because ssh's own error would not name the variable."""
+    """Raise `UsageError` if the value of an ssh ``-o`` option is invalid.
+
+    ssh would also reject it, but its error would not name the inventory variable.
+    """
     low = value.lower()
     if keyword == "Port" and not (value.isascii() and value.isdigit() and 0 < int(value) < 65536):
         raise UsageError(f"{where}: {value!r} is not a port", hint="use a number from 1 to 65535")

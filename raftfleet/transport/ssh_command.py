@@ -1,8 +1,8 @@
 """Run one command in one SSH session.
 
-A single thread does all I/O. It waits for an event that is set when output arrives, the channel
-closes, the window opens or the connection is lost. It then drains stdout and stderr, which share
-one window, and sends as much input as fits. The exit status is read last.
+A single thread does all I/O. It sleeps until output arrives, more input can be sent, or the session
+ends. It then reads both stdout and stderr, because they share one SSH flow control window, and
+sends as much input as possible. The exit status is read last.
 """
 
 from __future__ import annotations
@@ -48,13 +48,17 @@ _DELAYED_OUTPUT_TIMEOUT = (
 
 
 class _Wakeup(threading.Event):
-    """An event that paramiko's buffers can set but not clear."""
+    """A threading event that signals activity on an SSH channel, and that paramiko cannot clear."""
 
     def clear(self) -> None:
-        """Do nothing. paramiko calls this when one buffer is empty, but the other may hold data."""
+        """Ignore paramiko's request to clear the event.
+
+        stdout and stderr share the event. paramiko clears it when either buffer becomes empty, even
+        if the other buffer still holds data.
+        """
 
     def reset(self) -> None:
-        """Clear the event. The caller must then check all wake-up conditions."""
+        """Clear the event. Check the SSH channel afterwards, or a wake-up can be missed."""
         super().clear()
 
 
@@ -70,7 +74,7 @@ class SshCommand:
         *,
         spare: bool = False,
     ) -> None:
-        """Open the session. Raises the same errors as `SshConnection.session`."""
+        """Open the command's SSH session, or raise `TimeoutError`, `Broken` or `Refused`."""
         token = secrets.token_hex(8)
         self._line = shell.login_line(command, token)
         self._become = command.become
@@ -93,9 +97,9 @@ class SshCommand:
         self._channel.in_stderr_buffer.set_event(self._wakeup)
 
     def start(self, feed: Feed | None, deadline: Deadline) -> None:
-        """Start the command. If ``feed`` is None, its stdin stays open for `send`.
+        """Start the command, with ``feed`` as its stdin. None keeps stdin open for later writes.
 
-        Raises the same errors as `SshConnection.session`.
+        Raises `TimeoutError`, `Broken` (connection lost) or `Refused` (rejected by sshd).
         """
         self._link.execute(self._channel, self._line, deadline)
         self._feed = feed
@@ -107,7 +111,7 @@ class SshCommand:
 
     @property
     def startup_output(self) -> str:
-        """The last output of the shell or sudo, which explains why the command did not start."""
+        """The output of the login shell or sudo, to report if the command fails to start."""
         output = self.fields(b"", truncated=False)["preamble"]
         return output.decode("utf-8", "replace").strip()[-500:]
 
@@ -122,9 +126,10 @@ class SshCommand:
         return bool(ended) and not channel.recv_ready() and not channel.recv_stderr_ready()
 
     def drive(self, deadline: Deadline, enough: Callable[[], bool] = lambda: False) -> bool:
-        """Send the command's input and read its output until it finishes or ``enough()`` is true.
+        """Send the command's input and read its output until the command finishes.
 
-        Returns False if the deadline passes first.
+        Stops early once the callback ``enough`` returns true. Returns False if the deadline passed
+        first, otherwise True.
         """
         with self._link.wire.limit(deadline.at + GRACE):
             while not enough() and not self.finished:
@@ -141,8 +146,8 @@ class SshCommand:
     def _wait_for_activity(self, deadline: Deadline) -> None:
         """Wait for activity on the SSH channel, at most until the deadline.
 
-        With ``may_leave_children``, a command that has exited and stays silent is marked as
-        finished, even though its background children keep the channel open.
+        If `Command.may_leave_children` is set, this also marks the command as finished once it has
+        exited and its output has stopped, even if background children keep the channel open.
         """
         timeout = SILENCE if self._may_leave else math.inf
         woken = self._wakeup.wait(min(deadline.left, timeout))
@@ -173,7 +178,7 @@ class SshCommand:
             return fallback
 
     def _send(self, deadline: Deadline) -> None:
-        """Send input until the window is full or output is waiting to be read."""
+        """Send the command's stdin until SSH flow control blocks or there is output to read."""
         channel = self._channel
         while self._feed is not None and channel.send_ready() and not channel.closed:
             if not self._piece:
@@ -192,7 +197,10 @@ class SshCommand:
                 return
 
     def send(self, data: bytes, deadline: Deadline) -> None:
-        """Write to stdin, possibly while another thread reads. Raise `OSError` if incomplete."""
+        """Write ``data`` to the command's stdin. Raise `OSError` if not all of it was written.
+
+        Another thread can read the command's output at the same time.
+        """
         channel, link = self._channel, self._link
         with link.wire.limit(deadline.at + GRACE):
             while data:

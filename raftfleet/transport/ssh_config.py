@@ -149,7 +149,8 @@ class _Reader(Record, frozen=True):
     def _known_hosts(self) -> tuple[Path | None, tuple[Path, ...]]:
         """Return the known_hosts file for new keys, and the additional read-only files.
 
-        By default new keys are recorded in the project's file, and OpenSSH's files are only read.
+        By default new keys go to the known_hosts file of the raftfleet project, and OpenSSH's files
+        such as ~/.ssh/known_hosts are only read.
         """
         user_files = self.settings.get("userknownhostsfile", ("",))[0].split()
         defaults = [f"{home()}/.ssh/known_hosts", f"{home()}/.ssh/known_hosts2"]
@@ -178,7 +179,10 @@ class _Reader(Record, frozen=True):
         )
 
     def _algorithms(self, keyword: str) -> tuple[str, ...]:
-        """Return an algorithm list without the sk-* algorithms, which paramiko cannot verify."""
+        """Return the algorithms in an ssh_config setting, except those for FIDO keys (``sk-*``).
+
+        paramiko cannot verify signatures of FIDO keys.
+        """
         names = (self.setting(keyword) or "").split(",")
         return tuple(name for name in names if name and not name.startswith("sk-"))
 
@@ -199,8 +203,8 @@ class _Reader(Record, frozen=True):
     def _jump(self, expand: Callable[[str], str]) -> SshOptions | None:
         """Return the SSH options of the last host in ProxyJump, or None if ProxyJump is not set.
 
-        Any earlier hosts in the list become that host's own ProxyJump. As in ssh, the target's
-        options do not apply to the jump host. Only the configuration file is passed on.
+        For ``ProxyJump a,b`` the result describes ``b``, with ``a`` as its own jump host. As in
+        ssh, a jump host inherits only the choice of configuration file from the destination host.
         """
         value = self.setting("proxyjump")
         if value is None:
@@ -391,9 +395,10 @@ def _is_host_independent(config: str | None) -> bool:
 
 
 def _lines(file: Path, depth: int) -> Iterator[tuple[str, str]]:
-    """Yield (keyword, value) for each line of an ssh_config file and its includes.
+    """Yield (keyword, value) for each line of an ssh_config file and the files that it includes.
 
-    An include that cannot be followed is yielded as a Match line, so it counts as host-specific.
+    An Include that cannot be followed is yielded as a Match line. The caller then assumes, to be
+    safe, that the settings differ between hosts.
     """
     try:
         text = file.read_text("utf-8", "replace")

@@ -91,7 +91,10 @@ class SshConnection:
 
     @property
     def alive(self) -> bool:
-        """Whether the connection is open and no request has waited `SILENCE` seconds for data."""
+        """Whether the connection is open and the host has not stopped responding.
+
+        A host has stopped responding if it sends nothing for `SILENCE` (5) seconds after a request.
+        """
         up = self._transport.is_active() and self.wire.reason is None
         return up and self.wire.silence < SILENCE
 
@@ -104,10 +107,11 @@ class SshConnection:
         return str(error) if error and str(error) else "the host closed the connection"
 
     def session(self, deadline: Deadline, *, spare: bool = False) -> paramiko.Channel:
-        """Open a session channel, which the caller must close with `release`.
+        """Open an SSH session channel for one command. The caller must close it with `release`.
 
-        ``spare`` uses one of the sessions that are reserved for killing commands. Raises
-        `TimeoutError` at the deadline, `Broken` or `Refused`.
+        Normally this waits while the maximum number of sessions is open. ``spare`` skips that wait,
+        so that a running command can always be killed. Raises `TimeoutError` at the deadline,
+        `Broken` if the connection is lost, and `Refused` if sshd rejects the session.
         """
         if not spare and not self._sessions.acquire(timeout=deadline.left):
             raise TimeoutError(f"{SESSIONS} commands are already running on this connection")
@@ -120,9 +124,10 @@ class SshConnection:
             raise
 
     def _session(self, deadline: Deadline) -> paramiko.Channel:
-        """Open a session, retrying refusals because sshd frees closed sessions with a delay.
+        """Open an SSH session, retrying if sshd refuses it.
 
-        If no other session is open, a refusal is probably permanent and is retried only briefly.
+        sshd counts a closed session against MaxSessions for a short time. If this connection has no
+        other open session, a refusal is probably permanent and is retried only briefly.
         """
         retry_deadline = Deadline.after(SESSION_RETRY_SECONDS, deadline.clock)
         pause = 0.005
@@ -153,7 +158,10 @@ class SshConnection:
             self._sessions.release()
 
     def tunnel(self, host: str, port: int, deadline: Deadline) -> paramiko.Channel:
-        """Open a channel to a TCP address through the host. Raises the same errors as `session`."""
+        """Open an SSH channel that the server connects to the TCP address ``host:port``.
+
+        Raises `TimeoutError`, `Broken` (connection lost) or `Refused` (rejected by sshd).
+        """
         return self._channel("direct-tcpip", (host, port), deadline)
 
     def shut(self, channel: paramiko.Channel) -> None:
@@ -165,19 +173,21 @@ class SshConnection:
             close_channel(channel)
 
     def execute(self, channel: paramiko.Channel, line: bytes, deadline: Deadline) -> None:
-        """Start a command line in a session. Raises the same errors as `session`."""
+        """Start a command line in an open SSH session.
+
+        Raises `TimeoutError`, `Broken` (connection lost) or `Refused` (rejected by sshd).
+        """
         with self._translated(deadline):
             channel.exec_command(line)
 
     def _channel(
         self, kind: str, target: tuple[str, int] | None, deadline: Deadline
     ) -> paramiko.Channel:
-        """Open a channel. For a session, raise `Broken` after `SILENCE` seconds without traffic.
+        """Open an SSH channel for a command session or a TCP tunnel.
 
-        Opening a session needs only a reply, so silence means that the connection is lost. For
-        example, a router may have dropped it while it was idle. A host that still sends data is
-        just slow and gets the full deadline. So does a tunnel, because the host must first connect
-        to the tunnel's target.
+        A healthy host confirms a session immediately. If it sends nothing at all for `SILENCE`
+        seconds, the connection is considered lost and `Broken` is raised. A tunnel can take until
+        the deadline, because the host must first connect to the tunnel's target.
         """
         source = None if target is None else ("127.0.0.1", 0)
         silence_deadline = Deadline.after(SILENCE, deadline.clock)
@@ -201,7 +211,7 @@ class SshConnection:
         raise AssertionError  # pragma: no cover - the last iteration returns or raises
 
     def answers(self) -> bool:
-        """Return whether the host has sent data recently or replies to a keepalive."""
+        """Return whether the host is responsive, sending a keepalive if it has been silent."""
         sent = time.monotonic()
         if sent - self.wire.last_received < GRACE:
             return True

@@ -23,7 +23,8 @@ _OUTCOME_TIMEOUT = 0.5  # seconds to wait for the outcome of a command that was 
 class CommandStream:
     """The output lines of a running command. Leaving the ``with`` block kills the command.
 
-    One thread reads. Other threads can call `send`, or call `close` to stop the reader's iterator.
+    Only one thread is allowed to read lines. Other threads can write to the command's stdin with
+    `send`, or end the reader's loop with `close`.
     """
 
     def __init__(

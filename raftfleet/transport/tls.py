@@ -28,10 +28,11 @@ _CLIENT_CERTIFICATE_ALERT = re.compile("ALERT_.*CERTIFICATE|ALERT_UNKNOWN_CA")
 
 
 class TlsTunnel:
-    """A TLS connection on top of a `Tunnel`. The constructor performs the handshake.
+    """A TLS client on top of a `Tunnel` (a TCP connection). The constructor does the handshake.
 
-    ``name`` must match the server's certificate, and ``what`` identifies the connection in errors.
-    Raises `CertificateError` for an untrusted certificate and `OSError` for other failures.
+    ``name`` is the host name that the server's certificate must list. ``what`` is the connection's
+    label in error messages. Raises `CertificateError` for an untrusted certificate and `OSError`
+    for other failures.
     """
 
     def __init__(

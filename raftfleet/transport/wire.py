@@ -1,11 +1,10 @@
 """The socket underneath an SSH connection, which is aborted when a call misses its deadline.
 
-Some paramiko calls have no timeout. A write to a peer that has stopped reading also blocks while it
-holds a lock that all other calls need. During such a call, some thread is always inside this
-socket's ``send`` or ``recv``, which return every 0.1 s (paramiko's poll interval). Deadlines are
-checked there, so no watchdog thread is needed.
+Some paramiko calls have no timeout, and a write to a peer that has stopped reading blocks all other
+calls. Even then, paramiko polls this socket's ``send`` or ``recv`` every 0.1 s. These two methods
+check the deadlines, so no watchdog thread is needed.
 
-While no call is waiting, ``recv`` returns only once per second. Otherwise a thousand idle
+On an idle connection, ``recv`` is polled only once per second. Otherwise a thousand idle
 connections would saturate a CPU.
 """
 

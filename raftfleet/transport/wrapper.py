@@ -38,13 +38,19 @@ class TransportCall(Record, frozen=True):
 
 
 class WrappedTransport:
-    """A delegating transport. Override `_using` to intercept every call except `close`."""
+    """A transport that passes every call on to another transport.
+
+    Subclasses override the context manager `_using` to run code around every call except `close`.
+    """
 
     def __init__(self, within: Transport) -> None:
         self._within = within
 
     def _using(self, use: TransportCall) -> AbstractContextManager[None]:
-        """Return a context manager that surrounds one call. Raising in it prevents the call."""
+        """Return a context manager that runs around one call to the wrapped transport.
+
+        A subclass can block the call by raising an exception on entry.
+        """
         del use
         return nullcontext()
 
