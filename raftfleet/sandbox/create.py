@@ -121,7 +121,10 @@ def _reserve(name: str, hosts: int, disk_mb: int, init: Init) -> tuple[Sandbox, 
     with state.registry_lock() as lock_fd:
         state.sweep()
         if name in state.registered():
-            raise SandboxError(f"sandbox {name} has just been created by another process")
+            raise SandboxError(
+                f"sandbox {name} has just been created by another process",
+                hint="use that sandbox, or choose another name with --name",
+            )
         network.remove_routes(name, lock_fd=lock_fd)
         subnet = network.free_subnet(name, state.subnets(), lock_fd=lock_fd)
         sandbox = plan_sandbox(

@@ -85,7 +85,9 @@ class SandboxHost(msgspec.Struct, frozen=True):
         Raises SandboxError if the host was never started.
         """
         if self.init is None:
-            raise SandboxError(f"host {self.name} was never started")
+            raise SandboxError(
+                f"sandbox host {self.name} was never started, so it has no init process"
+            )
         return self.init.pid
 
     @property

@@ -141,7 +141,8 @@ def make_inside(name: str, hosts: int, disk_mb: int, keeper: Process, *, lock_fd
         )
     except subprocess.TimeoutExpired:
         raise SandboxError(
-            f"the hosts of {name} were not created within {_CREATE_TIMEOUT:g} s"
+            f"the hosts of sandbox {name} were not created within {_CREATE_TIMEOUT:g} s",
+            hint="try again with fewer hosts, or when this machine is less busy",
         ) from None
     if result.returncode == 0:
         return

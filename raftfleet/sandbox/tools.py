@@ -129,7 +129,7 @@ def _finish(process: subprocess.Popen[str], stdin: str) -> str:
     try:
         out, err = process.communicate(stdin, timeout=_TIMEOUT)
     except subprocess.TimeoutExpired:
-        raise SandboxError(f"{name!s} did not exit within {_TIMEOUT:g} s") from None
+        raise SandboxError(f"the command {name!s} did not exit within {_TIMEOUT:g} s") from None
     if process.returncode != 0:
         raise SandboxError(f"{name!s}: {err.strip() or f'exit status {process.returncode}'}")
     return out

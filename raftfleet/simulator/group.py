@@ -47,8 +47,8 @@ class Group:
     """One node's replica of a Raft group, such as ``metadata_0``, ``offset_0`` or ``data_0``.
 
     Two options simulate bugs. For ``acks_early`` seconds after startup, writes are acknowledged
-    before a majority has them. With ``skips_log``, the entries in the log at startup are never
-    applied.
+    before a majority has them. With ``skips_log``, entries that were committed before startup are
+    not applied.
 
     ``on_leading`` is called when the node becomes leader. ``on_deposed`` is called when it steps
     down, before it applies any entry from the new leader.

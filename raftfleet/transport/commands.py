@@ -169,7 +169,10 @@ class CommandTransport(abc.ABC):
         if running.started:
             return
         if not in_time:
-            raise UnreachableError(f"{self._host}: the command did not start before the timeout")
+            raise UnreachableError(
+                f"{self._host}: the command did not start before the timeout",
+                hint="check the load on the host, and whether its login shell or sudo hangs",
+            )
         outcome = running.outcome()
         if isinstance(outcome, Lost):
             raise UnreachableError(f"{self._host} does not answer: {outcome.reason}")

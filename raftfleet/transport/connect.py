@@ -120,7 +120,9 @@ def _throttle(host: str, options: SshOptions, deadline: Deadline) -> Iterator[No
     if not semaphore.acquire(timeout=deadline.left):
         raise UnreachableError(
             f"{host}: timed out waiting for {MAX_CONCURRENT_ATTEMPTS} other connection attempts to "
-            f"{options.address}:{options.port}"
+            f"{options.address}:{options.port} to finish. raftfleet opens at most "
+            f"{MAX_CONCURRENT_ATTEMPTS} SSH connections to one address at a time",
+            hint="check that sshd on the host responds, or use fewer forks",
         )
     try:
         yield

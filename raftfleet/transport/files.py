@@ -102,7 +102,8 @@ class _TransferJob(Record):
                 if done is not None:
                     return done
         raise last_error or UnreachableError(
-            f"{self.host}: the file transfer was interrupted on every attempt"
+            f"{self.host}: the file transfer was interrupted on every attempt",
+            hint="check the network connection to the host, then try again",
         )
 
 

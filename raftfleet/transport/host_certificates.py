@@ -70,7 +70,10 @@ class HostCertificate(Record, frozen=True):
             if self.signed_with.startswith("sk-"):
                 return "it is signed with a security key, which is not supported"
             if isinstance(authority, rsa.RSAPublicKey) and authority.key_size < _MIN_CA_RSA_BITS:
-                raise ValueError(f"its CA key has only {authority.key_size} bits")
+                raise ValueError(
+                    f"its CA key has only {authority.key_size} bits, "
+                    f"but an RSA CA key needs at least {_MIN_CA_RSA_BITS}"
+                )
             certificate.verify_cert_signature()
         except InvalidSignature:
             raise ValueError("its signature is invalid") from None

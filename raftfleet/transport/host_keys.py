@@ -144,7 +144,10 @@ def _bytes(path: Path) -> bytes:
     except FileNotFoundError:
         return b""
     except OSError as error:
-        raise UsageError(f"{path}: cannot read it: {error.strerror}") from error
+        raise UsageError(
+            f"{path}: cannot read it as a known_hosts file: {error.strerror}",
+            hint="check the permissions of the file, and UserKnownHostsFile in the ssh options",
+        ) from error
 
 
 def _field_matches(patterns: str, name: str) -> bool:

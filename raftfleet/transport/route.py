@@ -78,7 +78,10 @@ def _through(
         if isinstance(error, Broken):
             raise ConnectionError(f"the connection to {name} was lost: {error}") from error
         if isinstance(error, TimeoutError):
-            raise TimeoutError(f"the jump host {name} timed out connecting to it") from error
+            raise TimeoutError(
+                f"the jump host {name} timed out connecting to its destination "
+                f"{options.address}:{options.port}"
+            ) from error
         if isinstance(error, Refused):
             prohibited = "prohibited" in str(error).lower()
             raise UnreachableError(
@@ -130,7 +133,8 @@ class _JumpConnection:
                     deadline.left,
                 ):
                     raise TimeoutError(
-                        f"timed out waiting for the connection to {self._options.name}"
+                        f"timed out waiting for the connection to {self._options.name} "
+                        "(a jump host)"
                     )
                 if self._error is not None:
                     raise self._error

@@ -82,11 +82,17 @@ def script(command: Command) -> str:
 def _check(command: Command) -> None:
     for name, value in command.env.items():
         if not _NAME.match(name):
-            raise UsageError(f"{name!r} is not a valid environment variable name")
+            raise UsageError(
+                f"{name!r} is not a valid environment variable name",
+                hint="use only letters, digits and underscores, and do not start with a digit",
+            )
         if "\0" in value:
-            raise UsageError(f"the environment variable {name} contains a NUL character")
+            raise UsageError(
+                f"the environment variable {name} contains a NUL character, "
+                "which cannot be passed to a process"
+            )
     if "\0" in command.line:
-        raise UsageError("a command contains a NUL character")
+        raise UsageError("a command contains a NUL character, which cannot be passed to a shell")
 
 
 _READ_ENVIRONMENT = (

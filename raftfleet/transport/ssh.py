@@ -75,7 +75,10 @@ class SshTransport(CommandTransport):
     def _connected(self, deadline: Deadline) -> SshConnection:
         """Return the open connection, reconnecting if it was lost."""
         if not self._lock.acquire(timeout=deadline.left):
-            raise UnreachableError(f"{self._host}: timed out waiting for the connection to open")
+            raise UnreachableError(
+                f"{self._host}: timed out waiting for the connection to open",
+                hint="check that the host is up and sshd is running",
+            )
         try:
             if self._link is not None and self._link.alive:
                 return self._link
@@ -84,7 +87,10 @@ class SshTransport(CommandTransport):
             link = connect(self._host, self._options, deadline)
             if close_count != self._close_count:
                 link.close("closed while connecting")
-                raise UnreachableError(f"{self._host}: the transport was closed while connecting")
+                raise UnreachableError(
+                    f"{self._host}: the transport was closed while connecting, "
+                    "so the SSH connection attempt was cancelled"
+                )
             self._link = link
             return link
         finally:

@@ -102,7 +102,7 @@ def _keyword(where: str, text: str) -> Arguments:
         meant = f"did you mean {known[suggestion]}? " if suggestion else ""
         raise UsageError(f"{where}: -o {name} is not supported", hint=meant + _supported())
     if not value:
-        raise UsageError(f"{where}: -o {keyword} has no value")
+        raise UsageError(f"{where}: -o {keyword} has no value", hint=f"write -o {keyword}=VALUE")
     _check(keyword, f"{where}: -o {keyword}", value)
     if keyword in _IGNORED or keyword in _FIXED_VALUES:
         return Arguments()
@@ -122,7 +122,9 @@ def _check(keyword: str, where: str, value: str) -> None:
     if keyword == "Port" and not (value.isascii() and value.isdigit() and 0 < int(value) < 65536):
         raise UsageError(f"{where}: {value!r} is not a port", hint="use a number from 1 to 65535")
     if keyword == "ConnectTimeout" and not (value.isascii() and value.isdigit() and int(value)):
-        raise UsageError(f"{where}: {value!r} is not a number of seconds")
+        raise UsageError(
+            f"{where}: {value!r} is not a number of seconds", hint="use a positive whole number"
+        )
     # In OpenSSH, `no` and `off` also accept a changed key with a warning. raftfleet never does.
     accepted = {"yes", "true", "no", "false", "off", "accept-new"}
     if keyword == "StrictHostKeyChecking" and low not in accepted:

@@ -280,11 +280,15 @@ class _Tokens:
             if match[2] in os.environ:
                 return os.environ[match[2]]
             raise UsageError(
-                f"{self._host}: ssh_config: ${{{match[2]}}} is not set in the environment"
+                f"{self._host}: ssh_config: ${{{match[2]}}} is not set in the environment",
+                hint=f"export {match[2]}, or remove the reference to it from ssh_config",
             )
         if match[1] in self._values:
             return self._values[match[1]]
-        raise UsageError(f"{self._host}: ssh_config: the token %{match[1]} is not supported")
+        raise UsageError(
+            f"{self._host}: ssh_config: the token %{match[1]} is not supported",
+            hint="replace the token with its value in ssh_config",
+        )
 
 
 _PLACEHOLDER_HOST = "raftfleet-any-host"
@@ -327,7 +331,10 @@ def _ask_once(host: str, query: SshConfigQuery, deadline: Deadline) -> Settings:
     with _lock:
         query_lock = _query_locks.setdefault(query, threading.Lock())
     if not query_lock.acquire(timeout=deadline.left):
-        raise UnreachableError(f"{host}: ssh -G did not answer in time while reading ssh_config")
+        raise UnreachableError(
+            f"{host}: ssh -G did not answer in time while reading ssh_config",
+            hint="check ssh_config for a slow Match exec command or CanonicalizeHostname lookup",
+        )
     try:
         if query not in _cache:
             _cache[query] = _ask(host, query, deadline)

@@ -114,7 +114,10 @@ class SshConnection:
         `Broken` if the connection is lost, and `Refused` if sshd rejects the session.
         """
         if not spare and not self._sessions.acquire(timeout=deadline.left):
-            raise TimeoutError(f"{SESSIONS} commands are already running on this connection")
+            raise TimeoutError(
+                f"{SESSIONS} commands are already running on this connection, which is the "
+                "maximum, and none finished before the timeout"
+            )
         with self._freed:
             self._in_use += 1
         try:
