@@ -121,16 +121,16 @@ def system_described(given: object) -> System:
 
 
 def demo_variables(era: str) -> Mapping[str, str]:
-    """Return the inventory variables that make a host run the bundled simulator instead of a product.
+    """Return the inventory variables that make a host run raftfleet's simulated Raft product.
 
-    ``era`` names the simulator's election timing preset, such as ``fast``.
+    ``era`` names a preset of election timeouts for the simulator, such as ``fast``.
     """
     variables: Mapping[str, str] = import_module(f".{DEFAULT}", __name__).demo_variables(era)
     return variables
 
 
 def read_recording(folder: Path) -> Recording:
-    """Load a drill that another tool recorded in a directory, for `raftfleet import`.
+    """Load a drill from the directory in which another tool recorded it, for `raftfleet import`.
 
     Raises `UsageError` if no adapter recognises the format.
     """

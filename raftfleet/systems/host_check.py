@@ -52,11 +52,13 @@ echo end
 
 
 class Needs(Record, frozen=True):
-    """The requirements that a node places on its host.
+    """The directories, ports and tools that a node needs on its host.
 
-    ``directories`` are the directories that the node owns, starting with its home. ``ports`` pairs
-    each port with the setting that configures it. ``program_setting`` is the setting that selects
-    the binary. ``tools`` maps each required command to the problem to report if it is missing.
+    Attributes:
+        directories: The node's directories, with its installation directory first.
+        ports: Each port, with the name of the setting that configures it.
+        program_setting: The name of the setting that selects the binary.
+        tools: Maps each required command to the problem to report if it is missing.
     """
 
     node: str
@@ -67,7 +69,7 @@ class Needs(Record, frozen=True):
 
     @property
     def home(self) -> PurePosixPath:
-        """The node's install root."""
+        """The node's installation directory on its host."""
         return self.directories[0]
 
 

@@ -32,11 +32,10 @@ def installed_names() -> set[str]:
 
 
 def installed_system(name: str, shipped: Collection[str]) -> System | None:
-    """Return the adapter that an installed package provides for a system, or None.
+    """Return the adapter that an installed Python package provides for a system, or None.
 
-    ``shipped`` lists the names of the built-in adapters. Raises `UsageError`, with the package's
-    name, if the adapter cannot be imported, is not a valid `System`, or has the name of another
-    adapter.
+    Raises `UsageError` if the adapter cannot be imported, is invalid, or has the same name as
+    another adapter. ``shipped`` lists the names of the built-in adapters.
     """
     matches = [offer for offer in offers(GROUP) if offer.name == name]
     if not matches:

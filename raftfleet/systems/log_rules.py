@@ -1,7 +1,7 @@
-"""Reads and validates the log rules in `config/logs/<system>.yml`.
+"""Reads the rules that classify a product's log lines, for example as harmless or as problems.
 
-The file is a list of rules, and the first matching rule applies. The keys are documented in
-`config/logs/robustmq.yml`.
+The built-in rules are in `config/logs/<system>.yml`, and the first matching rule applies. The keys
+are documented in `config/logs/robustmq.yml`.
 """
 
 from __future__ import annotations
@@ -35,12 +35,15 @@ _OBSOLETE_KEYS = ("before", "after", "after_cut", "by", "most")
 
 @cache
 def load_log_rules(system: str) -> tuple[LogRule, ...]:
-    """Return a system's built-in log rules. Raises `SourceError` if the file is invalid."""
+    """Return the built-in rules that classify a product's log lines as harmless or as problems.
+
+    Raises `SourceError` if their file is invalid.
+    """
     return read_log_rules(shipped("config", "logs", f"{system}.yml"))
 
 
 def read_log_rules(path: Path) -> tuple[LogRule, ...]:
-    """Read log rules from a file. Raises `SourceError` with the location of any mistake."""
+    """Read a YAML file of rules that classify log lines. Raises `SourceError` if invalid."""
     loaded = load_yaml(path=path)
     if not isinstance(loaded, list) or not loaded:
         raise SourceError(f"{path}: must contain a list of rules", mark_of(loaded))

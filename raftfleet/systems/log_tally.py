@@ -34,7 +34,7 @@ _NO_TIME = -1.0
 
 
 class Line(NamedTuple):
-    """A log record. ``t`` is on the controller's clock, or None if it could not be converted."""
+    """A parsed log line. ``t`` is its time on the controller's clock, or None if unknown."""
 
     t: float | None
     level: str
@@ -113,7 +113,7 @@ class _RuleFinder:
         self._candidates: dict[tuple[str, str], list[tuple[LogRule, re.Pattern[str]]]] = {}
 
     def rule_of(self, line: Line) -> tuple[str, str]:
-        """Return the name of the first matching rule and the peer that the line mentions."""
+        """Return the name of the first log rule that matches a line, and any peer that it names."""
         key = (line.level, line.target)
         candidates = self._candidates.get(key)
         if candidates is None:

@@ -31,9 +31,9 @@ _MAX_PORT = 0xFFFF
 class Neighbour(Record, frozen=True):
     """The ports and directories that a node uses, for detecting conflicts on a shared machine.
 
-    Each is paired with the name of the setting that configures it. ``home_setting`` names the
-    setting for the node's installation directory. Unlike its other directories, that one is allowed
-    to contain the directories of other nodes.
+    Each port and directory comes with the name of the setting that configures it. ``home_setting``
+    is the setting for the node's installation directory, which is allowed to contain other nodes'
+    directories.
     """
 
     node: Node

@@ -54,9 +54,9 @@ def existing_file(path: str, setting: str, digest: str = "") -> Path:
 
 
 def program_artifact(path: Path, target: PurePosixPath, hint: str) -> Artifact:
-    """Return the `Artifact` that installs a binary at ``target``.
+    """Return the upload description (`Artifact`) for installing the binary ``path`` at ``target``.
 
-    Raises `UsageError`, with ``hint`` as its hint, if the file is not a Linux executable.
+    Raises `UsageError`, with the advice in ``hint``, if the file is not a Linux executable.
     """
     machine = architecture(path, hint)
     return Artifact(

@@ -120,10 +120,9 @@ class Ack:
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """A write that was rejected and definitely had no effect.
+    """The outcome of a write that was rejected and definitely had no effect.
 
-    ``leader`` is the node to use instead (its id, or address and port) if the response included
-    one.
+    ``leader`` is the id or address:port of the leader, if the response redirected the client to it.
     """
 
     reason: str
@@ -148,11 +147,10 @@ WriteOutcome: TypeAlias = Ack | Refused | Unknown
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """A node and its settings from the inventory.
+    """A cluster node and its settings from the inventory.
 
-    ``home`` is its install root on the host, against which the product's relative paths are
-    resolved. ``variables`` holds the rendered inventory variables that the adapter is allowed to
-    read.
+    ``home`` is its installation directory on the host. ``variables`` holds its inventory variables
+    for the adapter, with templates already rendered.
     """
 
     identity: NodeIdentity
@@ -194,18 +192,21 @@ class Access(Protocol):
         ...
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Send a single query and return the response. Raises the same errors as `request`."""
+        """Send one HTTP, TCP or client program query to the node, and return the response.
+
+        Raises `AccessError` if no response arrives within ``timeout`` seconds, and `UnsentError` if
+        the connection cannot be established.
+        """
         ...
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return the next responses to queries that are polled continuously on the node's host.
+        """Return the next responses to queries that a poller repeats on the node's host.
 
-        The first call starts the polling. Each later call blocks until a response changes or the
-        host reports that nothing changed, which it does a few times per second. No change is
-        missed. The responses are in the order of the queries.
+        The call blocks, and the first call starts the poller. It reports every change, and repeats
+        unchanged responses a few times per second. The responses are in the order of the queries.
 
-        Raises `AccessError` if the first query failed or nothing arrived within ``timeout``
-        seconds. If a later query failed, its `Response.error` gives the reason.
+        Raises `AccessError` if the first query in ``questions`` failed or nothing arrived within
+        ``timeout`` seconds. A failure of any other query is reported in its `Response.error`.
         """
         ...
 
@@ -239,9 +240,9 @@ class Problem:
 
 @dataclass(frozen=True, slots=True)
 class SeenStatus:
-    """A result of `System.status`, with the time interval in which the node reported it.
+    """A node's Raft status, with the time interval in which the node reported it.
 
-    The request was sent after ``asked`` and the response arrived before ``answered``. Both are
+    The interval runs from ``asked`` (before the request) to ``answered`` (after the response), in
     seconds on the controller's monotonic clock.
     """
 
@@ -344,9 +345,10 @@ class System(Protocol):
         return str(variables.get("raft_node_id") or "")
 
     def ports(self, node: Node) -> Sequence[Port]:
-        """Return all ports of the node, including those of companion processes (`Port.beside`).
+        """Return all ports of the node, including those of sidecars such as a Redis Sentinel.
 
-        A running node must listen on all of its own ports. A partition blocks every returned port.
+        A running node must listen on all of its own ports. A network partition fault blocks every
+        returned port.
         """
         ...
 
@@ -397,10 +399,10 @@ class System(Protocol):
         return False
 
     def watchdog_device(self, config: Mapping[str, object]) -> str:
-        """Return the watchdog device that a node opens as leader, or "" if it opens none.
+        """Return the path of the Linux watchdog device that a node opens as leader, or "" if none.
 
-        ``config`` is the node's parsed YAML configuration, from the file or directory that its
-        command line ends with. It is empty if that cannot be read.
+        ``config`` is the node's parsed YAML configuration, read from the path in its last
+        command-line argument. It is empty if that path cannot be read.
         """
         del config
         return ""
@@ -411,9 +413,9 @@ class System(Protocol):
         return ""
 
     def no_way_back(self, old: str, new: str) -> str:
-        """Return why the cluster cannot be downgraded to ``old`` once all nodes have run ``new``.
+        """Return why a cluster on version ``new`` cannot be downgraded to ``old``, or "" if it can.
 
-        Returns "", the default, if a downgrade is possible or nothing is known about it.
+        The default implementation returns "".
         """
         del old, new
         return ""
@@ -437,20 +439,20 @@ class System(Protocol):
         return {}
 
     def chosen_on(self, at: Access, *, timeout: float) -> Mapping[str, Sequence[str]]:
-        """Return the addresses of the external service that elects the leader, by its product name.
+        """Ask a node for the addresses of the external service that elects its leader.
 
-        For example, a Patroni node returns the members of its etcd cluster under the key ``etcd``.
-        The key must be listed in `choosers`. The default is empty, which means that the nodes elect
-        their leader themselves. Raises `AccessError`.
+        For example, a Patroni node yields ``{"etcd": addresses}``. The key must be a product name
+        listed in the adapter's `choosers` attribute. The default is an empty result, which means
+        that the nodes elect their leader themselves. Raises `AccessError`.
         """
         del at, timeout
         return {}
 
     def clean_up(self, at: Access, *, timeout: float) -> WriteOutcome:
-        """Remove auxiliary objects that `Writes.write` created, such as a table.
+        """Remove the objects that were created to hold test writes, such as a database table.
 
-        This is called after all keys have been removed. Objects that are still in use must be kept.
-        The default implementation does nothing.
+        This is called after all test keys have been removed. Objects that are still in use must be
+        kept. The default implementation does nothing.
         """
         del at, timeout
         return Ack()
@@ -480,7 +482,7 @@ class System(Protocol):
         return ""
 
     def may_lose(self, node: Node) -> MayLose | None:
-        """Return which acknowledged writes a failover is allowed to lose, or None if it must keep all.
+        """Return which acknowledged writes a failover may lose. None means no loss is allowed.
 
         This depends on the node's configuration, for example on whether replication is
         asynchronous.
@@ -489,7 +491,7 @@ class System(Protocol):
         return None
 
     def may_forget(self, node: Node) -> MayLose | None:
-        """Return which acknowledged writes a power failure is allowed to lose, or None if none.
+        """Return which acknowledged writes a power cut may lose. None means no loss is allowed.
 
         This depends on the node's configuration, for example on whether writes are flushed to disk.
         """
@@ -497,18 +499,18 @@ class System(Protocol):
         return None
 
     def data_folder(self, node: Node) -> str:
-        """Return the path of the node's data directory as the node sees it, such as in its container.
+        """Return the path of the node's data directory, or "" if its settings do not specify one.
 
-        Returns "" if the settings do not specify it. The default is the first of
-        `Deploy.data_paths`.
+        For a node in a container, this is the path inside the container. The default is the first
+        path from `Deploy.data_paths`.
         """
         return str(self.deploy.data_paths(node)[0]) if self.deploy else ""
 
     def data_size(self, at: Access, *, timeout: float) -> int | None:
-        """Return the number of bytes that `Digests.read` would have to hash on this node.
+        """Return the size of the node's data in bytes, or None (the default) if it is unknown.
 
-        Drills skip the digests of large databases. None, the default, means that the size is unknown
-        or irrelevant, and the digest is read. Raises `AccessError`.
+        Drills compare replicas by hashing their data, and skip that step if this size is large.
+        Raises `AccessError`.
         """
         del at, timeout
         return None
@@ -538,9 +540,10 @@ class System(Protocol):
         return text
 
     def recording(self, folder: Path) -> Recording | None:
-        """Load a recording of this system for `raftfleet import`, or return None if there is none.
+        """Load a drill that another tool recorded in ``folder``, for `raftfleet import`.
 
-        Raises `raftfleet.errors.SourceError` if the recording is corrupt.
+        Returns None if the directory holds no recording of this product. Raises
+        `raftfleet.errors.SourceError` if the recording is corrupt.
         """
         del folder
         return None
@@ -561,12 +564,13 @@ def needed(part: Part | None, name: str, system: System) -> Part:
 
 
 class Writes(Protocol):
-    """An optional adapter component that writes through any node and reads a node's local data.
+    """An optional adapter component that sends test writes and reads them back from each replica.
 
-    ``kinds`` lists the supported kinds of write. A ``register`` is a key that is overwritten many
-    times. A ``create`` key is written once, and later looked for with `Store.keys`. ``log_keeps``
-    is the number of entries by which a node can lag and still catch up without a snapshot, or None
-    if unknown.
+    Attributes:
+        kinds: The supported kinds of write. ``register`` overwrites the same key many times.
+            ``create`` writes a new key once.
+        log_keeps: The number of log entries by which a node can lag and still catch up without a
+            snapshot, or None if unknown.
     """
 
     kinds: tuple[str, ...]
@@ -598,8 +602,8 @@ class Writes(Protocol):
 class Reads(Protocol):
     """An optional adapter component for linearizable reads, for systems that guarantee them.
 
-    Without it, drills use `Writes.read` and expect to see only the writes that the node
-    reports as applied.
+    Without it, drills read each node's local data and accept that a lagging node returns old
+    values.
     """
 
     def latest(
@@ -615,8 +619,8 @@ class Reads(Protocol):
 class Swaps(Protocol):
     """An optional adapter component for atomic compare-and-swap, for systems that guarantee it.
 
-    If the adapter also implements `Reads`, drills check read results and `CasMismatch` outcomes
-    too.
+    If the adapter also offers linearizable reads (`Reads`), drills verify the results of reads and
+    of failed swaps as well as those of successful swaps.
     """
 
     @property
@@ -666,7 +670,7 @@ class Store(Protocol):
     def keys(self, at: Access, prefix: str, *, timeout: float) -> Sequence[str]:
         """Return the keys in the node's local data that start with ``prefix``.
 
-        Only keys written with the kind ``create`` have to be listed. Raises `AccessError`.
+        Only write-once test keys (write kind ``create``) have to be listed. Raises `AccessError`.
         """
         ...
 
@@ -702,7 +706,7 @@ class Listing(Protocol):
     def keys(self, at: Access, prefix: str, *, timeout: float) -> Sequence[str]:
         """Return the keys starting with ``prefix`` that the node's API lists to clients.
 
-        Only keys written with the kind ``create`` have to be listed. Raises `AccessError`.
+        Only write-once test keys (write kind ``create``) have to be listed. Raises `AccessError`.
         """
         ...
 
@@ -722,9 +726,9 @@ class Peers(Protocol):
 class Membership(Protocol):
     """An optional adapter component that requests Raft membership changes from the leader.
 
-    A refused request is retried for a while. Success is confirmed through `status`, so these
-    methods may raise `AccessError`, unlike those of `Writes`. Omit this part if nodes join the
-    cluster automatically when they start.
+    raftfleet retries a refused request, and confirms each change by reading the nodes' status. The
+    methods are allowed to raise `AccessError`. Omit this component if nodes join the cluster
+    automatically when they start.
     """
 
     def add_learner(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
@@ -743,16 +747,19 @@ class Membership(Protocol):
 class Logs(Protocol):
     """An optional adapter component that locates and parses logs, to detect starts, exits and errors.
 
-    ``markers`` maps an event name to a substring of the log message that indicates the event.
-    ``shutdown_requested`` and ``terminating`` are required: an exit is graceful only if both are
-    logged, in either order. Add ``forced`` if a node can force its own exit. docs/any-system.md
-    lists the other markers.
+    ``markers`` maps event names to substrings of the log messages that indicate those events. The
+    events ``shutdown_requested`` and ``terminating`` are required: an exit counts as graceful only
+    if both are logged, in either order. Add ``forced`` if the product kills itself when its
+    shutdown takes too long. docs/any-system.md lists the other events.
     """
 
     markers: Mapping[str, str]
 
     def files(self, node: Node) -> Sequence[str]:
-        """Return globs for the node's log files (absolute or relative to its home), or `OUTPUT`."""
+        """Return globs for the node's log files, absolute or relative to its home directory.
+
+        The constant `OUTPUT` in place of a pattern means the process's stdout and stderr.
+        """
         ...
 
     def rules(self) -> Sequence[LogRule]:
@@ -763,10 +770,10 @@ class Logs(Protocol):
         ...
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
-        """Parse log text and return (Unix time, level, target, message) for each record.
+        """Parse log text into (Unix time, level, logger name, message) records.
 
-        Levels range from TRACE to ERROR, as in log rules. Colour codes and continuation lines are
-        dropped. The text may start and end in the middle of a line.
+        Levels range from TRACE to ERROR. Colour codes and continuation lines are dropped. The text
+        may start and end in the middle of a line.
         """
         ...
 
@@ -775,9 +782,11 @@ class Logs(Protocol):
 class ExitTimes:
     """The expected duration and exit status of a graceful shutdown.
 
-    ``bound`` is the time limit in seconds. ``watchdog`` is the number of seconds after which the
-    node forces its own exit. ``status`` is the process's exit status. If the `logs` part has no
-    shutdown markers, a non-zero ``status`` serves as the proof of a graceful exit.
+    Attributes:
+        bound: The time limit in seconds.
+        watchdog: The number of seconds after which the product aborts its shutdown and exits.
+        status: The process's exit status. If the adapter declares no shutdown log messages, a
+            non-zero value is what identifies an exit as graceful.
     """
 
     bound: float
@@ -808,7 +817,7 @@ class Deploy(Protocol):
     """
 
     def home(self, name: str, variables: Mapping[str, object]) -> PurePosixPath:
-        """Return a node's install root, an absolute path, from its inventory variables."""
+        """Return the absolute path of a node's installation directory, from its variables."""
         ...
 
     def host_check(self, node: Node) -> Command:
@@ -816,9 +825,10 @@ class Deploy(Protocol):
         ...
 
     def judge_host(self, node: Node, output: str, *, running: bool = False) -> Sequence[Problem]:
-        """Return the problems in the output of `host_check`, such as used ports or a full disk.
+        """Parse the output of the preflight command (`host_check`), and return the host's problems.
 
-        If ``running`` is true, the node itself is running, so its ports are expected to be in use.
+        Examples are occupied ports and a full disk. If ``running`` is true, the node itself is
+        running, so its ports are expected to be in use.
         """
         ...
 
@@ -831,10 +841,10 @@ class Deploy(Protocol):
         ...
 
     def files(self, node: Node, nodes: Sequence[Node]) -> Mapping[PurePosixPath, str]:
-        """Return the content of the node's configuration files, keyed by path under its home.
+        """Return the node's configuration files, by path relative to its installation directory.
 
-        A file whose name ends in `.env` contains environment variables, and `command` must source
-        it.
+        A file whose name ends in `.env` contains environment variables, and the node's start
+        command must source it.
         """
         ...
 
@@ -854,7 +864,7 @@ class Deploy(Protocol):
         ...
 
     def directories(self, node: Node) -> Sequence[PurePosixPath]:
-        """Return the absolute paths of the directories to create for the node, its install root first.
+        """Return the absolute paths of the node's directories, its installation directory first.
 
         raftfleet puts a `.raftfleet` file into each, to record that it manages the directory.
         """
@@ -900,10 +910,10 @@ class Discovery(Protocol):
         ...
 
     def variables(self, process: RunningProcess) -> Mapping[str, object]:
-        """Return the inventory variables that describe the node.
+        """Return inventory variables, such as the node's id and ports, derived from its process.
 
-        Variables that are set in the inventory take precedence. Omit any variable that cannot be
-        derived from the process. `System.check` reports it if it is required.
+        Omit any variable that cannot be derived. Variables that are set in the inventory take
+        precedence.
         """
         ...
 

@@ -27,13 +27,14 @@ class HttpQuery:
 
 @dataclass(frozen=True, slots=True)
 class TcpQuery:
-    """Text to send to a TCP port of the node.
+    """A query that is sent as text to a TCP port of a node.
 
-    The response is complete when its end matches the regular expression ``until``. If ``until`` is
-    empty, it is complete when the node closes the connection. ``login`` is sent first on every new
-    connection. If ``hosts`` is set, the query goes to the first reachable host in it instead of the
-    node. For protocols that start in plain text, ``greeting`` is the end of the banner that the
-    node sends before the TLS handshake.
+    Attributes:
+        until: A regular expression for the end of the response. If it is empty, the response ends
+            when the node closes the connection.
+        login: Text that is sent first on every new connection.
+        hosts: If set, the query goes to the first reachable of these hosts instead of the node.
+        greeting: The end of the plain-text banner that the node sends before a TLS handshake.
     """
 
     port: int
@@ -48,12 +49,14 @@ class TcpQuery:
 class ProgramQuery:
     """A query that is sent through a long-running client program, such as psql, on the node's host.
 
-    The text is written to the program's standard input, followed by the command ``mark``. That
-    command must make the program print the string `MARK` on a line of its own, which ends the
-    response. The response is the standard output up to that line, followed by the standard error.
+    The query is written to the program's standard input. The response is the program's standard
+    output followed by its standard error.
 
-    ``user`` runs the program, and defaults to the SSH login user. ``login`` is sent once, when the
-    program starts.
+    Attributes:
+        mark: A command that is sent after the query to find the end of the response. It must make
+            the program print the constant `MARK` on a line of its own.
+        user: The user who runs the program, by default the SSH login user.
+        login: Text that is sent once, when the program starts.
     """
 
     program: tuple[str, ...]
@@ -68,11 +71,13 @@ Query: TypeAlias = HttpQuery | TcpQuery | ProgramQuery
 
 @dataclass(frozen=True, slots=True)
 class Response:
-    """A node's response to a query. ``status`` is the HTTP status, or 0 for other queries.
+    """A node's response to a query.
 
-    The query was sent after ``asked`` and the response arrived before ``answered``. Both are
-    seconds on the controller's monotonic clock. ``error`` is the reason for a failed query if no
-    exception is raised for it (see `Access.latest`).
+    Attributes:
+        status: The HTTP status, or 0 for other queries.
+        asked: A time before the query was sent, in seconds on the controller's monotonic clock.
+        answered: A time after the response arrived, on the same clock.
+        error: Why the query failed, for polled queries that fail without raising an exception.
     """
 
     text: str

@@ -81,12 +81,11 @@ __all__ = [
 class Story:
     """Builds a drill's journal for a test, by scripting what happens to a simulated cluster.
 
-    Most methods record events and return the story, so calls can be chained. Time advances only in
-    `let` and in methods for actions that take time, such as `stop` and `start`.
+    Most methods record events and return the story, so calls can be chained. The fake clock
+    advances only in `let` and in actions that take time, such as `stop` and `start`.
 
-    By default there are three nodes. ``n1`` is the leader of every Raft group in term 1 until
-    `elect` is called. Every running node responds to every status poll, unless it is in
-    ``silent``.
+    By default there are three nodes, and ``n1`` is the leader in term 1. To make a running node
+    ignore status polls, add it to the attribute ``silent``.
     """
 
     def __init__(
@@ -149,12 +148,15 @@ class Story:
         return self.let(1.0)
 
     def found(self, node: str) -> None:
-        """Add an event that reports whether the node's process is running, as a check on its host would."""
+        """Add a journal event that reports whether the simulated node's process is running."""
         shown = self.lives[node] if node in self.up else None
         self.record(NodeFound(node=node, incarnation=shown))
 
     def drill(self, *expects: str, **declared: Any) -> Self:
-        """Record the start of a drill that evaluates the checks ``expects``, and advance the clock by 1 s."""
+        """Record the start of a drill, and advance the fake clock by 1 s.
+
+        ``expects`` selects the checks that the drill evaluates.
+        """
         started = DrillStarted(drill="told", expects=expects)
         self.record(replace(started, **declared))
         return self.let(1.0)
@@ -172,7 +174,7 @@ class Story:
         return self
 
     def let(self, seconds: float) -> Self:
-        """Advance the fake clock by ``seconds``, adding poll counts and CPU samples once per second."""
+        """Let ``seconds`` of simulated time pass, recording status polls and CPU usage."""
         while seconds > 1e-9:
             step = min(seconds, 1.0 - self._since_tick)
             self.clock.advance(step)
@@ -194,10 +196,7 @@ class Story:
             self._sample(name)
 
     def _sample(self, node: str) -> None:
-        """Record a node's CPU time and run queue wait since its previous sample.
-
-        The rates per second come from ``self.cpu`` and ``self.waited``.
-        """
+        """Record a node's CPU usage, at the rates in ``self.cpu`` and ``self.waited``."""
         life = self.lives.get(node)
         before = self._sampled.get(node)
         if life is not None and before is not None and node not in self.silent:
@@ -225,8 +224,8 @@ class Story:
     ) -> Self:
         """Record that a node receives a signal and exits ``took`` seconds later.
 
-        ``lines`` names the lifecycle messages that it logs first. The default is those of a
-        graceful exit.
+        ``lines`` names the shutdown messages that the node logs before it exits. By default it logs
+        the messages of a graceful exit.
         """
         self.signal(node, signal)
         for marker in lines:
@@ -282,7 +281,8 @@ class Story:
     ) -> Self:
         """Record that a node starts and is ready after ``took`` seconds.
 
-        It reports its previous status, with the changes in ``view``.
+        The node then reports the Raft status that it had before, with any fields in ``view``
+        replaced.
         """
         self.spawn(node, lines=lines)
         self.let(took)
@@ -333,7 +333,10 @@ class Story:
         last: float = 0.0,
         count: int = 1,
     ) -> Self:
-        """Add ``count`` identical lines to a node's log, between ``first`` and ``last`` seconds from now."""
+        """Add ``count`` copies of a message to a node's simulated log.
+
+        ``first`` and ``last`` are the times of the first and last copy, in seconds from now.
+        """
         spell = LineBurst(self.now + first, self.now + last, count)
         self._tallies.append(
             LogTally(
@@ -350,9 +353,9 @@ class Story:
         return self
 
     def log(self, node: str, marker: str) -> None:
-        """Add a lifecycle message, such as ``shutdown_requested``, to a node's simulated log.
+        """Add a start or shutdown message, such as ``shutdown_requested``, to a fake node's log.
 
-        It enters the journal when `collect` is called.
+        The message appears in the journal only after `collect` has simulated the log collection.
         """
         at = Interval(self.now - 0.001, self.now + 0.001)
         line = LogLine(
@@ -382,7 +385,7 @@ class Story:
         return self
 
     def end(self, *, aborted: str = "", missing: Iterable[str] = ()) -> Self:
-        """Record the end of the drill, after a final check of each node's process and log collection."""
+        """Record the end of a drill, including its final process checks and log collection."""
         for name in self.nodes:
             self.found(name)
         self.collect(missing=missing)
@@ -390,7 +393,10 @@ class Story:
         return self
 
     def journal(self, *, ended: bool = True) -> Journal:
-        """Return the journal. With ``ended=False`` it has no `RunEnded`, as after a crash."""
+        """Return the journal of the events recorded so far.
+
+        With ``ended=False`` the final `RunEnded` event is left out, as if raftfleet had crashed.
+        """
         if ended:
             self.record(RunEnded(exit_code=0))
         written = self.recorder.journal()
@@ -399,9 +405,10 @@ class Story:
     # --- faults --------------------------------------------------------------------------------
 
     def fault(self, kind: str, node: str, *, peers: Sequence[str] = (), **how: Any) -> Story:
-        """Record that a fault is injected into a node. After a ``pause``, the node stops responding.
+        """Record that a fault of the given kind, such as ``pause``, is injected into a node.
 
-        ``how`` sets further fields of the `FaultIntent`.
+        A paused node stops responding to status polls. Additional keyword arguments become fields
+        of the `FaultIntent` event.
         """
         name = f"{kind}-{node}"
         intent = FaultIntent(fault=name, kind=kind, targets=(node,), peers=tuple(peers))
@@ -428,13 +435,13 @@ class Story:
     # --- writes and reads ----------------------------------------------------------------------
 
     def writer(self, via: str, *, period: float = 0.1) -> Story:
-        """Record that a writer starts sending writes through the node ``via``."""
+        """Record that a test client starts sending periodic writes through the node ``via``."""
         started = WriterStarted(writer=f"w-{via}", kind="register", via=via, period=period)
         self.record(started)
         return self
 
     def writer_stops(self, via: str) -> Story:
-        """Record that the writer for the node ``via`` stops."""
+        """Record that the test client that writes through the node ``via`` stops."""
         self.record(WriterStopped(writer=f"w-{via}"))
         return self
 
@@ -461,9 +468,9 @@ class Story:
         return self
 
     def read(self, *, missed: Iterable[str] = ()) -> Story:
-        """Record a read of all keys from each running replica, and a client read of a single key.
+        """Record that the test keys are read back from each running replica's local data.
 
-        The read fails on the nodes in ``missed``.
+        This fails on the nodes in ``missed``. A client read of a single key is also recorded.
         """
         self._round += 1
         sent = self.now
@@ -503,7 +510,11 @@ class Story:
     def listing(
         self, node: str, *, missing: Sequence[str] = (), extra: Sequence[str] = ()
     ) -> Story:
-        """Record the keys that a node's API lists: its data without ``missing`` and with ``extra``."""
+        """Record the response of a node's API to a request to list its keys.
+
+        The response has the node's stored keys, minus those in ``missing`` and plus those in
+        ``extra``.
+        """
         count = len(self.stored[node]) - len(missing) + len(extra)
         shown = ListingRead(
             node=node,

@@ -46,7 +46,7 @@ _LOGS = (ev.LogCollected, ev.LogLine, ev.LogTally)
 
 
 class Cut(Record, frozen=True):
-    """A period from ``lo`` to ``hi`` in which the controller cannot reach the hosts of ``nodes``."""
+    """An interval from time ``lo`` to ``hi`` in which the controller cannot reach ``nodes``."""
 
     lo: float
     hi: float
@@ -54,7 +54,7 @@ class Cut(Record, frozen=True):
 
 
 def with_cut(journal: Journal, cut: Cut) -> Journal:
-    """Return the journal that the controller would have written with this connection loss."""
+    """Return a journal as it would look if some hosts had been unreachable during ``cut``."""
     seen = sorted(_Rewriter(journal.events, cut).events(), key=lambda event: event.t)
     numbered = [replace(event, seq=place) for place, event in enumerate(seen, 1)]
     return Journal(tuple(numbered), journal.torn)
@@ -122,10 +122,9 @@ class _Rewriter:
             self._lists.pop(event.node, None)
 
     def _lost_at(self) -> list[float]:
-        """Return the times at which raftfleet would report a disconnected host as lost.
+        """Return the times at which raftfleet would record a lost connection to a host.
 
-        It does so when the connection times out, and again if a drill ends during the
-        disconnection.
+        They are the connection timeout, and the end of any drill during the disconnection.
         """
         first = min(self._cut.lo + _HOST_TIMEOUT, self._cut.hi)
         return sorted({min([first, *self._ends]), *self._ends})
@@ -139,10 +138,10 @@ class _Rewriter:
         return name is not None and getattr(event, name) < self._cut.hi and event.t >= self._cut.lo
 
     def _unseen(self, event: ev.Event) -> Iterator[ev.Event]:
-        """Yield what raftfleet would have recorded instead of an event on a disconnected host.
+        """Yield the events that replace ``event`` if its host was unreachable when it occurred.
 
-        A process event is delayed until the host is reachable again. A read or log collection
-        fails. Status responses are dropped.
+        A process start or exit is delayed until the host is reachable again. A read or log
+        collection fails. Status responses are dropped.
         """
         if isinstance(event, ev.NodeStarted):
             yield ev.NodeStartIntent(node=event.node, t=event.t)  # Recordings contain no intents.
@@ -176,7 +175,7 @@ class _Rewriter:
             yield event
 
     def _unseen_writes(self) -> Iterator[ev.Event]:
-        """Yield the writes sent through disconnected hosts, changed to have timed out.
+        """Yield a timed-out version of each write that was sent through an unreachable host.
 
         The replicas still contain those writes, as if only the acknowledgement was lost.
         """

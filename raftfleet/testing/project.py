@@ -43,10 +43,11 @@ _ACTING = frozenset({"play", "drill", "up", "down", "heal", "status"})
 
 @dataclass(frozen=True)
 class Ran:
-    """The result of a raftfleet command.
+    """The result of a raftfleet command that a test ran.
 
-    ``out`` and ``err`` are its standard output and standard error. ``folder`` is the run directory
-    that it created, or None if it created none. ``events`` are the events of that run's journal.
+    ``out`` and ``err`` are its standard output and standard error. ``folder`` is the directory in
+    which the command stored its journal, or None if it wrote no journal. ``events`` are the events
+    in that journal.
     """
 
     argv: tuple[str, ...]
@@ -79,7 +80,10 @@ class Ran:
         return [json.loads(line) for line in self.out.splitlines()]
 
     def results(self, task: str | None = None, host: str | None = None) -> list[TaskResult]:
-        """Return the task results, optionally filtered by task name and host, without loop items."""
+        """Return the results of the playbook's tasks, optionally only for one task name or host.
+
+        The results of individual loop items are left out.
+        """
         names = {e.task: e.name for e in self.events if isinstance(e, TaskStarted)}
         return [
             event

@@ -16,14 +16,14 @@ __all__ = ["RecordedAccess"]
 
 
 class RecordedAccess:
-    """A fake connection to a node's API, which looks up HTTP responses by port name and path.
+    """A fake connection to a node's API, which returns the responses that a test provides.
 
-    A value in ``answers`` is a response, an exception to raise, or a list with one response per
-    request. A request without an entry fails as if the connection were refused. Requests are
-    recorded in ``requests``, ``headers`` and ``timeouts``.
+    ``answers`` maps a port name and HTTP path to a response, an exception to raise, or a list with
+    one response per request. Any other request fails as if the connection were refused. The
+    function ``said`` returns the response to each query that is sent with `ask` or `latest`.
 
-    The callback ``said`` returns the response to each query sent with `ask` or `latest`, and can
-    raise an exception. Queries are recorded in ``questions``.
+    For assertions, the calls are stored in ``requests``, ``headers``, ``timeouts`` and
+    ``questions``.
     """
 
     def __init__(
@@ -68,9 +68,9 @@ class RecordedAccess:
         return answer
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Store the query for the test to inspect, and return the response from the test's callback.
+        """Store the query for the test to inspect, and return the response that the test scripted.
 
-        If the test provided no callback (``said``), this fails as if the connection were refused.
+        If the test scripted no responses to queries, this fails as if the connection were refused.
         """
         self.questions.append(question)
         self.timeouts.append(timeout)

@@ -44,13 +44,13 @@ class RunningCluster:
 
     @classmethod
     def of(cls, cluster: Cluster, folder: Path | None = None) -> Self:
-        """Wrap a `Cluster` whose nodes are running."""
+        """Return the cluster for adapter tests that corresponds to an already started `Cluster`."""
         accesses = {name: cluster.access(name) for name in cluster.names}
         return cls(cluster.system, accesses, cluster, folder)
 
     @property
     def nodes(self) -> tuple[Node, ...]:
-        """The nodes of the cluster, in the order of ``accesses``."""
+        """The nodes of the cluster under test."""
         return tuple(at.node for at in self.accesses.values())
 
 
@@ -58,7 +58,7 @@ class RunningCluster:
 def recorded(system: System, accesses: Iterable[Access]) -> Iterator[RunningCluster]:
     """Provide a cluster for adapter tests that replays recorded responses instead of using live nodes.
 
-    ``accesses`` are fake connections, with responses that were recorded from healthy, idle nodes.
+    ``accesses`` are fake connections that return responses recorded from healthy, idle nodes.
     """
     yield RunningCluster(system, {at.node.name: at for at in accesses})
 

@@ -21,7 +21,7 @@ _ANSWER_TIME = 0.01
 
 
 def with_stall(journal: Journal, lo: float, hi: float) -> Journal:
-    """Return the journal that a controller stalled from time ``lo`` to ``hi`` would have written."""
+    """Return a journal as it would look if raftfleet had been frozen from ``lo`` to ``hi``."""
     events = sorted(_delayed(journal.events, lo, hi), key=lambda event: event.t)
     return Journal(tuple(replace(event, seq=seq) for seq, event in enumerate(events, 1)))
 

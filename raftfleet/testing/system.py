@@ -43,11 +43,11 @@ _LINE = re.compile(r"^(\S+Z) ([A-Z]+) (\S+): (.*)$", re.MULTILINE)
 
 
 def toy_node(name: str, number: int, home: Path | PurePosixPath, port: int, **more: object) -> Node:
-    """Return the `Node` for a toy process on this machine that listens on ``port``.
+    """Return the `Node` for a fake server process on this machine that listens on ``port``.
 
-    ``more`` sets its variables, without the ``toy_`` prefix: ``exit_delay``, ``exit_status``,
-    ``ignore`` (signal names), ``dies`` (exit with this status at startup), ``extra_ports``,
-    ``status``, ``address`` and ``python``.
+    Additional keyword arguments configure the process: ``exit_delay``, ``exit_status``, ``ignore``
+    (signal names), ``dies`` (exit with this status at startup), ``extra_ports``, ``status``,
+    ``address`` and ``python``.
     """
     address = str(more.pop("address", "127.0.0.1"))
     identity = NodeIdentity(name, str(number), address, f"{address}:22")
@@ -119,9 +119,9 @@ class FakeSystem(System):
         )
 
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
-        """Return the status that the toy node serves over HTTP, unless the test has overridden it.
+        """Return the Raft status that the toy node (a fake server for tests) serves over HTTP.
 
-        A test overrides it by putting a function into ``answers`` under the node's name.
+        To override it, a test stores a function in ``self.answers`` under the node's name.
         """
         if at.node.name in self.answers:
             return self.answers[at.node.name]()
@@ -132,18 +132,18 @@ class FakeSystem(System):
             raise AccessError(f"invalid response: {error}") from None
 
     def redact(self, text: bytes) -> bytes:
-        """Mask the toy's password."""
+        """Mask the fake test node's password in a log or configuration file."""
         return text.replace(b"secret-of-the-toy", b"***")
 
     def store_of(self, at: Access) -> dict[str, str]:
-        """Return a node's local data. Raise `AccessError` if the node is in ``unreachable``."""
+        """Return a fake node's data. Raises `AccessError` if the test has made it unreachable."""
         if at.node.name in self.unreachable:
             raise AccessError("connection refused")
         return self.stores.setdefault(at.node.name, {})
 
 
 class ToyWrites:
-    """The toy's write API, which updates the data of all nodes immediately."""
+    """Fake writes for tests, which update the in-memory data of all nodes immediately."""
 
     kinds: tuple[str, ...] = ("register", "create")
     log_keeps: int | None = 1000
@@ -152,7 +152,7 @@ class ToyWrites:
         self._system = system
 
     def write(self, at: Access, kind: str, key: str, value: str, *, timeout: float) -> WriteOutcome:
-        """Write a key to all nodes if ``at`` is the leader, and refuse the write otherwise."""
+        """Write a key to all fake nodes. The write is refused unless it was sent to the leader."""
         del timeout
         system = self._system
         decided = system.on_write(at.node.name, kind, key, value) if system.on_write else None
@@ -165,7 +165,7 @@ class ToyWrites:
         return Ack()
 
     def remove(self, at: Access, kind: str, key: str, *, timeout: float) -> WriteOutcome:
-        """Remove a key from all nodes if ``at`` is the leader, and refuse otherwise."""
+        """Remove a key from all fake nodes. Only the leader accepts the request."""
         del kind, timeout
         if at.node.identity.id != self._system.leader:
             return Refused("this node does not lead", self._system.leader)
@@ -181,7 +181,7 @@ class ToyWrites:
 
 
 class ToyKeys:
-    """Lists the keys in a toy node's local data. The toy has no cache that could be stale."""
+    """Lists the keys in a fake test node's in-memory data."""
 
     def __init__(self, system: FakeSystem) -> None:
         self._system = system
@@ -193,7 +193,7 @@ class ToyKeys:
 
 
 class ToyPeers:
-    """Derives a toy node's peer list from the voters on its status page."""
+    """Lists the cluster's members for a fake test node, from the voters that its status reports."""
 
     def __init__(self, system: FakeSystem) -> None:
         self._system = system
@@ -218,15 +218,15 @@ class ToyMembership:
         self._system = system
 
     def add_learner(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Make the toy node behind the connection ``at`` report ``node`` as a learner."""
+        """Simulate a membership change, after which the queried node lists ``node`` as a learner."""
         return self._show(at, node, timeout, voter=False, learner=True)
 
     def promote(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Make the toy node behind the connection ``at`` report ``node`` as a voter."""
+        """Simulate a promotion, after which the queried node lists ``node`` as a voter."""
         return self._show(at, node, timeout, voter=True, learner=False)
 
     def remove(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Make the toy node behind the connection ``at`` stop reporting ``node`` as a member."""
+        """Simulate removing a member, after which the queried node no longer lists ``node``."""
         return self._show(at, node, timeout, voter=False, learner=False)
 
     def _show(
@@ -248,7 +248,7 @@ class ToyMembership:
 
 
 class ToyLogs:
-    """Describes and parses the toy's single log file."""
+    """Locates and parses the log file of a fake test node."""
 
     markers: Mapping[str, str] = {
         "ready": "toy node is ready",
@@ -268,7 +268,7 @@ class ToyLogs:
         return (LogRule("oops", LogVerdict.PROBLEM, message="oops"),)
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
-        """Parse a log into (time, level, target, message) records."""
+        """Parse a fake test node's log into (time, level, logger name, message) records."""
         return [
             (datetime.fromisoformat(stamp).timestamp(), level, target, message)
             for stamp, level, target, message in _LINE.findall(text.decode("utf-8", "replace"))
@@ -276,7 +276,7 @@ class ToyLogs:
 
 
 class ToyTimings:
-    """The toy's timing: an election timeout of 0.1 to 0.2 s, and exits within ``bound`` seconds."""
+    """The fake test nodes' election timeout (0.1 to 0.2 s) and shutdown time limit (``bound``)."""
 
     def __init__(self, bound: float) -> None:
         self._bound = bound
@@ -287,7 +287,7 @@ class ToyTimings:
         return Timing("toy", 0.05, 0.1, 0.2)
 
     def exits(self, node: Node) -> ExitTimes:
-        """Return the time limit for a graceful exit. A toy node never forces its own exit."""
+        """Return the time limit for a fake test node's graceful exit."""
         del node
         return ExitTimes(bound=self._bound, watchdog=None)
 
@@ -303,17 +303,17 @@ class ToyDeploy:
         return PurePosixPath(str(variables.get("toy_home", f"/opt/toy-{name}")))
 
     def host_check(self, node: Node) -> Command:
-        """Return a command that does nothing: the toy has no host requirements."""
+        """Return a no-op preflight command, because a fake test node runs on any host."""
         del node
         return Command("true")
 
     def judge_host(self, node: Node, output: str, *, running: bool = False) -> Sequence[Problem]:
-        """Return no problems: the toy runs on any host."""
+        """Return no preflight problems, because a fake test node runs on any host."""
         del node, output, running
         return ()
 
     def artifacts(self, node: Node) -> Sequence[Artifact]:
-        """Return the script to upload as the node's executable, with `toy_python` in its shebang line."""
+        """Return the Python script to upload as the fake test node's executable."""
         python = node.variables.get("toy_python", "/usr/bin/python3")
         text = f"#!{python}\n".encode() + PROGRAM.read_bytes()
         digest = hashlib.sha256(text).hexdigest()
@@ -347,11 +347,11 @@ class ToyDeploy:
         return {PurePosixPath("toy.json"): json.dumps(config)}
 
     def command(self, node: Node) -> Command:
-        """Return the command that runs the script in the foreground."""
+        """Return the command that runs the fake test node in the foreground."""
         return Command("exec ./toy_node", cwd=node.home)
 
     def as_started(self, node: Node, environment: Mapping[str, str]) -> Node:
-        """Return the node unchanged, because the toy reads no environment variables."""
+        """Return the node unchanged, because a fake test node ignores its environment."""
         del environment
         return node
 

@@ -7,7 +7,7 @@ It reads ``toy.json`` from its working directory, and needs only the standard li
 - ``POST /stall`` delays every later GET by the number of seconds in the body.
 
 On SIGINT or SIGTERM it exits with ``exit_status`` after ``exit_delay`` seconds, unless the signal
-is listed in ``ignore``.
+is listed in ``ignore``. These settings are keys of ``toy.json``.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ CONFIG: dict[str, Any] = json.loads(pathlib.Path("toy.json").read_text(encoding=
 
 
 class State:
-    """The content of the status page, and the delay before each response."""
+    """The Raft status that the fake node serves, and the delay before each of its responses."""
 
     status: str = json.dumps(CONFIG["status"])
     stall: float = 0.0
@@ -59,7 +59,7 @@ class Page(http.server.BaseHTTPRequestHandler):
         self._answer(State.status.encode())
 
     def do_POST(self) -> None:
-        """Replace the status page, or set the delay."""
+        """Replace the reported status (`POST /status`), or delay later GETs (`POST /stall`)."""
         body = self.rfile.read(int(self.headers["Content-Length"] or 0)).decode()
         if self.path == "/stall":
             State.stall = float(body)

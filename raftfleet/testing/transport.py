@@ -113,12 +113,12 @@ class FakeTransport:
         return self.name
 
     def on(self, pattern: str | re.Pattern[str], *answers: Answer, lasting: float = 0.0) -> None:
-        """Set the result of commands that match ``pattern``. The newest matching rule applies.
+        """Script the results of the commands that match ``pattern``, overriding earlier rules.
 
-        A string is a glob that must match the whole command line. A compiled regular expression can
-        match any part of it. The ``answers`` are returned in order, and the last one repeats.
-        Without any, the command succeeds with no output. ``lasting`` is the command's duration in
-        seconds, or `math.inf` if it never ends.
+        A string pattern is a glob for the whole command line. A compiled regular expression can
+        match any part of it. Successive commands get the results in ``answers`` in order, and the
+        last result repeats. Without ``answers``, they succeed with no output. ``lasting`` is each
+        command's duration in seconds, or `math.inf` if it never ends.
         """
         if isinstance(pattern, str):
             wanted = pattern
@@ -144,16 +144,17 @@ class FakeTransport:
             self._changed.notify_all()
 
     def lose(self, reason: str = "the host closed the connection") -> None:
-        """Simulate one lost connection, which breaks all commands that are streaming output.
+        """Simulate a single loss of the connection to the host.
 
-        If there are none, the next command or file transfer fails instead. Later calls work again.
+        All commands that are streaming output fail. If no command is streaming, the next command or
+        file transfer fails instead. Later calls work again.
         """
         for stream in self._streams:
             stream.lose(reason)
         self._loss = None if self._streams else reason
 
     def refuse(self, error: UnreachableError | None) -> None:
-        """Make every call raise ``error``, as for an unreachable host. Pass None to stop that."""
+        """Make every call on this fake transport raise ``error``. Pass None to stop that."""
         self._refusal = error
 
     def lines(self, name: str = "run") -> list[str]:
@@ -184,9 +185,9 @@ class FakeTransport:
         return reason
 
     def run(self, command: Command, *, timeout: float, stdin: bytes = b"") -> Outcome:
-        """Simulate a command, and return the result that the test scripted with `on`.
+        """Simulate running a command, and return the result that the test scripted for it.
 
-        Raises `AssertionError` if no result was scripted for it.
+        Raises `AssertionError` if the test scripted no result with `FakeTransport.on`.
         """
         self.calls.append(Call("run", command, stdin=stdin))
         began = self.clock.monotonic()
@@ -212,7 +213,7 @@ class FakeTransport:
         return outcome
 
     def answer(self, command: Command, stdin: bytes) -> Outcome:
-        """Look up a command's scripted result, without adding to ``calls`` or advancing the clock."""
+        """Return the result that the test scripted for a command, without logging the call."""
         return self._answer(command, stdin)[0]
 
     def _answer(self, command: Command, stdin: bytes) -> tuple[Outcome, float]:
@@ -228,9 +229,9 @@ class FakeTransport:
         )
 
     def open(self, command: Command, *, timeout: float) -> FakeStream:
-        """Simulate starting a command, and return a stream of the output scripted with `on`.
+        """Simulate starting a command, and return a stream of the output that the test scripted.
 
-        If the command keeps its input open, each `FakeStream.send` produces the next result.
+        For an interactive command, each `FakeStream.send` produces the next scripted result.
         """
         self.calls.append(Call("open", command))
         self._reach(timeout)
@@ -302,8 +303,7 @@ class FakeTransport:
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:  # noqa: ARG002
         """Simulate SSH port forwarding, and return the address to connect to for a host and port.
 
-        That is the address that the test put into ``endpoints``, or else the host and port
-        themselves.
+        The host and port are returned unchanged, unless the test mapped them in ``self.endpoints``.
         """
         self.calls.append(Call("forward"))
         if self._refusal is not None:
@@ -356,7 +356,7 @@ class FakeStream:
         self._then = outcome
 
     def lines(self, *, timeout: float) -> Iterator[bytes]:
-        """Yield the output lines. If the command is still running, then wait for it up to ``timeout``."""
+        """Yield the fake command's output lines, then wait up to ``timeout`` for it to end."""
         while True:
             if self._transport.frozen:
                 self._transport.wait(timeout)
@@ -400,7 +400,7 @@ class FakeStream:
         return dataclasses.replace(self._final, stdout=unread, began=self._began, ended=ended)
 
     def lose(self, reason: str) -> None:
-        """Break the connection of the stream."""
+        """Simulate a lost connection to the host while this command is running."""
         if self._final is None:
             self._left.clear()
             self._final = Lost(reason=reason)

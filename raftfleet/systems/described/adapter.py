@@ -90,10 +90,7 @@ class Described(System):
         return super().node_id(name, variables) or name
 
     def ports(self, node: Node) -> Sequence[Port]:
-        """Return the node's ports, including those of companion processes such as a Sentinel.
-
-        They come from `ports` and `beside` in the YAML system description.
-        """
+        """Return the node's ports, including those of sidecars such as a Redis Sentinel."""
         return ports_of(self.description, node)
 
     def check(self, nodes: Sequence[Node]) -> None:
@@ -111,17 +108,17 @@ class Described(System):
         self._secrets = tuple({secret for scope in settings for secret in secret_values(scope)})
 
     def may_lose(self, node: Node) -> MayLose | None:
-        """Return which acknowledged writes a failover is allowed to lose, or None if it must keep all.
+        """Return which acknowledged writes a failover may lose. None means no loss is allowed.
 
-        The result comes from `writes.may_lose` in the YAML system description.
+        The rule is defined under `writes.may_lose` in the YAML system description.
         """
         writes = self.description.writes
         return self._allowed_loss(node, writes.may_lose if writes else None)
 
     def may_forget(self, node: Node) -> MayLose | None:
-        """Return which acknowledged writes a power failure is allowed to lose, or None if none.
+        """Return which acknowledged writes a power cut may lose. None means no loss is allowed.
 
-        The result comes from `writes.may_forget` in the YAML system description.
+        The rule is defined under `writes.may_forget` in the YAML system description.
         """
         writes = self.description.writes
         return self._allowed_loss(node, writes.may_forget if writes else None)
@@ -144,7 +141,7 @@ class Described(System):
         return MayLose(str(why), seconds_of(self.description, node, within))
 
     def votes(self, node: Node) -> Votes:
-        """Return the node's election and write quorum rules, from the YAML description's `votes`."""
+        """Return who elects the leader and how many replicas must confirm a write."""
         part = self.description.votes
         return Votes(
             chosen_by=part.chosen_by,
@@ -156,7 +153,10 @@ class Described(System):
         )
 
     def watchdog_device(self, config: Mapping[str, object]) -> str:
-        """Return the watchdog device that a leader with this configuration opens, or "" if none."""
+        """Return the path of the Linux watchdog device that a node opens as leader, or "" if none.
+
+        ``config`` is the content of the node's own configuration file.
+        """
         scope = Scope(({"config": config},))
         return str(scope.evaluate(self.description.watchdog, of_file=True) or "")
 
@@ -220,10 +220,10 @@ class Described(System):
         return str(scope.template(part.command))
 
     def check_allowed(self, at: Access, *, writes: bool, timeout: float) -> None:
-        """Raise `AuthenticationError` if the node denies any request that a drill would send.
+        """Raise `AuthenticationError` if the credentials do not permit the requests of a drill.
 
-        The status queries are sent. If ``writes`` is set, so are a read and a write that has no
-        effect.
+        This sends the status queries. If ``writes`` is true, it also sends a read and a no-op
+        write.
         """
         until, client, status = (
             time.monotonic() + timeout,
@@ -256,9 +256,8 @@ class Described(System):
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
         """Query a running node for its configuration, and return it as inventory variables.
 
-        The queries are defined under `settings` in the YAML system description. Only the main query
-        has to succeed. If an additional query (`also`) fails, the variables that depend on it are
-        omitted.
+        The queries are defined under `settings` in the YAML system description. If an optional
+        query (`settings.also`) fails, the variables that depend on it are omitted.
         """
         part = self.description.settings
         if part is None:
@@ -277,10 +276,10 @@ class Described(System):
         return {name: value for name, value in values.items() if value is not None}
 
     def chosen_on(self, at: Access, *, timeout: float) -> Mapping[str, Sequence[str]]:
-        """Return the addresses of the external service that elects the leader, by its product name.
+        """Ask a node for the addresses of the external service that elects its leader.
 
-        An example is the etcd cluster that Patroni uses. The query is defined under `votes.store`
-        in the YAML system description.
+        For example, a Patroni node yields ``{"etcd": addresses}``. The query is defined under
+        `votes.store` in the YAML system description.
         """
         part = self.description.votes.store
         if part is None:
@@ -290,19 +289,18 @@ class Described(System):
         return {name: tuple(map(str, hosts)) for name, hosts in values.items() if hosts}
 
     def clean_up(self, at: Access, *, timeout: float) -> WriteOutcome:
-        """Remove helper objects of the test writes, such as a table, with the `writes.clean_up` query.
+        """Remove the objects that were created to hold test writes, such as a database table.
 
-        Does nothing if the YAML system description has no such query.
+        Does nothing if the YAML system description has no `writes.clean_up` query.
         """
         if isinstance(self.writes, DescribedWrites):
             return self.writes.clean_up(at, timeout=timeout)
         return Ack()
 
     def logs_in(self, zone: tzinfo) -> DescribedLogs | None:
-        """Return a log parser for a host in the time zone ``zone``, or None if logs are not described.
+        """Return a log parser, or None if the YAML system description has no `logs` section.
 
-        ``zone`` is used only if the YAML description says that timestamps are in local time (`zone:
-        host`).
+        ``zone`` is the host's time zone. It is used only for logs with timestamps in local time.
         """
         part = self.description.logs
         return DescribedLogs(self.description, part, zone) if part else None
@@ -359,9 +357,9 @@ class Described(System):
 
 
 def _unreported(status: StatusPart) -> Iterator[str]:
-    """Yield the kinds of status data, such as "terms", that the YAML description cannot provide.
+    """Yield the kinds of status data, such as "terms", that the product's nodes do not report.
 
-    Checks that need such data are omitted. The names are those of `checks.evidence.NEEDS`.
+    Checks that need such data are omitted (see `checks.evidence.NEEDS`).
     """
     if status.takes_writes:
         yield "leaders"

@@ -46,7 +46,7 @@ _ONLY_VALUE: Final = ("{{ value }}", "{{value}}")
 
 
 class UnexpectedResponseError(AccessError):
-    """A node's response did not fit a Jinja expression in the YAML system description.
+    """A Jinja expression in a YAML system description could not be evaluated on a node's response.
 
     ``why`` is the templating error, which includes the expression's file and line.
     """
@@ -69,7 +69,7 @@ class Expressions:
         self._scope = Scope(layers)
 
     def with_variable(self, name: str, expression: str) -> Expressions:
-        """Return a copy in which the value of an expression is available as the variable ``name``."""
+        """Return a new evaluator in which ``name`` holds the value of a Jinja expression."""
         return Expressions(({name: self.value(expression)}, *self._layers))
 
     def value(self, expression: str) -> Any:
@@ -104,7 +104,7 @@ class Expressions:
             ) from None
 
     def holds(self, expression: str) -> bool | None:
-        """Return the value of a condition, or None if it is empty or undefined."""
+        """Evaluate a Jinja condition to True or False. Return None if it is empty or undefined."""
         value = self.value(expression)
         if value is None or isinstance(value, bool):
             return value
@@ -113,9 +113,9 @@ class Expressions:
 
 
 def number_of(value: Any) -> int | None:
-    """Convert a term or a log position to an integer. None and "" become None.
+    """Convert a Raft term or a log position to an integer. None and "" become None.
 
-    A string can be decimal, hexadecimal (0x1f), or two 32-bit hexadecimal halves (0/3000148).
+    A string can be decimal, hexadecimal (0x1f), or a PostgreSQL LSN (0/3000148).
     """
     if value is None or value == "":
         return None
@@ -141,7 +141,7 @@ class NodeClient:
         self._ports = {port.name: port.number for port in ports_of(description, at.node)}
 
     def query(self, ask: Ask, values: Values | None = None) -> Query:
-        """Return the query to send for the template ``ask``, with ``values`` quoted and inserted."""
+        """Build a query by quoting ``values`` and inserting them into the template ``ask``."""
         values, way = values or {}, ask.way
         if way.kind == "http":
             return self._request(ask, values)

@@ -85,8 +85,8 @@ class Way(Record, frozen=True):
 class Ask(Record, frozen=True):
     """A template for a query to a node, as written under `ask` in a YAML system description.
 
-    ``text`` is the text to send, or the path of an HTTP request. If ``body`` is a mapping, it is
-    sent as JSON.
+    ``text`` is the query itself or, for HTTP, the request path. ``body`` is the HTTP request body,
+    and is sent as JSON if it is a mapping.
     """
 
     way: Way
@@ -179,11 +179,14 @@ class DigestPart(Record, frozen=True):
 
 
 class WritesPart(Record, frozen=True):
-    """The `writes` section: how to write, read and remove keys.
+    """How to write, read and remove test keys: the `writes` section of a YAML system description.
 
-    ``prepare`` runs before the first write, and ``clean_up`` undoes it after the last removal.
-    ``harmless`` is a write without effect that tests permissions. ``create`` writes a key only if
-    it does not exist, and ``swap`` only if it has the expected value.
+    Attributes:
+        prepare: A query that runs before the first write, for example to create a table.
+        clean_up: A query that undoes ``prepare`` after all test keys are removed.
+        harmless: A no-op write that tests permissions.
+        create: A write that succeeds only if the key does not exist.
+        swap: A write that succeeds only if the key has the expected value.
     """
 
     write: WritePart
@@ -203,9 +206,9 @@ class WritesPart(Record, frozen=True):
 class MayLosePart(Record, frozen=True):
     """Which acknowledged writes a product is allowed to lose in a failover or power failure.
 
-    ``why`` is an expression for the reason, such as asynchronous replication. It evaluates to empty
-    or none if no loss is allowed. ``within`` restricts the loss to writes that were acknowledged
-    within that time of the failure.
+    ``why`` is a Jinja expression that gives the reason, such as asynchronous replication. An empty
+    result means that no loss is allowed. ``within`` is the maximum age of a lost write at the time
+    of the failure.
     """
 
     why: str
@@ -213,7 +216,7 @@ class MayLosePart(Record, frozen=True):
 
 
 class LogsPart(Record, frozen=True):
-    """The `logs` section: where the logs are, and how to parse and classify their lines.
+    """Where a product's logs are and how to parse them: `logs` in a YAML system description.
 
     ``time`` is a strptime format, or "" for ISO 8601. ``zone`` is None if timestamps are in the
     host's local time.
@@ -274,11 +277,11 @@ class StorePart(Record, frozen=True):
 
 
 class VotesPart(Record, frozen=True):
-    """Who elects the leader and which quorum a write needs: `votes` in a YAML description.
+    """Who elects the leader and which quorum a write needs: `votes` in a YAML system description.
 
-    ``replicas``, ``max_lag`` and ``failsafe`` are expressions for the fields of `Votes` with the
-    same names, or "" if omitted. ``hosts`` names the inventory variable that lists the addresses of
-    external voters, such as Sentinels.
+    ``replicas``, ``max_lag`` and ``failsafe`` are Jinja expressions, or "" if omitted. ``hosts``
+    names the inventory variable that lists the addresses of external voters, such as Redis
+    Sentinels.
     """
 
     chosen_by: Chooser = Chooser.NODES

@@ -13,20 +13,17 @@ __all__ = ["DescribedDiscovery"]
 
 
 class DescribedDiscovery:
-    """Provides the binary names by which `raftfleet init` finds a YAML-described product's nodes.
-
-    It reads no settings from their processes.
-    """
+    """Tells `raftfleet init` which process names to look for, from a YAML system description."""
 
     def __init__(self, programs: tuple[str, ...]) -> None:
         self.programs = programs
 
     def config_files(self, process: RunningProcess) -> Sequence[str]:
-        """Return no paths, because a YAML system description cannot parse configuration files."""
+        """Return no paths: configuration files are not read for products defined in YAML."""
         del process
         return ()
 
     def variables(self, process: RunningProcess) -> Mapping[str, object]:
-        """Return no variables, because a YAML system description derives none from a node's process."""
+        """Return no variables: processes are not inspected for products defined in YAML."""
         del process
         return {}

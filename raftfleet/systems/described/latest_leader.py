@@ -1,4 +1,4 @@
-"""Tracks the latest leader and term, for systems whose nodes do not report them."""
+"""Tracks the most recent leader, for products whose nodes do not all report a leader and term."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ __all__ = ["LatestLeader"]
 
 
 class LatestLeader:
-    """A thread-safe record of the leader with the highest term.
+    """A thread-safe record of which node most recently became leader.
 
-    If the system has no terms, leaders are numbered in the order in which they are observed. A
-    leader keeps its number until it is observed as a non-leader. A partitioned node that still
-    claims leadership is therefore not mistaken for the newest leader.
+    If the product has no Raft terms, each new leader gets the next number as a substitute term. It
+    keeps that number for as long as it claims leadership, so a partitioned former leader is not
+    mistaken for the newest leader.
     """
 
     def __init__(self) -> None:

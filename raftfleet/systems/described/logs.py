@@ -56,7 +56,7 @@ class DescribedLogs:
         self.markers: Mapping[str, str] = part.markers
 
     def files(self, node: Node) -> Sequence[str]:
-        """Return the paths of the node's log files. `OUTPUT` stands for its stdout and stderr."""
+        """Return the node's log file paths. The constant `OUTPUT` means stdout and stderr."""
         scope = Scope((settings_of(self._description, node),))
         named = (str(scope.template(template)) for template in self._part.files)
         return tuple(dict.fromkeys(OUTPUT if name == OUTPUT_WORD else name for name in named))
@@ -72,7 +72,10 @@ class DescribedLogs:
         )
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
-        """Return (Unix time, level, target, message) for each line that matches the `logs.line` pattern."""
+        """Parse log text into (Unix time, level, logger name, message) records.
+
+        Only lines that match the `logs.line` pattern of the YAML system description are returned.
+        """
         return list(self._records(text.decode("utf-8", "replace")))
 
     def _records(self, text: str) -> Iterator[tuple[float, str, str, str]]:

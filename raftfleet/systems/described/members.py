@@ -18,10 +18,10 @@ __all__ = ["Members"]
 
 
 class Members:
-    """A thread-safe lookup of node ids by id, name, address, or address and port.
+    """A thread-safe lookup table from a node's name, address or address:port to its node id.
 
-    An address that several nodes share resolves to none of them. ``all_ids`` lists the ids of all
-    nodes, and is empty until the inventory has been validated.
+    An address that several nodes share is not resolved. ``all_ids`` lists the ids of all nodes, and
+    is empty until the inventory has been validated.
     """
 
     all_ids: tuple[str, ...] = ()
@@ -43,7 +43,7 @@ class Members:
         self.learn(identity.id, *names)
 
     def learn(self, node: str, *names: str) -> None:
-        """Register additional names for a node."""
+        """Register additional names that resolve to the node id ``node``."""
         with self._lock:
             for name in names:
                 self._ids_by_name.setdefault(name, set()).add(node)

@@ -270,7 +270,7 @@ class _Reader:
         return replace(way, login=section.template("login", self._known))
 
     def _denied(self, way: Section) -> dict[str, str]:
-        """Parse the `denied` key, which maps regular expressions for "access denied" responses to hints."""
+        """Parse the `denied` key, which maps "access denied" patterns to hints for the user."""
         denied = way.names("denied")
         for pattern in denied:
             check_pattern(pattern, denied.where, denied.given.key_mark(pattern))
@@ -501,7 +501,6 @@ def _check_inside(value: Any, names: Collection[str]) -> None:
 
 
 def _uses(value: Any, names: Collection[str]) -> bool:
-    """Return whether a query, or a part of a query, uses any of the given variables."""
     if isinstance(value, Ask):
         return any(_uses(part, names) for part in (value.text, value.body, value.headers))
     if isinstance(value, dict | list):
@@ -512,7 +511,6 @@ def _uses(value: Any, names: Collection[str]) -> bool:
 
 
 def _logs(top: Section, names: Collection[str]) -> LogsPart | None:
-    """Read the `logs` section, if present. Raises `SourceError` if it is invalid."""
     if "logs" not in top:
         return None
     section = top.section("logs", _LOGS)
@@ -547,7 +545,6 @@ def _zone(section: Section) -> tzinfo | None:
 
 
 def _timing(top: Section, names: Collection[str]) -> TimingPart | None:
-    """Read the `failover` and `stop` sections, if present. Raises `SourceError` if they are invalid."""
     if "failover" not in top and "stop" not in top:
         return None
     failover = top.section("failover", _FAILOVER)

@@ -26,8 +26,8 @@ class ResponseVariables(Mapping[str, Any]):
     """A node's response, as the Jinja variables that a YAML system description can use.
 
     ``answer`` is the text, ``json`` the parsed JSON, ``status`` the HTTP status, and ``fields`` a
-    mapping of its "key: value" lines. Unless ``exact`` is set, the final line ending is removed,
-    because client programs and text protocols use it only as a terminator.
+    mapping of the text's "key: value" lines. A trailing newline is removed from the text unless
+    ``exact`` is true.
     """
 
     def __init__(self, response: Response, *, exact: bool) -> None:

@@ -25,7 +25,10 @@ _ESCAPES: Final = frozenset("\\rnt'\"")
 
 
 class Section:
-    """A validated YAML mapping. ``where`` is its dotted path, and ``known`` lists its valid keys."""
+    """A mapping in a YAML system description, with methods that read and validate its values.
+
+    ``where`` is its dotted path, such as ``writes.read``, and ``known`` lists its valid keys.
+    """
 
     def __init__(self, given: Any, where: str, known: Iterable[str], mark: Mark | None) -> None:
         self.where = where
@@ -74,7 +77,7 @@ class Section:
         return Section(given, self.name_of(key), known, self.at(key))
 
     def names(self, key: str) -> Section:
-        """Return the nested mapping under a key, and allow it to have arbitrary keys."""
+        """Return the nested mapping under a key, without restricting the keys that it contains."""
         given = self.given.get(key)
         return self.section(key, map(str, given) if isinstance(given, dict) else ())
 
@@ -95,7 +98,7 @@ class Section:
         return value
 
     def word(self, key: str, known: Collection[str], default: str = "") -> str:
-        """Return a key's value, which must be in ``known``."""
+        """Return a key's value. Raises `SourceError` unless ``known`` lists that value."""
         value = self.text(key, default)
         if value not in known and value != default:
             close = nearest(value, known)
@@ -125,7 +128,7 @@ class Section:
         return texts if names is None else tuple(checked_template(text, names) for text in texts)
 
     def pattern(self, key: str, groups: Collection[str] = ()) -> str:
-        """Return a key's regular expression, which must define the named ``groups``."""
+        """Return the regular expression under a key. It must have the named capture ``groups``."""
         text = self.text(key)
         check_pattern(text, self.name_of(key), self.at(key))
         for group in groups:
@@ -140,11 +143,11 @@ class Section:
         return checked_template(self.text(key), names)
 
     def expression(self, key: str, names: Collection[str]) -> str:
-        r"""Return a key's expression wrapped as a template, or "" if the key is absent.
+        """Return the Jinja expression under a key, wrapped in `{{ }}`, or "" if the key is absent.
 
-        The expression can use only the variables in ``names``. In its string literals, `\r`, `\n`,
-        `\t` and `\\` are escapes, as in Ansible conditions. Any other backslash is literal, as in
-        templates: `regex_replace('(\d+)', '\1')`.
+        The expression can use only the variables in ``names``. Its string literals support the same
+        escapes as Ansible conditions: newline, carriage return, tab and backslash. Any other
+        backslash is kept, as in Jinja templates.
         """
         text = self.given.get(key)
         if text is None:

@@ -26,9 +26,8 @@ _HIGHEST_PORT: Final = 0xFFFF
 def settings_of(description: Description, node: Node) -> dict[str, Any]:
     """Return the variables that the templates of a YAML system description can use for a node.
 
-    They are the product's variables (from the inventory, or else their defaults), and the node's
-    name and addresses. Raises `UsageError` if the inventory sets a variable with the product's
-    prefix that the description does not define.
+    They are the product's inventory variables with defaults filled in, and the node's name and
+    addresses. Raises `UsageError` for an unknown variable that starts with the product's name.
     """
     defaults, given = description.variables, node.variables
     prefix = prefix_of(description.name)

@@ -23,7 +23,7 @@ __all__ = ["StatusView"]
 
 
 class StatusView:
-    """Parses one node's status responses. ``queries`` are the fixed queries to send to the node."""
+    """Parses one node's responses to the status queries into its role, term and log position."""
 
     def __init__(
         self, description: Description, client: NodeClient, members: Members, latest: LatestLeader
@@ -36,7 +36,10 @@ class StatusView:
         self.queries: Sequence[Query] = tuple(client.query(ask) for ask in self._asks)
 
     def parse_responses(self, responses: Sequence[Response]) -> GroupStatus:
-        """Return the status in the responses to ``queries``. Raises `AccessError` if they are invalid."""
+        """Return the node's role, term and log position from its responses to the status queries.
+
+        Raises `AccessError` if the responses are invalid.
+        """
         part, node = self._part, self._client.at.node.identity
         if responses[0].error:
             raise AccessError(responses[0].error)
@@ -81,7 +84,10 @@ class StatusView:
         )
 
     def _voters(self, result: Expressions) -> tuple[tuple[str, ...]] | None:
-        """Return the voters that the node reports, or else all inventory nodes except learners."""
+        """Return the ids of the cluster's voters, or None if they are unknown.
+
+        If the product does not report its voters, every inventory node except the learners counts.
+        """
         if not self._part.voters:
             learners = self._members.learners
             voters = tuple(node for node in self._members.all_ids if node not in learners)

@@ -48,10 +48,10 @@ _SHOWN: Final = 200
 
 
 class TrialResult(Record, frozen=True):
-    """One result of `raftfleet check-system`, for the section ``part`` of a YAML system description.
+    """The result of testing one section of a YAML system description with `raftfleet check-system`.
 
-    On success, ``understood`` summarises the values that were read. On failure, ``problem`` is the
-    error, with the line of the YAML file.
+    ``part`` is the section's name. On success, ``understood`` summarises the values that were read.
+    On failure, ``problem`` is the error, with the line of the YAML file.
     """
 
     part: str
@@ -101,7 +101,6 @@ def try_status(system: Described, accesses: Mapping[str, Access]) -> Iterator[Tr
 
 
 def _names(accesses: Mapping[str, Access]) -> dict[str, str]:
-    """Return the nodes' names by their ids."""
     return {at.node.identity.id: name for name, at in accesses.items()}
 
 
@@ -157,11 +156,7 @@ def _problem(part: str, where: object, text: str, hint: str = "") -> TrialResult
 def _failed(
     part: str, where: object, text: str, error: AccessError, hint: str = "", /
 ) -> TrialResult:
-    """Return a failed test result for a query that raised ``error``.
-
-    The result points to the YAML line of the expression that failed, or else to the line of
-    ``where``.
-    """
+    """Return a failed test result that points to the faulty line of the YAML description."""
     named = error.why.mark if isinstance(error, UnexpectedResponseError) else None
     return TrialResult(part, problem=SourceError(text, named or mark_of(where), hint=hint or None))
 
@@ -305,9 +300,9 @@ def _try_removing(
 
 
 def _await(system: Described, at: Access, key: str, wanted: Callable[[Any], bool]) -> Any:
-    """Read a key repeatedly until ``wanted(value)`` is true, and return the last value or error.
+    """Poll a key on a node until ``wanted(value)`` is true or `_REPLICATION_TIMEOUT` expires.
 
-    It gives up after `_REPLICATION_TIMEOUT` seconds.
+    Returns the value or the error of the last read.
     """
     assert system.writes is not None  # noqa: S101 - the caller wrote with them
     until = time.monotonic() + _REPLICATION_TIMEOUT
@@ -326,7 +321,7 @@ def _await(system: Described, at: Access, key: str, wanted: Callable[[Any], bool
 
 
 def try_logs(system: Described, name: str, text: bytes) -> TrialResult:
-    """Parse the end of a node's log, and report how many lines match the `logs.line` pattern."""
+    """Report how many lines of a node's log match the YAML description's `logs.line` pattern."""
     part = system.description.logs
     assert part is not None  # noqa: S101 - there is no text without it
     lines = [line for line in text.splitlines() if line.strip()]

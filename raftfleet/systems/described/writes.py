@@ -30,8 +30,8 @@ _ANSWER = "{{ answer }}"
 class DescribedWrites:
     """Writes, reads and compare-and-swaps keys, using the queries of a YAML system description.
 
-    ``leader_for`` converts the leader name or address in a follower's refusal to a node id. For "",
-    it returns the most recently observed leader.
+    ``leader_for`` is a function that converts a leader's name or address to its node id. Called
+    with an empty string, it returns the id of the most recently observed leader.
     """
 
     kinds: tuple[str, ...] = ("register", "create")
@@ -93,9 +93,9 @@ class DescribedWrites:
         return self._change(at, self._part.remove, {"key": key}, timeout)
 
     def clean_up(self, at: Access, *, timeout: float) -> WriteOutcome:
-        """Run the `writes.clean_up` query, which removes helper objects such as the test table.
+        """Remove the objects that were created to hold test writes, such as a database table.
 
-        It is refused if this node is not the leader. The next write creates the objects again.
+        Returns `Refused` if another node is the leader. A later write creates the objects again.
         """
         part = self._part.clean_up
         if part is None:
@@ -110,9 +110,8 @@ class DescribedWrites:
     def read(self, at: Access, keys: Sequence[str], *, timeout: float) -> Mapping[str, str | None]:
         """Read keys from this node. A missing key maps to None.
 
-        The batch query (`writes.read_many`) is tried first, if the YAML description has one. Keys
-        that it does not return are read one by one. Only the single-key query can distinguish a
-        missing key from an error, so a failed batch never looks like lost writes.
+        A batch query is tried first, if the YAML system description has one. Keys that it does not
+        return are read individually, so a failed batch is never mistaken for lost writes.
         """
         until = time.monotonic() + timeout
         part, client = self._part.read, self._client_for(at)

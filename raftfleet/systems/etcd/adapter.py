@@ -47,10 +47,7 @@ _PROGRAM = PurePosixPath("bin/etcd")
 
 
 class Etcd(System):
-    """The etcd adapter. etcd has a single Raft group, and nodes are identified by member name.
-
-    The adapter caches the members' names. Everything else is computed from the nodes passed to it.
-    """
+    """The adapter for etcd, which has a single Raft group and identifies nodes by member name."""
 
     name = "etcd"
     groups = (GROUP,)
@@ -95,9 +92,10 @@ class Etcd(System):
         return {GROUP: view.read(timeout=timeout)}
 
     def check_allowed(self, at: Access, *, writes: bool, timeout: float) -> None:
-        """Raise `AuthenticationError` unless the etcd user can read the status and, optionally, write.
+        """Raise `AuthenticationError` if etcd denies the user access to the member's status.
 
-        Write permission is tested with a transaction that changes nothing.
+        If ``writes`` is true, write permission is also tested, with a transaction that changes
+        nothing.
         """
         until = time.monotonic() + timeout
         self.status(at, timeout=timeout)
@@ -113,7 +111,7 @@ class Etcd(System):
         return read_size(at, timeout=timeout)
 
     def version_to_deploy(self, node: Node) -> str:
-        """Return the version of the binary in `etcd_binary`, or "" if it cannot run on the controller."""
+        """Return the version of the etcd binary to deploy, or "" if it cannot be determined."""
         return program_version(read_variables(node.name, node.variables).binary)
 
     def no_way_back(self, old: str, new: str) -> str:
@@ -200,7 +198,7 @@ class _Timings:
         return timing_of(read_variables(node.name, node.variables))
 
     def exits(self, node: Node) -> ExitTimes:
-        """Return how long a stopping member may take to finish its requests."""
+        """Return the time limit and expected exit status of the member's graceful shutdown."""
         return exit_times_of(read_variables(node.name, node.variables))
 
 
@@ -214,12 +212,12 @@ class _Deploy:
         return host_check.host_command(_needs(node), _PROGRAM)
 
     def judge_host(self, node: Node, output: str, *, running: bool = False) -> Sequence[Problem]:
-        """Return the reasons why etcd cannot run on the host, given the output of `host_check`."""
+        """Return the reasons why etcd cannot run on the host, from the preflight check's output."""
         program = next(iter(self.artifacts(node)), None)
         return host_check.problems_of(_needs(node), output, program, running=running)
 
     def artifacts(self, node: Node) -> Sequence[Artifact]:
-        """Return the binary to upload (`etcd_binary`), or nothing if the host's installed etcd is used."""
+        """Return the files to upload: the binary in `etcd_binary`, if that variable is set."""
         variables = read_variables(node.name, node.variables)
         if not variables.binary:
             return ()
@@ -234,8 +232,8 @@ class _Deploy:
     def command(self, node: Node) -> Command:
         """Return the shell command that runs etcd in the foreground.
 
-        A member without data bootstraps a new cluster, unless it was added back to an existing
-        cluster.
+        A member without data bootstraps a new cluster, unless raftfleet has added it to an existing
+        cluster through a membership change.
         """
         variables = read_variables(node.name, node.variables)
         environment = {str(name): str(value) for name, value in variables.environment.items()}
@@ -263,7 +261,7 @@ class _Deploy:
         return replace(node, variables={**node.variables, **timing})
 
     def directories(self, node: Node) -> Sequence[PurePosixPath]:
-        """Return the install root and the data directory."""
+        """Return the directories to create for the node: its installation and data directories."""
         return (node.home, *self.data_paths(node))
 
     def data_paths(self, node: Node) -> Sequence[PurePosixPath]:

@@ -49,13 +49,13 @@ def read_revision(at: Access, *, timeout: float) -> int:
 
 
 def read_size(at: Access, *, timeout: float) -> int:
-    """Return the size in bytes of this member's database, without free pages if it reports them."""
+    """Return the member's database size in bytes, excluding free pages if etcd reports them."""
     sizes = call(at, "maintenance/status", {}, _Sizes, timeout=timeout)
     return sizes.db_size_in_use or sizes.db_size
 
 
 def read_digest(at: Access, revision: int, *, timeout: float) -> StoreDigest:
-    """Return the member's hash up to a revision.
+    """Return the hash of the member's key-value data up to a revision.
 
     etcd 3.4 and learners serve the hash only on the peer port. With authentication enabled, the
     client port serves it only to users with the root role.

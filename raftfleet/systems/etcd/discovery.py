@@ -113,8 +113,8 @@ def _options(process: RunningProcess) -> dict[str, str]:
 def _config_file(process: RunningProcess) -> str:
     """Return the path of the member's configuration file, or "" if it has none.
 
-    k3s generates such a file for its embedded etcd. k3s hides its own command line, but its working
-    directory is its data directory.
+    k3s hides its command line, so the file of its embedded etcd is located through the process's
+    working directory.
     """
     if PurePosixPath(process.arguments[0].partition(" ")[0]).name.startswith("k3s"):
         server = process.folder if process.folder.endswith("/server") else _K3S_DATA_DIR
@@ -158,7 +158,7 @@ def _text(value: object) -> str:
 
 
 def _urls(options: Mapping[str, str], name: str) -> list[SplitResult]:
-    """Return the URLs of an option, with loopback URLs last."""
+    """Return the URLs in an etcd option such as `listen-client-urls`, with loopback URLs last."""
     urls = [urlsplit(url.strip()) for url in options.get(name, "").split(",")]
     return sorted((url for url in urls if url.scheme in {"http", "https"}), key=_is_loopback)
 

@@ -81,7 +81,7 @@ def call(at: Access, path: str, body: Mapping[str, object], kind: type[T], *, ti
 
 
 def read_peer_port(at: Access, path: str, *, timeout: float, body: bytes = b"") -> bytes:
-    """Send a GET request to the peer port. With TLS, that port may accept only peer certificates."""
+    """Send a GET request to etcd's peer port. With TLS, this may require a peer certificate."""
     try:
         return at.request("peer", "GET", path, timeout=timeout, body=body).body
     except CertificateError as error:

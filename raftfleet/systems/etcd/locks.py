@@ -26,7 +26,7 @@ class _KeepAlive(msgspec.Struct, frozen=True):
 
 
 class Locks:
-    """Lease-based locks on etcd. The holder's number is used as the lease ID."""
+    """Distributed locks on etcd. A lock is a key with a lease whose ID identifies the client."""
 
     seconds = 20.0
 

@@ -56,9 +56,9 @@ class _Session:
         self._lock = threading.Lock()
 
     def renew(self, at: Access, refused: str | None, until: float) -> str:
-        """Log in again to replace a token that etcd ``refused``, and return the new token.
+        """Log in to etcd again, and return a token to replace the rejected token ``refused``.
 
-        If another thread has already replaced it, that thread's token is returned.
+        If another thread has already logged in again, its token is returned instead.
         """
         if not self._lock.acquire(timeout=_left(until)):
             raise AccessError(
@@ -112,7 +112,7 @@ def post(at: Access, path: str, body: bytes, *, timeout: float) -> Answer:
 
 
 def _logged_in_peers(at: Access) -> list[Access]:
-    """Return the connections to other nodes that are logged in with the same credentials."""
+    """Return the connections to the other etcd members that use the same user and password."""
     with _sessions_lock:
         known = [peer for peer, session in _sessions.items() if session.token and peer is not at]
     return [peer for peer in known if _credentials(peer) == _credentials(at)]
@@ -137,7 +137,11 @@ def _post(at: Access, path: str, body: bytes, token: str, until: float) -> Answe
 
 
 def _log_in(at: Access, until: float) -> str | None:
-    """Log in and return the token: "" if authentication is disabled, None if the node is a learner."""
+    """Log in to an etcd member and return the token.
+
+    Returns "" if authentication is disabled, and None if the member is a learner, because learners
+    do not accept logins.
+    """
     user, password = _credentials(at)
     body = json.dumps({"name": user, "password": password}).encode()
     response = _post(at, "auth/authenticate", body, "", until)

@@ -1,7 +1,7 @@
-"""Locates and parses etcd's logs, and defines the messages that mark lifecycle events.
+"""Locates and parses etcd's logs, and defines the messages that indicate a start or shutdown.
 
 etcd 3.4 logs plain text, or JSON with `logger: zap`. Later versions log JSON, or tab-separated
-columns with `log-format: console`. In every format, a record's target is the Go package that logged
+columns with `log-format: console`. The ``target`` of a parsed record is the Go package that logged
 it.
 """
 
@@ -77,7 +77,7 @@ class Logs:
         self._zone = zone
 
     def files(self, node: Node) -> Sequence[str]:
-        """Return the files in etcd's `log-outputs` option, or the process's output by default."""
+        """Return the log files in etcd's `log-outputs` option, or else its stdout and stderr."""
         named = settings_of(node).options.get("log-outputs", "default").split(",")
         return tuple(dict.fromkeys(output if "/" in output else OUTPUT for output in named))
 
@@ -91,10 +91,10 @@ class Logs:
 
 
 def parse_log(text: bytes, zone: tzinfo = UTC) -> list[tuple[float, str, str, str]]:
-    """Parse an etcd log and return (Unix time, level, target, message) for each record.
+    """Parse an etcd log into (Unix time, level, Go package, message) records.
 
-    etcd 3.4's text format uses the process's local time, given by ``zone``. Nodes that raftfleet
-    starts run with ``TZ=UTC``.
+    ``zone`` is the time zone for etcd 3.4's text format, which logs local time. Nodes that
+    raftfleet starts run with ``TZ=UTC``.
     """
     return list(_records(text.decode("utf-8", "replace"), zone))
 

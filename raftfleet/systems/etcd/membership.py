@@ -50,7 +50,7 @@ class Membership:
         return self._change_by_id(at, "promote", node, timeout)
 
     def remove(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Remove a member. Its process then exits by itself."""
+        """Remove a member from the cluster. Its etcd process then exits by itself."""
         return self._change_by_id(at, "remove", node, timeout)
 
     def _change_by_id(self, at: Access, path: str, node: Node, timeout: float) -> WriteOutcome:

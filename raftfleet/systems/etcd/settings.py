@@ -56,7 +56,7 @@ def known_options() -> frozenset[str]:
 
 
 def variable_of(option: str) -> str:
-    """Return the environment variable that sets an option."""
+    """Return the environment variable for an etcd option, such as ETCD_NAME for `name`."""
     return f"ETCD_{option.replace('-', '_').upper()}"
 
 
@@ -156,7 +156,7 @@ def _check(node: Node, variables: Variables) -> None:
 
 
 def _option(node: Node, config: Mapping[str, object], name: str) -> str:
-    """Validate an option in `etcd_config` and return its value as a string."""
+    """Validate an option in the inventory variable `etcd_config`, and return it as a string."""
     mark = mark_at(config, name)
     if name in _DERIVED_OPTIONS:
         raise setting_error(

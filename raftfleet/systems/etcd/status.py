@@ -109,8 +109,8 @@ def read_version(at: Access, *, timeout: float) -> str:
 def read_members(at: Access, *, timeout: float) -> Sequence[Member]:
     """Return the node's local member list, without contacting the leader.
 
-    Raises `AccessError`. It always does so for a learner, which serves the list only on its peer
-    port.
+    Raises `AccessError` if the request fails. It always fails on a learner, which serves the list
+    only on its peer port.
     """
     request = {"linearizable": False}
     return call(at, "cluster/member/list", request, _Members, timeout=timeout).members
@@ -127,12 +127,11 @@ def _read_at_peer_port(at: Access, *, timeout: float) -> Sequence[Member]:
 class NodeView:
     """Reads one etcd member's Raft status and member list.
 
-    The member list is cached until the member applies another log entry, because membership changes
-    only through log entries.
+    The member list is cached until the member applies another log entry.
 
-    ``names`` maps member IDs to names. It is shared by all nodes, because a learner's member list
-    is unavailable if its peer port is unreachable. ``by_peer_url`` maps peer URLs to the names of
-    the observed nodes, because etcd has no name for a member before its first start.
+    ``names`` maps member IDs to names. All nodes share it, because a learner's own member list can
+    be unreachable. ``by_peer_url`` maps peer URLs to node names, for members that have never
+    started and therefore have no name in etcd.
     """
 
     def __init__(self, at: Access, names: dict[int, str], by_peer_url: Mapping[str, str]) -> None:
@@ -177,8 +176,8 @@ class NodeView:
     def _leadership(self, status: _Status, until: float) -> tuple[int, Role, int]:
         """Return the member's current term, its role and the ID of its leader.
 
-        The term in etcd's status response can be stale just after an election. The values are
-        therefore read from /debug/vars, unless the status matches what /debug/vars last reported.
+        etcd's status response can have a stale term just after an election, so every change is
+        confirmed by reading /debug/vars.
         """
         if status.leader and self._settled == (status.raft_term, status.leader):
             role = Role.LEADER if status.leader == status.header.member_id else Role.FOLLOWER

@@ -81,7 +81,7 @@ def write_nothing(at: Access, key: str, *, timeout: float) -> None:
 def swap(
     at: Access, key: str, expected: str | None, value: str, *, timeout: float
 ) -> WriteOutcome | CasMismatch:
-    """Atomically set a key if it has the ``expected`` value, or is absent if that is None."""
+    """Compare-and-swap: set a key only if its current value is ``expected`` (None means absent)."""
     if expected is None:
         return _put_if(at, _absent(key), {"value": _encoded(value)}, timeout)
     same = {"key": _encoded(key), "target": "VALUE", "value": _encoded(expected)}
@@ -160,12 +160,12 @@ def stored_keys(at: Access, prefix: str, *, timeout: float) -> list[str]:
 def _range(
     at: Access, body: dict[str, object], timeout: float, *, serializable: bool = True
 ) -> list[_Pair]:
-    """Read a key range. Unless ``serializable`` is set, the node consults the leader first."""
+    """Read a key range from etcd. The read is linearizable unless ``serializable`` is true."""
     return call(at, "kv/range", {**body, "serializable": serializable}, _Range, timeout=timeout).kvs
 
 
 def _after(prefix: bytes) -> bytes:
-    """Return the range end for a prefix query. A zero byte means that the range is unbounded."""
+    """Return etcd's `range_end` for a prefix query. A zero byte means no upper bound."""
     kept = prefix.rstrip(b"\xff")
     return kept[:-1] + bytes([kept[-1] + 1]) if kept.strip(b"\0") else b"\0"
 

@@ -80,7 +80,7 @@ def read_variables(node: str, variables: Mapping[str, object]) -> Variables:
 
 
 def _checked(node: str, name: str, variables: Mapping[str, object]) -> Any:
-    """Convert a variable to its declared type. Numbers from the command line arrive as strings."""
+    """Return an inventory variable's value as its declared type, such as 100 for `-e name=100`."""
     value, wanted = variables[name], _FIELDS[_NAMES[name]]
     if isinstance(value, dict) and wanted is _Mapping:
         return value  # not converted, to keep its source locations
@@ -98,7 +98,7 @@ def _checked(node: str, name: str, variables: Mapping[str, object]) -> Any:
 
 
 def home_of(node: str, variables: Mapping[str, object]) -> PurePosixPath:
-    """Return a node's install root, an absolute path."""
+    """Return the absolute path of the node's installation directory on its host."""
     name = f"{PREFIX}home"
     home = _checked(node, name, variables) if name in variables else Variables().home
     path = PurePosixPath(home)

@@ -73,7 +73,10 @@ def downgrade_blocker(old: str, new: str) -> str:
 
 
 def enable_downgrade(at: Access, version: str, *, timeout: float) -> str:
-    """Enable a downgrade to ``version``. Return why it is not possible yet, or "" once it is."""
+    """Ask etcd to allow a downgrade to ``version``.
+
+    Returns "" if the member is ready to be downgraded, and otherwise the reason why it is not.
+    """
     until = time.monotonic() + timeout
     response = at.request("client", "GET", "/version", timeout=timeout)
     try:

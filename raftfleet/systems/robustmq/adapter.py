@@ -49,14 +49,11 @@ _DEFECTS = "RAFTFLEET_SIMULATOR_DEFECTS"
 
 
 class RobustMQ(System):
-    """The RobustMQ adapter. Each node runs several openraft groups, three by default.
+    """The RobustMQ adapter. Each node is a member of several Raft groups, three by default.
 
-    Membership changes are not supported, because a removed node might never rejoin. An empty node
-    joins automatically when it starts, but only while a single node is the leader of every Raft
-    group. Aligning the leaders would require restarting the two remaining voters, which breaks the
-    quorum.
-
-    The adapter caches admin API tokens. Everything else is computed from the nodes passed to it.
+    Membership changes are not supported, because a removed node might never rejoin. RobustMQ admits
+    a new node only while all Raft groups have the same leader, and raftfleet cannot arrange that
+    without restarting enough voters to lose the quorum.
     """
 
     name = "robustmq"
@@ -89,9 +86,10 @@ class RobustMQ(System):
         return program_version(at, timeout=timeout)
 
     def is_simulated(self, at: Access, *, timeout: float) -> bool:
-        """Return whether the node runs the simulator instead of the real broker.
+        """Return whether the node runs raftfleet's RobustMQ simulator instead of the real broker.
 
-        If the node does not respond, the inventory variable `robustmq_binary` decides.
+        If the node does not respond, the result is taken from the inventory variable
+        `robustmq_binary`.
         """
         with suppress(AccessError):
             if name := program_name(at, timeout=timeout):
@@ -99,7 +97,7 @@ class RobustMQ(System):
         return at.node.variables.get(f"{PREFIX}binary") == SIMULATOR
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
-        """Return the variable `robustmq_era` (the election timing preset) for the node's version.
+        """Return `robustmq_era`, the preset of election timeouts, for the version that a node runs.
 
         The result is empty if no preset is known for that version.
         """
@@ -143,8 +141,8 @@ class _Admins:
 class _Writes:
     """Sends test writes to RobustMQ's meta service.
 
-    A ``register`` write sets a key, which only the leader accepts. A ``create`` write creates a
-    tenant, which any node forwards to the leader.
+    Writes of the kind ``register`` overwrite a key, and only the leader accepts them. Writes of the
+    kind ``create`` create a RobustMQ tenant, and any node forwards them to the leader.
     """
 
     kinds: tuple[str, ...] = ("register", "create")
@@ -184,7 +182,7 @@ class _Listing:
 
 
 class _Peers:
-    """Reads a node's local list of brokers."""
+    """Reads the list of brokers that a RobustMQ node considers to be in the cluster."""
 
     def __init__(self, admins: _Admins) -> None:
         self._admins = admins
@@ -241,7 +239,7 @@ class _Deploy:
         return host_command(settings_of(node), PROGRAM)
 
     def judge_host(self, node: Node, output: str, *, running: bool = False) -> Sequence[Problem]:
-        """Return the reasons why the broker cannot run on the host, given the output of `host_check`."""
+        """Return the reasons why RobustMQ cannot run on the host, from the preflight output."""
         settings = settings_of(node)
         named = settings.variables.binary or settings.variables.release
         program = self.artifacts(node)[0] if named else None
@@ -279,7 +277,7 @@ class _Deploy:
         return replace(node, variables={**node.variables, f"{PREFIX}era": era})
 
     def directories(self, node: Node) -> Sequence[PurePosixPath]:
-        """Return the install root and the data directories."""
+        """Return the directories to create for the node: its installation and data directories."""
         return (node.home, *self.data_paths(node))
 
     def data_paths(self, node: Node) -> Sequence[PurePosixPath]:

@@ -60,9 +60,9 @@ class Broker(msgspec.Struct, frozen=True):
 
 
 class Info(msgspec.Struct, frozen=True):
-    """The response of `/api/info`.
+    """The response of RobustMQ's `/api/info` endpoint, without its Raft state.
 
-    The Raft state is omitted, because it may come from another node (see `status`). Times are Unix
+    The Raft state is left out because the endpoint may take it from another node. Times are Unix
     seconds, and ``nodes`` holds addresses. All lists are in random order.
     """
 
@@ -137,11 +137,10 @@ class Admin:
     def create_tenant(
         self, name: str, desc: str = "", *, first_use: bool = True, timeout: float
     ) -> WriteOutcome:
-        """Create a tenant.
+        """Create a RobustMQ tenant.
 
-        ``first_use`` states that this name has never been sent before. In that case the error
-        "already exists" counts as success, because it means that the broker internally retried an
-        attempt that had succeeded.
+        Set ``first_use`` if this is the first attempt to create this name. The error "already
+        exists" then counts as success, because it can only come from a retry inside the broker.
         """
         outcome = self._write("create", {"tenant_name": name, "desc": desc}, timeout)
         if first_use and isinstance(outcome, Unknown) and _exists(outcome.reason, name):
@@ -153,11 +152,11 @@ class Admin:
         return self._write("delete", {"tenant_name": name}, timeout)
 
     def _write(self, verb: str, body: dict[str, object], timeout: float) -> WriteOutcome:
-        """Send a tenant write and classify its outcome.
+        """Create or delete a tenant, and return the outcome: acknowledged, refused or unknown.
 
-        A write has definitely failed only if it was rejected before it reached Raft: invalid input
-        (HTTP 400), a missing or expired token, or no connection. After any other error or a
-        timeout, writes were often seen to commit later.
+        Only a request that never reached Raft counts as failed: invalid input (HTTP 400), a missing
+        or expired token, or no connection. After any other error or a timeout, the write can still
+        commit.
         """
         try:
             response = self.ask("POST", f"{_TENANT}{verb}", body, timeout=timeout)

@@ -83,7 +83,10 @@ def _unpacked(release: Path) -> Path:
 
 
 def _copy_program(archive: tarfile.TarFile, out: IO[bytes]) -> None:
-    """Copy the binary's content to ``out``. Names from the archive are never used as paths."""
+    """Copy the broker binary from a release tarball to the open file ``out``.
+
+    File names in the archive are never used as paths, so it cannot write elsewhere.
+    """
     for member in archive:
         if member.isreg() and f"/{member.name}".endswith(f"/{_IN_RELEASE}"):
             source = archive.extractfile(member)

@@ -39,7 +39,7 @@ def problems_of(
 
 
 def _needs(settings: Settings, *, installs: bool = True) -> Needs:
-    """Return the node's host requirements. An installation may need openssl for a certificate."""
+    """Return the directories, ports and tools that a RobustMQ node needs on its host."""
     name = settings.node.name
     openssl = Problem(
         f"{name}: its host has no openssl, which is needed to create a certificate",
@@ -55,9 +55,9 @@ def _needs(settings: Settings, *, installs: bool = True) -> Needs:
 
 
 def _needs_openssl(settings: Settings) -> bool:
-    """Return whether a certificate must be generated for the `broker` role's TLS listeners.
+    """Return whether the host needs openssl to generate a TLS certificate for the broker.
 
-    The simulator only checks that the certificate files exist.
+    A simulated node does not, because it only checks that the certificate files exist.
     """
     variables, roles = settings.variables, settings.values["roles"]
     serves = isinstance(roles, list) and "broker" in roles

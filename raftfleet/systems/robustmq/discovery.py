@@ -34,10 +34,9 @@ class Discovery:
         return [_path(process.arguments)]
 
     def variables(self, process: RunningProcess) -> Mapping[str, object]:
-        """Return the node's id, its address and every setting that differs from raftfleet's default.
+        """Return inventory variables for the node's id, address and non-default settings.
 
-        The election timing is compiled in, and is detected from a running node
-        (`System.own_settings`).
+        The election timeouts are not included, because they are compiled into the broker.
         """
         path = _path(process.arguments)
         if path not in process.files:

@@ -53,9 +53,9 @@ class Login:
     def token(self, *, timeout: float) -> str:
         """Return a valid admin API token, logging in if necessary.
 
-        Requests from the node's own host normally need no token, so "" is returned for them until
-        the node rejects one. Raises `AuthenticationError` if the password is wrong, and
-        `AccessError` if there is no response.
+        Returns "" for a loopback connection, which needs no token unless the node has already
+        rejected a request. Raises `AuthenticationError` if the password is wrong, and `AccessError`
+        if there is no response.
         """
         with _held(self._lock, timeout):
             if self._clock() < self._until:
@@ -65,7 +65,11 @@ class Login:
             return self._log_in(timeout)
 
     def renew(self, rejected: str, *, timeout: float) -> str:
-        """Return a new token to replace a rejected token. Raises the same errors as `token`."""
+        """Return a new admin API token to replace a token that the node rejected.
+
+        Raises `AuthenticationError` if the password is wrong, and `AccessError` if there is no
+        response.
+        """
         with _held(self._lock, timeout):
             if self._token and self._token != rejected and self._clock() < self._until:
                 return self._token

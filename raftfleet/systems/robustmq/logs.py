@@ -1,7 +1,7 @@
-"""Parses RobustMQ's log, defines the messages that mark lifecycle events, and masks secrets.
+"""Parses RobustMQ's log, defines the messages that indicate a start or shutdown, and masks secrets.
 
 A record has the form ``<UTC time>Z <LEVEL> [span: ]<target>: <message>``, with colour codes even in
-files. Other lines (the banner, the configuration dump, panics) continue the preceding record.
+files. A line without this form, such as a panic, belongs to the preceding record.
 """
 
 from __future__ import annotations
@@ -57,10 +57,10 @@ _RECORD = re.compile(
 
 
 def parse_log(text: bytes) -> list[tuple[float, str, str, str]]:
-    """Return (Unix time, level, target, message) of each record.
+    """Parse a RobustMQ log into (Unix time, level, logger name, message) records.
 
-    Times come from the node's wall clock, in microseconds. Bytes that are not UTF-8 are replaced. A
-    last line that is still being written is returned as far as it goes.
+    Times come from the node's wall clock and have microsecond resolution. Bytes that are not UTF-8
+    are replaced. An incomplete last line is included.
     """
     plain = _COLOUR.sub("", text.decode("utf-8", "replace"))
     moment = datetime.fromisoformat
@@ -87,9 +87,9 @@ def _masked(match: re.Match[bytes]) -> bytes:
 
 @cache
 def _secrets() -> re.Pattern[bytes]:
-    """Return a pattern for a secret key and its value, also inside JSON that is quoted in JSON.
+    """Return a regular expression that finds secret settings and their quoted values in a log.
 
-    The value ends at the matching unescaped quote.
+    It also matches inside a JSON string that itself contains JSON.
     """
     names = {name.rsplit(".", 1)[-1] for name, key in server_keys().items() if key.secret}
     either = "|".join(sorted(names)).encode()

@@ -44,7 +44,10 @@ def program_version(at: Access, *, timeout: float) -> str:
 
 
 def program_name(at: Access, *, timeout: float) -> str:
-    """Return the name that a node's program reports, or "". Raises `AccessError`."""
+    """Return the server name that a node reports, which distinguishes RobustMQ from its simulator.
+
+    Returns "" if the node reports no name. Raises `AccessError` if it does not respond.
+    """
     return _server_info(at, timeout).name
 
 

@@ -53,12 +53,15 @@ _KINDS = (*_MAXIMUM, *_TEXTS, *_LISTS, "bool", "float")
 
 
 class Key(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """One key of server.toml, as described in `config/robustmq/server-keys.yml`.
+    """The schema of one key in RobustMQ's server.toml.
 
-    ``name`` is the dotted key. ``write`` is the value that raftfleet writes by default, or None to
-    leave the key out. If ``fixed`` is set, users cannot set the key, and ``fixed`` names the
-    setting that it is derived from. ``agree`` requires the same value on all nodes. ``choices``
-    lists the values that the broker accepts, and ``least`` is the minimum for a number.
+    Attributes:
+        name: The dotted key.
+        write: The value that raftfleet writes by default, or None to leave the key out.
+        fixed: For a key that users cannot set, the setting from which raftfleet derives it.
+        agree: Whether all nodes must have the same value.
+        choices: The values that the broker accepts.
+        least: The minimum for a number.
     """
 
     name: str

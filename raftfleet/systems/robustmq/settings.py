@@ -50,7 +50,7 @@ class Settings(Record, frozen=True):
         return value
 
     def path(self, value: Value) -> PurePosixPath:
-        """Return a configured path as an absolute path, relative to the node's installation directory."""
+        """Make a configured path absolute, by resolving it against the installation directory."""
         return PurePosixPath(_normal(self.node.home / str(value)))
 
     @property
@@ -76,9 +76,9 @@ class Settings(Record, frozen=True):
 
 
 def settings_of(node: Node, nodes: Sequence[Node] = ()) -> Settings:
-    """Return a node's settings. Raises `UsageError` for an unknown key or invalid value.
+    """Return a node's server.toml settings. Raises `UsageError` for an invalid key or value.
 
-    ``nodes`` are all nodes of the cluster. If they are not given, `meta_addrs` is omitted.
+    Pass all nodes of the cluster as ``nodes`` to include the peer list (`meta_addrs`).
     """
     variables = read_variables(node.name, node.variables)
     values = {key.name: key.write for key in server_keys().values() if key.write is not None}
@@ -179,7 +179,7 @@ def _broker_id(node: Node) -> int:
 
 
 def _check_address(node: Node) -> None:
-    """Refuse an IPv6 address: the broker listens on 0.0.0.0 only."""
+    """Raise `UsageError` if the node has an IPv6 address, because RobustMQ listens on IPv4 only."""
     try:
         version = ipaddress.ip_address(node.identity.address).version
     except ValueError:
@@ -229,7 +229,6 @@ def _shift_ports(node: Node, values: dict[str, Value], offset: int) -> None:
 
 
 def _normal(path: PurePosixPath) -> str:
-    """Resolve ``.`` and ``..`` in a path without reading any disk."""
     parts: list[str] = []
     for part in path.parts:
         if part == "..":

@@ -106,8 +106,8 @@ def _without_cluster_status(
 ) -> dict[str, GroupStatus]:
     """Read a node's status from `/api/info` or `/metrics` after the gRPC-web request has failed.
 
-    `/api/info` is used only if gRPC-web is unsupported, because it makes the nodes query each
-    other.
+    A request to `/api/info` makes the node query its peers, so that endpoint is used only if the
+    node does not support gRPC-web at all.
     """
     if isinstance(first, NotGrpcError):
         response = admin.ask("GET", "/api/info", timeout=_left(until))
@@ -197,10 +197,9 @@ def _members(
 
 
 def info_view(response: Answer, node_id: str) -> dict[str, GroupStatus] | None:
-    """Return the Raft state in an `/api/info` response, or None if it is not this node's.
+    """Return the Raft state in an `/api/info` response, or None if it is not this node's state.
 
-    None is also returned for errors (HTTP 200 with code 100 and empty data) and for rejected
-    requests (401), because they contain no information about the node.
+    The endpoint can return another node's state, or an error. Both result in None.
     """
     if response.status != 200:
         return None

@@ -42,10 +42,10 @@ VOTE_ORDER = VoteOrder.TERM_AND_NODE
 
 
 class Era(Record, frozen=True):
-    """A timing preset for a range of RobustMQ versions. All values are in seconds.
+    """The election and shutdown times, in seconds, that a range of RobustMQ versions has built in.
 
-    ``exit_bound`` is the time limit for a graceful exit. ``watchdog`` is the time after which the
-    node forces its own exit.
+    ``exit_bound`` is the time limit for a graceful exit. ``watchdog`` is the time after which
+    RobustMQ aborts its shutdown and exits.
     """
 
     heartbeat: float
@@ -134,7 +134,10 @@ def exit_times_of(node: Node) -> ExitTimes:
 
 
 def era_name(variables: Variables) -> str:
-    """Return the name of the node's timing preset, or "". The simulator defaults to ``head``."""
+    """Return the name of the node's preset of election timeouts (`robustmq_era`), or "" if unset.
+
+    For a simulated node, the default is the preset named ``head``.
+    """
     return variables.era or ("head" if variables.binary == SIMULATOR else "")
 
 

@@ -27,14 +27,20 @@ _OVERRIDE = "ROBUST_MQ_SERVER_"
 
 @dataclass(frozen=True, slots=True)
 class Variables:
-    """The validated `robustmq_*` variables of one node.
+    """The validated `robustmq_*` inventory variables of one node.
 
-    ``binary`` is a path on the controller, or ``simulator``. ``release`` is a release tarball.
-    ``digest`` is the required SHA-256 of either file. ``config`` overrides keys of server.toml.
-    ``era`` and ``timing`` set the election timing (see `timing`). ``exit_bound`` and ``watchdog``
-    are in seconds, and default to the values of the ``era`` preset. ``tls_cert`` and ``tls_key``
-    are files on the controller. ``simulator_defects`` lists the known product bugs that a simulated
-    node reproduces.
+    Attributes:
+        binary: The path of the broker binary on the controller, or ``simulator``.
+        release: The path of a release tarball, as an alternative to ``binary``.
+        digest: The required SHA-256 of the binary or tarball.
+        config: Overrides for keys of server.toml.
+        era: The name of a preset of election and shutdown times.
+        timing: Election times that override the preset.
+        exit_bound: The time limit in seconds for a graceful exit, overriding the preset.
+        watchdog: The seconds after which RobustMQ aborts its shutdown, overriding the preset.
+        tls_cert: The path of a TLS certificate on the controller.
+        tls_key: The path of the certificate's private key on the controller.
+        simulator_defects: The known RobustMQ bugs that a simulated node reproduces.
     """
 
     home: str = "/opt/robustmq"
@@ -83,7 +89,7 @@ def read_variables(node: str, variables: Mapping[str, object]) -> Variables:
 
 
 def home_of(node: str, variables: Mapping[str, object]) -> PurePosixPath:
-    """Return a node's install root, an absolute path."""
+    """Return the absolute path of the node's installation directory on its host."""
     name = f"{PREFIX}home"
     home = _checked(node, name, variables) if name in variables else Variables().home
     path = PurePosixPath(str(home))
@@ -97,7 +103,7 @@ def home_of(node: str, variables: Mapping[str, object]) -> PurePosixPath:
 
 
 def check_certificates(node: Node) -> None:
-    """Raise `UsageError` for a certificate without its key, or a missing file."""
+    """Raise `UsageError` if a TLS certificate is set without its key, or if a file is missing."""
     variables = read_variables(node.name, node.variables)
     given = {"tls_cert": variables.tls_cert, "tls_key": variables.tls_key}
     for name, path in given.items():

@@ -62,9 +62,9 @@ def require_live_nodes(cluster: RunningCluster) -> None:
 
 
 def wait_until_ok(cluster: RunningCluster, problem: Callable[[], str], rule: str) -> None:
-    """Call ``problem`` until it returns no error message, and fail the test if that takes too long.
+    """Poll the function ``problem`` until it returns no error message, or fail the test on timeout.
 
-    A cluster of recorded responses is checked only once, because they never change.
+    If the cluster only replays recorded responses, the function is called just once.
     """
     until = time.monotonic() + (SETTLING if cluster.cluster else 0.0)
     while message := problem():

@@ -91,7 +91,7 @@ class MeasuredAccess:
 
 @contextlib.contextmanager
 def broken_node(system: System, node: Node, answer: bytes) -> Iterator[MeasuredAccess]:
-    """Provide a connection to a fake node that responds with ``answer`` on all of its ports."""
+    """Provide a connection to a fake node that replies to every request with ``answer``."""
     over = threading.Event()
     with socket.create_server((_HERE, 0)) as server:
         thread = threading.Thread(target=_serve, args=(server, answer, over), daemon=True)

@@ -87,7 +87,10 @@ class FailureContract(ContractBase):
     def test_a_node_that_never_answers_takes_no_longer_than_the_timeout(
         self, cluster: RunningCluster
     ) -> None:
-        """Check that all requests of an adapter call together stay within the call's timeout."""
+        """Check that an adapter method gives up within its timeout if the node never responds.
+
+        The timeout covers all requests that the method sends.
+        """
         system = cluster.system
         for call in (*_reads(system), *_writes(system, cluster.nodes[0])):
             with broken_node(system, cluster.nodes[0], SILENCE) as at:
@@ -167,6 +170,6 @@ class FailureContract(ContractBase):
 
 
 def _quietly(call: Call, at: Access) -> None:
-    """Make a call and ignore its result and exceptions, which other tests check."""
+    """Call an adapter method and ignore its result and exceptions, which other tests check."""
     with contextlib.suppress(Exception):
         call(at, _SHORT)

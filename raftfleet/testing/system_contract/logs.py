@@ -82,7 +82,7 @@ class LogContract(ContractBase):
                 )
 
     def test_half_a_line_does_no_harm(self, cluster: RunningCluster, log: bytes) -> None:
-        """Check that truncated lines and invalid bytes do not raise, since live logs contain them."""
+        """Check that the log parser accepts truncated lines and invalid bytes, as in live logs."""
         for text in (
             b"",
             b"\n",

@@ -46,9 +46,9 @@ class SettingsContract(ContractBase):
                     _check_deterministic(f"Deploy.{name}", getattr(deploy, name), node)
 
     def test_a_misspelt_variable_is_refused(self, cluster: RunningCluster) -> None:
-        """Check that the adapter rejects an unknown variable that starts with the product's name.
+        """Check that the adapter rejects a misspelt inventory variable with the product's prefix.
 
-        Only the adapter has the list of such variables, so nothing else would detect the typo.
+        Only the adapter has the list of valid variables, so nothing else would detect the typo.
         """
         system = cluster.system
         if type(system).check is System.check:
@@ -65,9 +65,10 @@ class SettingsContract(ContractBase):
             )
 
     def test_timing_is_sane(self, cluster: RunningCluster) -> None:
-        """Check that the adapter's election and shutdown times are positive, ordered and in seconds.
+        """Check that the adapter's election and shutdown times are plausible numbers of seconds.
 
-        Drills derive their timeouts and limits from them.
+        They must be positive, and no minimum may exceed its maximum. Drills derive their timeouts
+        from them.
         """
         timing = part(cluster.system.timing, "timing", cluster.system)
         for node in cluster.nodes:
@@ -114,7 +115,7 @@ class SettingsContract(ContractBase):
     def test_programs_are_what_they_say(self, cluster: RunningCluster) -> None:
         """Check that the declared size and SHA-256 of each file to install match its content.
 
-        They decide whether a host's copy is up to date.
+        raftfleet uses these values to decide whether the copy on a host is up to date.
         """
         deploy = part(cluster.system.deploy, "deploy", cluster.system)
         for node in cluster.nodes:
@@ -137,7 +138,7 @@ class SettingsContract(ContractBase):
                 breach("Deploy.command", f"{line!r} must run the program with exec")
 
     def test_a_running_node_shows_how_it_is_set_up(self, cluster: RunningCluster) -> None:
-        """Check that discovery derives a running node's ID and ports from its process and files."""
+        """Check that the adapter derives a node's ID and ports from its process and files."""
         system = cluster.system
         discovery = part(system.discovery, "discovery", system)
         if cluster.cluster is None or cluster.folder is None:
@@ -181,7 +182,7 @@ def _words(path: Path) -> list[str]:
 
 
 def _check_deterministic(rule: str, ask: Callable[..., Any], *given: object) -> None:
-    """Call a method twice with connections and subprocesses blocked, and compare the results."""
+    """Fail unless ``ask`` returns the same result twice, without network or subprocess calls."""
     with _no_host(rule):
         first, second = ask(*given), ask(*given)
     if first != second:

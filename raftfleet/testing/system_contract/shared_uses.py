@@ -18,7 +18,7 @@ class SharedUseContract(ContractBase):
     entries = WriteContract.entries
 
     def test_of_several_swaps_only_one_wins(self, entries: Entries) -> None:
-        """Check that a compare-and-swap succeeds only with the current value, through any node."""
+        """Check on every node that compare-and-swap succeeds only with the key's current value."""
         system, accesses = entries.cluster.system, entries.cluster.accesses
         swaps, key = part(system.swaps, "swaps", system), f"{entries.prefix}swap"
         entries.made[key] = "register"
@@ -42,7 +42,7 @@ class SharedUseContract(ContractBase):
                 )
 
     def test_a_lock_has_one_holder_until_it_is_given_back(self, entries: Entries) -> None:
-        """Check that a lock has one holder at a time, who can renew and release it through any node."""
+        """Check that a lock has one holder at a time, who can renew and release it on any node."""
         system, accesses = entries.cluster.system, entries.cluster.accesses
         locks = part(system.locks, "locks", system)
         require_live_nodes(entries.cluster)

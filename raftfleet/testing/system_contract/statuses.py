@@ -70,7 +70,7 @@ class StatusContract(ContractBase):
         wait_until_ok(cluster, problem, "System.status")
 
     def test_each_status_is_the_nodes_own(self, cluster: RunningCluster) -> None:
-        """Check that a node reports its local status. A forwarded status would hide a partition."""
+        """Check that each node reports its own status. A peer's status would hide a partition."""
 
         def problem() -> str:
             for group, views in _by_group(statuses(cluster)).items():
@@ -106,7 +106,7 @@ class StatusContract(ContractBase):
                     )
 
     def test_terms_and_indices_never_fall(self, cluster: RunningCluster) -> None:
-        """Check that terms and indexes never decrease, and that no applied index is beyond the log."""
+        """Check that terms and indexes never decrease, and applied index <= last log index."""
         before: dict[tuple[str, str, str], int] = {}
         for _ in range(_ROUNDS):
             for name, view in statuses(cluster).items():

@@ -54,7 +54,7 @@ class Entries:
 
     @property
     def kinds(self) -> list[str]:
-        """The kinds of write (``register``, ``create``) that the adapter can both perform and read back."""
+        """The kinds of write to test: ``register`` (overwrite a key) or ``create`` (new key)."""
         kinds, system = self.writes.kinds, self.cluster.system
         if not kinds or {*kinds} - {"register", "create"}:
             breach(
@@ -65,7 +65,7 @@ class Entries:
         return [kind for kind in kinds if kind == "register" or system.store]
 
     def write(self, kind: str, name: str, value: str = "1", via: str = "") -> str:
-        """Write a key through a node, following redirects to the leader, and return the full key."""
+        """Write a test key through a node, following redirects, and return the key's full name."""
         key = self.prefix + name
         self.made[key] = kind
         result = self.client.write(
@@ -80,7 +80,7 @@ class Entries:
         return key
 
     def remove(self, key: str) -> str:
-        """Remove a key; return the outcome."""
+        """Delete a test key from the cluster, and return the outcome of the request."""
         kind = self.made[key]
         return self.client.remove(self.nodes[0], kind, key, timeout=write_timeout(kind)).outcome
 
@@ -102,7 +102,7 @@ class Entries:
             )
 
     def await_everywhere(self, key: str, value: str | None) -> None:
-        """Wait until every replica has this value for a key, or no longer has the key if it is None."""
+        """Wait until every replica stores ``value`` for a key. None means the key is deleted."""
         kind = self.made[key]
         wanted = key if kind == "create" and value is not None else value
 
@@ -189,7 +189,7 @@ class WriteContract(ContractBase):
 
     @pytest.mark.parametrize("odd", ODD)
     def test_odd_keys_and_values_come_back_whole(self, entries: Entries, odd: str) -> None:
-        """Check that unusual keys and values are either stored unchanged or refused and not stored."""
+        """Check that a key or value with special characters is stored unchanged or rejected."""
         text = ODD[odd]
         for kind in entries.kinds:
             key = f"{entries.prefix}{text}"
@@ -288,7 +288,7 @@ class StoreContract(ContractBase):
             breach("Digests.read", f"the digest did not change after a write: {seen}")
 
     def test_each_node_lists_all_nodes_by_id(self, cluster: RunningCluster) -> None:
-        """Check that the product's member list, which is separate from Raft's voters, has all node IDs."""
+        """Check that each node's copy of the product's node registry lists all node IDs."""
         require_live_nodes(cluster)
         peers = part(cluster.system.peers, "peers", cluster.system)
         known = sorted(node.identity.id for node in cluster.nodes)

@@ -41,7 +41,7 @@ class RobustMQRecording:
     """
 
     def __init__(self, folder: Path) -> None:
-        """Read the directory. Raises `SourceError`, with file and line, if it is invalid."""
+        """Load the recorded drill in ``folder``. Raises `SourceError` if a file is invalid."""
         self._recording = recording = read_recording(folder)
         statuses = list(statuses_of(recording))  # first, because its errors include the line number
         events = [

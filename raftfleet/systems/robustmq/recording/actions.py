@@ -59,9 +59,10 @@ class _Actions:
         yield from self._unlogged()
 
     def _unlogged(self) -> Iterator[ev.Event]:
-        """Yield `NodeReady` for running nodes whose log is missing, if they list themselves as voters.
+        """Yield a `NodeReady` event for running nodes whose readiness their logs cannot show.
 
-        Readiness is normally taken from the log line that a node writes when its last port opens.
+        A node with a missing or incomplete log counts as ready if it lists itself as a voter at the
+        end of the recording.
         """
         logged = {
             name
@@ -101,7 +102,7 @@ class _Actions:
                 yield from self._process_check(raw, t)
 
     def _new_generation(self, t: float) -> Iterator[ev.Event]:
-        """Yield the events for a cluster that the recording tool wiped and created again from scratch."""
+        """Yield the journal events for wiping and recreating the recorded cluster."""
         if not self._incarnations:
             return
         for node in sorted(self._incarnations):
@@ -124,7 +125,7 @@ class _Actions:
         return ev.NodeStarted(t=t, node=node, incarnation=self._incarnations[node], at=at)
 
     def _listeners(self, until: float) -> Iterator[ev.Event]:
-        """Yield `NodeReady` for each node that had logged by time ``until`` that all its ports are open."""
+        """Yield a `NodeReady` event for each node whose ports were all open by time ``until``."""
         while self._listening and self._listening[0][0] <= EPOCH + until:
             t, node = self._listening.pop(0)
             if node in self._alive and t >= self._started_at[node] - _SLACK:
@@ -218,7 +219,7 @@ class _Actions:
         yield ev.FaultConfirmed(t=t, fault=fault, at=at)
 
     def _partition(self, raw: dict[str, Any], node: str) -> tuple[str, tuple[str, ...]]:
-        """Return the kind of partition that the firewall rules create, and the blocked peers."""
+        """Return the kind of partition and the blocked peers for a recorded firewall fault."""
         by_address = {peer.address: peer.name for peer in self._recording.nodes}
         directions: dict[str, set[str]] = {}
         for direction, several, single in _CHAIN.findall(str(raw.get("rules", ""))):

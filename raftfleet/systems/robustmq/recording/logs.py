@@ -1,4 +1,4 @@
-"""Converts an imported recording's node logs to journal events: key lines and line counts."""
+"""Converts the node logs of a drill that another tool recorded into journal events."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _LONGEST_MESSAGE = 2000
 
 
 class _Log(Record, frozen=True):
-    """The readable content of a node's log file. ``problem`` explains why it is incomplete, if it is."""
+    """The part of a node's log file that could be read. ``problem`` says why the rest could not."""
 
     path: str
     content: bytes
@@ -71,9 +71,9 @@ def listening_times(recording: Recording) -> list[tuple[float, str]]:
 
 
 def log_events(recording: Recording) -> Iterator[ev.Event]:
-    """Yield journal events for an imported recording's logs: lifecycle messages and line counts.
+    """Yield journal events for the node logs of a drill that another tool recorded.
 
-    They are the events that a live drill writes when it collects the logs at its end.
+    As in a live drill, the events hold the start and shutdown messages and counts of similar lines.
     """
     t = EPOCH + recording.end
     rules = load_log_rules("robustmq")

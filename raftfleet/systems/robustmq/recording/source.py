@@ -32,9 +32,10 @@ E = TypeVar("E", bound=ev.Event)
 
 
 class Declared(msgspec.Struct, frozen=True):
-    """The settings of a recorded drill, from `drill.json`. The keys are those of a play's `drill:`.
+    """The settings of a drill that another tool recorded, from its `drill.json`.
 
-    ``from_t`` is the drill's start time within the recording.
+    The keys are the same as under `drill:` in a playbook. ``from_t`` is the time in the recording
+    at which the drill starts.
     """
 
     id: str
@@ -62,7 +63,7 @@ class Recording:
 
     @property
     def setup(self) -> dict[str, Any]:
-        """The first event, in which the recorder describes the cluster."""
+        """The recording's first event, which describes the cluster."""
         return self.events[0]
 
     @cached_property
@@ -84,25 +85,25 @@ class Recording:
 
     @property
     def begin(self) -> float:
-        """The time of the first event."""
+        """The time of the recording's first event, in seconds on the recording tool's clock."""
         return float(self.events[0]["t"])
 
     @cached_property
     def end(self) -> float:
-        """The time of the last event."""
+        """The time of the recording's last event, in seconds on the recording tool's clock."""
         return max(float(event["t"]) for event in self.events)
 
     @property
     def gap(self) -> float:
-        """Seconds between two polls of a node."""
+        """The interval in seconds at which the recording tool polled each node's status."""
         return float(self.setup.get("poll_gap_s", 0.05))
 
     def wall(self, t: float) -> float:
-        """Convert seconds on the recording's own clock to Unix time."""
+        """Convert a timestamp from the recording tool's clock to Unix time."""
         return float(self.setup["wall"]) + t - self.begin
 
     def of_wall(self, wall: float) -> float:
-        """Convert a Unix time to the journal's clock."""
+        """Convert a Unix time to the monotonic timestamp that journal events use."""
         return EPOCH + self.begin + wall - float(self.setup["wall"])
 
     def stamped(self, event: E) -> E:
@@ -110,9 +111,9 @@ class Recording:
         return replace(event, wall=round(self.wall(event.t - EPOCH), 4))
 
     def described(self) -> ev.ClusterDescribed:
-        """Return the journal's `ClusterDescribed` event, with the recorded cluster's nodes and timing.
+        """Return the journal event that lists the recorded cluster's nodes and election timing.
 
-        It contains the log rules of this version of raftfleet.
+        The event also holds raftfleet's current rules for classifying RobustMQ's log lines.
         """
         era = ERAS.get(self.setup.get("era", "head"))
         event = ev.ClusterDescribed(

@@ -70,11 +70,10 @@ def _status(recording: Recording, raw: dict[str, Any]) -> GroupStatus:
 
 
 def ticks_of(recording: Recording) -> Iterator[ev.Event]:
-    """Yield one event per second that counts each node's status polls and unanswered polls.
+    """Yield one journal event per second with the number of answered and missed polls of each node.
 
-    A recording omits polls that show no change, but has a line at least every two seconds for a
-    responsive node. A node whose last line is a response is therefore assumed to have responded
-    since then.
+    The recording tool omits polls with an unchanged result for up to two seconds. A node is
+    therefore assumed to keep responding after each recorded response.
     """
     period, lines = recording.gap, recording.statuses
     per_second = max(1, round(1 / period))
