@@ -161,7 +161,10 @@ def _directories(needs: Needs, facts: _HostFacts) -> Iterator[Problem]:
             f"choose another directory, or allow raftfleet to use it: touch {path}/{MARKER}",
         )
     for path in facts.all("file"):
-        yield Problem(f"{name}: {path} is not a directory", "choose another directory")
+        yield Problem(
+            f"{name}: {path} is not a directory, but the node needs a directory at that path",
+            "choose another directory",
+        )
     for path in facts.all("readonly"):
         yield Problem(
             f"{name}: no permission to write to {path}, where {needs.home} would be created",

@@ -51,7 +51,11 @@ def read_log_rules(path: Path) -> tuple[LogRule, ...]:
     for entry in loaded:
         rule = _rule(entry)
         if rule.name in rules:
-            raise SourceError(f"there are two rules named {rule.name}", mark_of(entry))
+            raise SourceError(
+                f"there are two rules named {rule.name}",
+                mark_of(entry),
+                hint="give each log rule a unique name",
+            )
         rules[rule.name] = rule
     return tuple(rules.values())
 

@@ -218,7 +218,7 @@ class ToyMembership:
         self._system = system
 
     def add_learner(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Simulate a membership change, after which the queried node lists ``node`` as a learner."""
+        """Simulate adding ``node``, which the queried node then lists as a learner."""
         return self._show(at, node, timeout, voter=False, learner=True)
 
     def promote(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:

@@ -38,5 +38,8 @@ class DescribedDigests:
         result = self._client_for(at).send(part.ask, values, timeout=timeout)
         digest, since = result.text(part.value), result.number(self._part.since)
         if not digest:
-            raise AccessError(f"the node returned no digest up to revision {until}")
+            raise AccessError(
+                f"the node returned no digest (hash of its data) up to revision {until}: "
+                "check the `digest` section of the YAML system description"
+            )
         return StoreDigest(since or 0, until, digest)

@@ -100,5 +100,8 @@ class StatusView:
         ``key`` is the key under `status` that produced the list, and is used in the error message.
         """
         if not isinstance(value, list):
-            raise AccessError(f"status.{key} evaluates to {value!r}, not a list of nodes")
+            raise AccessError(
+                f"status.{key} evaluates to {value!r}, not a list of nodes: "
+                "correct that expression in the YAML system description"
+            )
         return tuple(sorted({self._members.find(str(node)) for node in value}))

@@ -120,7 +120,8 @@ class DescribedWrites:
             left = until - time.monotonic()
             if left <= 0:
                 raise AccessError(
-                    f"only {len(values)} of {len(keys)} keys were read in {timeout:g} s"
+                    f"only {len(values)} of {len(keys)} keys were read in {timeout:g} s, "
+                    "and then the read timed out"
                 )
             result = client.send(part.ask, {"key": key}, timeout=left)
             if result.holds(part.missing):
@@ -128,7 +129,8 @@ class DescribedWrites:
                 continue
             if part.missing and result.value(part.value) is None:
                 raise AccessError(
-                    f"the response to a read matches neither read.value nor read.missing in the YAML system description: {result.text(_ANSWER)[:_SHOWN]!r}"
+                    "the response to a read matches neither read.value nor read.missing "
+                    f"in the YAML system description: {result.text(_ANSWER)[:_SHOWN]!r}"
                 )
             values[key] = result.text(part.value)
         return values

@@ -77,12 +77,17 @@ class _Session:
             return token
         # A learner accepts a token only after it has replicated the login, which can take a while.
         if time.monotonic() < self._next_for_learner:
-            raise AccessError("the learner has not replicated the authentication data yet")
+            raise AccessError(
+                "cannot authenticate: the learner has not replicated the authentication data yet"
+            )
         self._next_for_learner = time.monotonic() + _LEARNER_LOGIN_INTERVAL
         for peer in _logged_in_peers(at):
             if token := _log_in(peer, until):
                 return token
-        raise AccessError("cannot log in: the node is a learner, and no voting member is available")
+        raise AccessError(
+            "cannot log in: the node is a learner, and no voting member is available "
+            "to issue an authentication token"
+        )
 
 
 _sessions: MutableMapping[Access, _Session] = WeakKeyDictionary()

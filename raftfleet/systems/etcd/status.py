@@ -222,7 +222,7 @@ def _read_raft(at: Access, *, timeout: float) -> _Raft:
             f"/debug/vars does not contain the Raft term (HTTP status {response.status})"
         )
     if int(raft.id, 16) == 0:
-        raise AccessError("the member is shutting down")
+        raise AccessError("cannot read the Raft status: the member is shutting down")
     return raft
 
 

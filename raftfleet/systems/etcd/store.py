@@ -144,7 +144,10 @@ def read_keys(
     for key in keys:
         left = until - time.monotonic()
         if left <= 0:
-            raise AccessError(f"only {len(values)} of {len(keys)} keys were read in {timeout:g} s")
+            raise AccessError(
+                f"only {len(values)} of {len(keys)} keys were read in {timeout:g} s, "
+                "and then the read timed out"
+            )
         pairs = _range(at, {"key": _encoded(key)}, left, serializable=serializable)
         values[key] = _decoded(pairs[0].value) if pairs else None
     return values

@@ -82,7 +82,9 @@ def enable_downgrade(at: Access, version: str, *, timeout: float) -> str:
     try:
         versions = msgspec.json.decode(response.body, type=_Versions)
     except (msgspec.MsgspecError, RecursionError):
-        raise AccessError(f"/version returned HTTP status {response.status}") from None
+        raise AccessError(
+            f"cannot read etcd's version: /version returned HTTP status {response.status}"
+        ) from None
     if _minor(versions.server) == _minor(version):
         return ""  # patch releases are compatible
     status = call(

@@ -125,7 +125,10 @@ class Admin:
             query["tenant_name"] = containing
         page = self._read(f"{_LIST}?{urlencode(query)}", _Page, timeout)
         if len(page.data) != page.total_count:
-            raise AccessError(f"only {len(page.data)} of {page.total_count} tenants were listed")
+            raise AccessError(
+                f"only {len(page.data)} of {page.total_count} tenants were listed "
+                "by the admin API, so the list is incomplete"
+            )
         return page.data
 
     def _read(self, path: str, kind: type[T], timeout: float) -> T:
@@ -196,7 +199,7 @@ class Admin:
     def _left(self, until: float) -> float:
         left = until - self._clock()
         if left <= 0:
-            raise AccessError("timed out before the request could be sent")
+            raise AccessError("timed out before the request could be sent to the admin API")
         return left
 
 

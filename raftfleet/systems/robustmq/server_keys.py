@@ -39,7 +39,10 @@ def server_keys_data() -> dict[str, dict[str, object]]:
     path = data_file("server-keys.yml")
     loaded = plain(load_yaml(path))
     if not isinstance(loaded, dict) or not all(isinstance(v, dict) for v in loaded.values()):
-        raise UsageError(f"{path}: must map keys to their attributes")
+        raise UsageError(
+            f"{path}: must map keys to their attributes",
+            hint="this file is part of raftfleet; reinstall the package",
+        )
     return {str(key): dict(value) for key, value in loaded.items()}
 
 

@@ -116,7 +116,7 @@ def _without_cluster_status(
             return view
     view = metrics_view(at.request("http", "GET", "/metrics", timeout=_left(until)))
     if not view:
-        raise AccessError("/metrics lists no Raft group")
+        raise AccessError("cannot read the node's status: /metrics lists no Raft group")
     return view
 
 
@@ -145,7 +145,7 @@ def cluster_status(at: Access, *, timeout: float) -> dict[str, GroupStatus]:
 def _status_in(message: bytes, node_id: str) -> Mapping[str, GroupStatus]:
     groups = _decoded(string_field(message, 1))
     if not groups:
-        raise AccessError("ClusterStatus lists no Raft group")
+        raise AccessError("the node's response to ClusterStatus lists no Raft group")
     return _status_of_node(groups, node_id)
 
 
@@ -160,7 +160,8 @@ def _status_of_node(groups: dict[str, _RaftMetrics], node_id: str) -> dict[str, 
     other_ids = {str(metrics.id) for metrics in groups.values()} - {node_id}
     if other_ids:
         raise AccessError(
-            f"node {' and '.join(sorted(other_ids))} responded instead of node {node_id}"
+            f"node {' and '.join(sorted(other_ids))} responded instead of node {node_id}: "
+            "check the node's id, address and port in the inventory"
         )
     return {name: _status(metrics) for name, metrics in sorted(groups.items())}
 
@@ -168,7 +169,9 @@ def _status_of_node(groups: dict[str, _RaftMetrics], node_id: str) -> dict[str, 
 def _status(metrics: _RaftMetrics) -> GroupStatus:
     role = _ROLES.get(metrics.state)
     if role is None:
-        raise AccessError(f"{metrics.state!r} is not a known Raft state")
+        raise AccessError(
+            f"{metrics.state!r} is not a known Raft state, such as Leader or Follower"
+        )
     if "Err" in metrics.running_state:
         role = Role.STOPPED
     membership = metrics.membership_config.membership

@@ -71,7 +71,8 @@ def read_registers(at: Access, keys: Sequence[str], *, timeout: float) -> dict[s
         left = until - time.monotonic()
         if left <= 0:
             raise AccessError(
-                f"only {len(values)} of {len(keys)} registers were read in {timeout:g} s"
+                f"only {len(values)} of {len(keys)} registers were read in {timeout:g} s, "
+                "and then the read timed out"
             )
         response = _call(at, "Get", encoded(key), left)
         values[key] = (string_field(response[0], 1) if response else "") or None

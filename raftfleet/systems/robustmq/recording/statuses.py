@@ -36,7 +36,11 @@ def statuses_of(recording: Recording) -> Iterator[ev.Event]:
                 groups = group_statuses(recording, line["status"])
             except (AttributeError, KeyError, TypeError) as error:
                 mark = Mark(str(recording.folder / "status.jsonl.gz"), number, 1)
-                raise SourceError(f"invalid ClusterStatus: {error!r}", mark) from None
+                raise SourceError(
+                    f"invalid ClusterStatus: {error!r}",
+                    mark,
+                    hint="this line of the recording does not hold a complete RobustMQ status",
+                ) from None
             yield ev.StatusSeen(t=t, node=node, since=since, groups=groups)
         else:
             yield ev.StatusMissed(t=t, node=node, since=since, reason=str(line["status"]))
