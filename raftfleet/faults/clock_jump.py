@@ -45,7 +45,7 @@ class ClockJump(HostFault):
         self.seconds = seconds
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the shell script and its variables that shift each target node's clock."""
+        """Return the shell script that shifts the nodes' clocks, and its inputs for each node."""
         program = _PROGRAM.read_text(encoding="utf-8")
         variables = {"program": program, "seconds": str(self.seconds)}
         direction = "forward" if self.seconds > 0 else "back"
@@ -73,11 +73,10 @@ class ClockJump(HostFault):
         )
 
     def _seen(self, control: Control, node: str) -> bool:
-        """Wait until the node's Date header shows the shifted time, and return whether it did.
+        """Return whether the node's HTTP Date header shows the clock jump before a timeout.
 
         After a backward jump, some servers repeat their last cached date until the clock catches
-        up. A date that lags by more than the usual caching delay is therefore enough to confirm the
-        jump.
+        up. A date that is older than caching can explain therefore confirms a backward jump.
         """
         deadline = Deadline.after(_CONFIRM_TIMEOUT, SystemClock())
         while True:
@@ -108,7 +107,7 @@ def _ahead(control: Control, node: str) -> float | None:
 
 
 class _DateRecorder:
-    """A wrapper around `Access` that remembers the Date header of the last HTTP response."""
+    """A client for a node's API that remembers the Date header of the last HTTP response."""
 
     def __init__(self, access: Access) -> None:
         self._access = access
@@ -133,9 +132,9 @@ class _DateRecorder:
         return answer
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Forward a query to the node unchanged. Its response has no Date header to remember."""
+        """Send a query to the node and return its response, without recording a Date header."""
         return self._access.ask(question, timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return the next responses to repeated queries from the wrapped client, unchanged."""
+        """Return the node's next responses to polled queries, without recording a Date header."""
         return self._access.latest(questions, timeout=timeout)

@@ -17,7 +17,10 @@ __all__ = ["CpuLoad"]
 
 
 class CpuLoad(HostFault):
-    """A fault that keeps ``cores`` CPU cores (None: all) ``percent`` % busy on each target host."""
+    """A fault that consumes CPU time on the hosts of the target nodes.
+
+    ``cores`` is the number of cores to load, or None for all. ``percent`` is the load on each.
+    """
 
     kind: ClassVar[str] = "cpu-load"
 
@@ -34,7 +37,7 @@ class CpuLoad(HostFault):
         return super().missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the shell script and its variables that load the CPUs of each target node's host."""
+        """Return the shell script that generates the CPU load, and its inputs for each node."""
         del control
         load = {"percent": str(self.percent), "cores": str(self.cores or "")}
         which = f"{self.cores} of its host's cores" if self.cores else "every core of its host"

@@ -22,7 +22,10 @@ _HANG_SECONDS: Final = 4000.0
 
 
 class Disk(HostFault):
-    """A fault that blocks, delays (by ``delay`` seconds) or fails every sync call of the nodes."""
+    """A fault that blocks, delays or fails the nodes' disk syncs, such as fsync(2).
+
+    ``delay`` is the number of seconds that is added to each delayed sync.
+    """
 
     kind: ClassVar[str] = "disk"
 

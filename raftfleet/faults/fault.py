@@ -31,10 +31,10 @@ __all__ = ["Fault", "inject", "injected", "injected_by", "injects_faults", "stal
 
 
 class Fault(Protocol):
-    """A fault that can be injected and undone.
+    """The interface of a fault that a drill can inject and undo.
 
-    ``targets`` are the nodes that it makes unavailable. The quorum check before the injection
-    counts them as down.
+    ``targets`` names the nodes that the fault makes unavailable. They count as down when raftfleet
+    checks whether the cluster would keep its quorum.
     """
 
     kind: ClassVar[str]
@@ -105,9 +105,9 @@ def inject(control: Control, fault: Fault) -> bool:
 
 
 def injected_by(modules: Collection[str]) -> list[type[HostFault]]:
-    """Return the `HostFault` classes that the named task modules inject.
+    """Return the classes of the script-based faults that the named playbook modules inject.
 
-    They are matched by name: the module `raft_slow_link` injects the kind `slow-link`.
+    For example, the module `raft_slow_link` yields the `HostFault` whose kind is `slow-link`.
     """
     hosts = [kind for kind in _KINDS if issubclass(kind, HostFault)]
     return [kind for kind in hosts if f"raft_{kind.kind.replace('-', '_')}" in modules]
@@ -137,9 +137,10 @@ def undo(
     only: Collection[str] | None = None,
     keep: Collection[tuple[str, str]] = (),
 ) -> tuple[str, ...]:
-    """Undo this run's active faults and return the affected nodes.
+    """Undo the faults that this run injected, and return the names of the affected nodes.
 
-    ``only`` restricts the undo to these nodes. The (kind, node) pairs in ``keep`` are not undone.
+    If ``only`` lists nodes, faults on other nodes stay active. So do the faults in ``keep``, which
+    holds (fault kind, node name) pairs.
     """
     faults = {
         kind: [

@@ -35,16 +35,19 @@ class FillDisk(HostFault):
 
     @classmethod
     def of_all(cls, nodes: Sequence[str]) -> Self:
-        """Return a fault on these nodes that is used only to check the hosts' prerequisites.
+        """Return a fault that is never injected, for checking the prerequisites of the nodes' hosts.
 
-        It allows filling a root file system, because the task's ``root_disk`` argument is not known
-        yet. That argument is checked when the task runs.
+        It accepts data on a root file system. Whether the user allows filling that file system is
+        checked later, when the `raft_fill_disk` task runs.
         """
         return cls(nodes, root_disk=True)
 
     @classmethod
     def why_unsupported(cls, control: Control, node: str) -> str:
-        """Return why the node's data disk cannot be filled, even with ``root_disk`` set."""
+        """Return why the node's host cannot run the full disk fault, or "" if it can.
+
+        Data on the root file system is not a reason, because a task can allow filling it.
+        """
         return missing_for_disk_fault(control, cls.of_all([node]).plan(control))
 
     def missing(self, control: Control) -> str:
@@ -55,7 +58,7 @@ class FillDisk(HostFault):
         return missing_for_disk_fault(control, self.plan(control))
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the shell script and its variables that fill the disk of each node's data directory."""
+        """Return the shell script that fills the nodes' data disks, and its inputs for each node."""
         data = {name: control.cluster.data_folder(name) for name in self.targets}
         even = ", even if it is the root disk" if self.root_disk else ""
         return FaultPlan(

@@ -20,7 +20,10 @@ __all__ = ["HostFault", "functions_of", "missing_for_disk_fault", "neighbour"]
 
 
 def functions_of(*scripts: str) -> str:
-    """Return the named shell scripts of this package, concatenated and with includes expanded."""
+    """Read the named `.sh` files of the `faults` package and return them as one shell script.
+
+    Include directives in the files are replaced by the included text.
+    """
     here = Path(__file__).parent
     texts = ((here / f"{name}.sh").read_text(encoding="utf-8") for name in scripts)
     return with_includes("".join(texts))
@@ -34,7 +37,10 @@ def neighbour(control: Control, target: str) -> str:
 
 
 def missing_for_disk_fault(control: Control, plan: FaultPlan) -> str:
-    """Return why a disk fault cannot run: an unknown data directory or a missing prerequisite."""
+    """Return why a disk fault cannot be injected, or "" if it can.
+
+    Each node's data directory must be known, and its host needs the required tools and privileges.
+    """
     for name, given in plan.variables.items():
         if not given["data"]:
             system = control.system.name
@@ -50,14 +56,14 @@ class HostFault:
 
     @classmethod
     def of_all(cls, nodes: Sequence[str]) -> Self:
-        """Return an instance with default settings, used only to check the hosts' prerequisites."""
+        """Return a fault that is never injected, for checking the prerequisites of the nodes' hosts."""
         return cls(nodes)
 
     def __init__(self, nodes: Sequence[str]) -> None:
         self.targets = tuple(nodes)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the script to run on the hosts, with its variables for each target node."""
+        """Return the shell script that injects and undoes the fault, and its inputs for each node."""
         raise NotImplementedError
 
     @classmethod
@@ -66,7 +72,7 @@ class HostFault:
         return control.host_faults.missing_prerequisites(cls.of_all([node]).plan(control))
 
     def missing(self, control: Control) -> str:
-        """Return the prerequisites that the target hosts are missing, or "" if there are none."""
+        """Describe the tools or privileges that the target hosts still need, or return "" if none."""
         return control.host_faults.missing_prerequisites(self.plan(control))
 
     def inject(self, control: Control) -> bool:
@@ -80,5 +86,5 @@ class HostFault:
 
     @classmethod
     def undo(cls, control: Control, nodes: Sequence[str]) -> None:
-        """Undo the fault on ``nodes`` and on all other nodes that the same injection targeted."""
+        """Undo the fault on ``nodes``. A fault that covers several nodes is undone on all of them."""
         control.host_faults.undo(cls.kind, nodes)

@@ -22,8 +22,9 @@ _SEEN_WITHIN: Final = 10.0
 class KillProcess(HostFault):
     """A fault that kills a child of the node's main process, such as PostgreSQL under Patroni.
 
-    ``process`` defaults to the first child process that the adapter lists. There is nothing to
-    undo, because the main process either restarts the child or fails over to another node.
+    ``process`` names the child. The default is the first child process that the product's adapter
+    declares. There is nothing to undo, because the main process either restarts the child or fails
+    over to another node.
     """
 
     kind: ClassVar[str] = "kill-process"
@@ -44,7 +45,7 @@ class KillProcess(HostFault):
         return super().missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the shell script and its variables that kill one child process of each target node."""
+        """Return the shell script that kills the child process, and its inputs for each node."""
         process = self.process or next(iter(control.system.processes[1:]), "")
         led = [node for node in self.targets if control.view.led_by(node)]
         return FaultPlan(
@@ -60,9 +61,9 @@ class KillProcess(HostFault):
 
 
 def _stepped_down(control: Control, led: Sequence[str]) -> bool:
-    """Wait until each node in ``led`` has been seen without leadership at least once.
+    """Wait for the leaders named in ``led`` to step down, and return whether they all did.
 
-    Returns whether all were. That confirms that the nodes noticed the killed process.
+    Stepping down, even briefly, confirms that a node noticed the death of its child process.
     """
     leading = set(led)
 

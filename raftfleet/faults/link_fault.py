@@ -26,16 +26,16 @@ _TIMEOUT: Final = 10.0
 
 
 class LinkFault(HostFault):
-    """The base class of faults on the network links between the target nodes and ``peers``.
+    """The base class of network faults between the target nodes and the nodes in ``peers``.
 
-    Clients, the controller and SSH are not affected. The effect is confirmed by opening TCP
-    connections between the hosts before and after the injection. A link that was already down
-    proves nothing.
+    Clients, the controller and SSH are not affected. The effect is confirmed by comparing test
+    connections between the hosts before and after the injection. Links that were already down do
+    not count as confirmation.
 
     Attributes:
-        connect_within: The timeout of a probe connection, in seconds.
-        concurrently: Whether the probes run in parallel, in which case they delay each other.
-        before: The duration of each probe before the fault, or None if it failed.
+        connect_within: The timeout of a test connection, in seconds.
+        concurrently: Whether the test connections are opened in parallel, which slows them down.
+        before: The seconds that each test connection took before the fault, or None if it failed.
     """
 
     peers: tuple[str, ...]
@@ -51,7 +51,7 @@ class LinkFault(HostFault):
 
     @classmethod
     def of_all(cls, nodes: Sequence[str]) -> Self:
-        """Return an instance that covers all links, used only to check the hosts' prerequisites."""
+        """Return a fault that is never injected, for checking the prerequisites of the nodes' hosts."""
         return cls(nodes, nodes)
 
     def inject(self, control: Control) -> bool:
@@ -68,11 +68,17 @@ class LinkFault(HostFault):
         return super().inject(control)
 
     def baseline(self, control: Control) -> list[float | None]:
-        """Return the seconds to connect over each link before the fault (None: connecting failed)."""
+        """Measure the TCP connection time between target nodes and peers before the fault.
+
+        Returns the seconds for each test connection, or None for a connection that failed.
+        """
         return self.connections(control)
 
     def missing(self, control: Control) -> str:
-        """Return why the fault cannot be injected on exactly these links, or "" if it can."""
+        """Return why the network fault cannot be injected, or "" if it can.
+
+        For example, it is refused if it would also affect the controller or an unrelated node.
+        """
         nodes = {node.name: node.identity for node in control.nodes}
         for target in self.targets:
             for peer in self.peers:
@@ -92,7 +98,11 @@ class LinkFault(HostFault):
         return functions_of("link", self.kind.replace("-", "_"))
 
     def variables(self, control: Control, target: str) -> dict[str, str]:
-        """Return the firewall script's variables: a target's ports, its peers' addresses and ports."""
+        """Return the shell variables that tell the firewall script which traffic to match.
+
+        ``ports`` lists the ports of the node ``target``. ``peers`` lists its peers' addresses and
+        ports.
+        """
         peers = "\n".join(
             f"{address} {_numbers(control, peer)}"
             for peer in self.peers
@@ -116,10 +126,10 @@ class LinkFault(HostFault):
 
 
 def _addresses(control: Control, nodes: Collection[str]) -> dict[str, list[str]]:
-    """Return all IP addresses of each node's host, since peers may not use the inventory address.
+    """Return the IP addresses of each node's host, so that firewall rules can match all of them.
 
-    An additional address is omitted if it also exists on another host or on the controller, because
-    it does not identify the node.
+    Nodes can communicate over other addresses than the inventory's. Such an address is omitted if
+    another host or the controller also has it, because it does not identify the node.
     """
 
     def ask(node: str) -> set[str]:

@@ -31,7 +31,10 @@ class LoseStore(HostFault):
     kind: ClassVar[str] = "lose-store"
 
     def missing(self, control: Control) -> str:
-        """Return why the nodes cannot be cut off from the service that elects their leader, or ""."""
+        """Return why the nodes cannot be partitioned from their leader election service, or "".
+
+        That service is Patroni's configuration store (DCS) or the Redis Sentinels.
+        """
         system = control.system
         for target in self.targets:
             votes = system.votes(control.node(target))
@@ -48,11 +51,17 @@ class LoseStore(HostFault):
 
     @classmethod
     def why_unsupported(cls, control: Control, node: str) -> str:
-        """Return why the node cannot be cut off from the service that elects its leader, or ""."""
+        """Return why the node cannot be partitioned from its leader election service, or "".
+
+        That service is Patroni's configuration store (DCS) or the Redis Sentinels.
+        """
         return cls([node]).missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the firewall script and its variables that block traffic to Patroni's DCS or Sentinels."""
+        """Return the firewall script that blocks the leader election service, and its inputs.
+
+        That service is Patroni's configuration store (DCS) or the Redis Sentinels.
+        """
         cuts = {node: _links_to_cut(control, node) for node in self.targets}
         return FaultPlan(
             self.kind,
@@ -66,9 +75,9 @@ class LoseStore(HostFault):
 
 
 def _links_to_cut(control: Control, name: str) -> tuple[str, dict[str, str]]:
-    """Return which traffic to drop between a node and the service that elects its leader.
+    """Describe the traffic to drop between a node and the external service that elects leaders.
 
-    The result is a sentence for `--plan`, and the variables for the firewall script.
+    Returns a sentence that `--plan` shows to the user, and the variables for the firewall script.
     """
     node = control.node(name)
     if hosts := control.system.votes(node).hosts:

@@ -47,6 +47,9 @@ class Partition(LinkFault):
         )
 
     def _cut(self, control: Control) -> bool:
-        """Return whether the partition works: a test connection succeeded before, and all fail now."""
+        """Return whether test connections confirm the partition.
+
+        At least one must have succeeded before the fault, and all must fail now.
+        """
         could = any(took is not None for took in self.before)
         return could and all(took is None for took in self.connections(control))

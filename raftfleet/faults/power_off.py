@@ -81,7 +81,10 @@ class PowerOff(HostFault):
 
     @classmethod
     def restore(cls, control: Control, nodes: Sequence[str]) -> None:
-        """Remount the file systems of ``nodes`` and of all nodes that lost power with them."""
+        """Remount the nodes' data file systems after a simulated power loss.
+
+        If the power loss covered more nodes than ``nodes``, their file systems are remounted too.
+        """
         super().undo(control, nodes)
 
     @classmethod

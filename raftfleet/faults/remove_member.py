@@ -18,8 +18,8 @@ __all__ = ["RemoveMember"]
 class RemoveMember:
     """A fault that removes a node, running or stopped, from the cluster's membership.
 
-    ``targets`` is empty, because a removed node no longer counts towards the quorum.
-    `Members.check_removal` checks that the remaining voters have a quorum.
+    ``targets``, the nodes that a fault makes unavailable, is empty because a removed node no longer
+    counts towards the quorum. `Members.check_removal` protects the quorum instead.
     """
 
     kind: ClassVar[str] = "remove-member"
@@ -30,15 +30,18 @@ class RemoveMember:
         self.timeout = timeout
 
     def missing(self, control: Control) -> str:
-        """Return why the node could not rejoin the cluster after its removal, or "" if it could.
+        """Return why the node could not be added back after its removal, or "" if it could.
 
-        The result is also "" if the drill does not have to undo its faults.
+        A run that does not undo its faults never adds the node back, so it always gets "".
         """
         return self.cannot_put_back(control, self.node) if control.heals else ""
 
     @staticmethod
     def cannot_put_back(control: Control, node: str) -> str:
-        """Return why a removed node could not be wiped and restarted to rejoin, or "" if it could."""
+        """Return why raftfleet could not add the node back after removing it, or "" if it could.
+
+        To rejoin the cluster, a removed node has to be wiped and restarted.
+        """
         system = control.system
         if system.deploy is None:
             return f"{node} could not be restarted: the adapter of {system.name} does not implement `deploy`"

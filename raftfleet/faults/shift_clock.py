@@ -61,9 +61,10 @@ def functions(image: bytes) -> dict[bytes, int]:
 
 
 def shifted(image: bytes, seconds: int) -> bytes:
-    """Return a patched vDSO image whose wall clock is ``seconds`` ahead.
+    """Return a copy of a vDSO (the kernel's clock code) that adds ``seconds`` to the wall clock.
 
-    Each clock function jumps to its replacement in the unused space at the end of the last page.
+    The new clock functions are placed in unused space at the end of the image, and the original
+    functions jump to them.
     """
     changed = bytearray(image)
     free = len(image.rstrip(b"\0")) + 32 & ~15
@@ -129,9 +130,9 @@ def write(pid: int | str, start: int, image: bytes) -> None:
 
 
 def missing_prerequisite(pids: list[int]) -> str:
-    """Return the missing prerequisite for shifting the clocks of ``pids``, or "" if there is none.
+    """Return why this host cannot shift the clocks of the processes ``pids``, or "" if it can.
 
-    The patch is tested on the current process first.
+    As a test, the script first shifts the clock of its own process.
     """
     if os.uname().machine != "x86_64":
         return "an x86-64 processor, which is needed to shift the clock of a process"
@@ -154,10 +155,11 @@ def missing_prerequisite(pids: list[int]) -> str:
 
 
 def main(act: str, seconds: int, pids: list[int]) -> None:
-    """Run one action on ``pids``.
+    """Run the action ``act`` on the processes ``pids``.
 
-    ``check`` prints the missing prerequisite. ``shift`` sets the clock offset to ``seconds``.
-    ``is`` exits with status 1 unless every process has that offset.
+    The action ``check`` prints why their clocks cannot be shifted, if there is a reason. ``shift``
+    sets their clock offset to ``seconds``. The action named ``is`` exits with status 1 unless every
+    process has that offset.
     """
     if act == "check":
         sys.stdout.write(missing_prerequisite(pids))

@@ -46,7 +46,7 @@ class SlowLink(LinkFault):
         self.delay, self.jitter, self.loss = delay, jitter, loss
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the shell script and its variables: the ports, peers, delay, jitter and loss."""
+        """Return the shell script that slows the network links, and its inputs for each node."""
         link = {"delay": str(self.delay), "jitter": str(self.jitter), "loss": str(self.loss)}
         program = _PROGRAM.read_text(encoding="utf-8")
         varies = f" +/- {self.jitter * 1000:g}" if self.jitter else ""

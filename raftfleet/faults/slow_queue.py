@@ -34,7 +34,7 @@ def message(kind: int, flags: int, family: int, resource: int, attributes: bytes
 
 
 def refused(netfilter: socket.socket, messages: bytes) -> str:
-    """Send messages and read one acknowledgement. Return the kernel's error text, or ""."""
+    """Send netlink messages to the kernel. Return its error text, or "" if it accepted them."""
     netfilter.send(messages)
     (error,) = struct.unpack_from("=i", netfilter.recv(1 << 16), 16)
     return os.strerror(-error) if error else ""
@@ -64,10 +64,10 @@ def open_queue(queue: int) -> socket.socket:
 
 
 def add_queue_rule(table: str, queue: int) -> None:
-    """Add a rule to the table's chain ``late`` that sends all packets to the queue.
+    """Add an nftables rule that sends packets to the netfilter queue in which they are delayed.
 
-    The rule is added through netlink because some kernels have only the iptables NFQUEUE target,
-    which the nft command cannot create.
+    The rule goes into the chain named ``late`` of ``table``. It is added through netlink because
+    some kernels have only the iptables NFQUEUE target, which the nft command cannot create.
     """
     of_nftables = b"".join(
         attribute(kind, struct.pack("!H", value))

@@ -18,8 +18,9 @@ __all__ = ["Stop"]
 class Stop:
     """A fault that signals a node's process and waits up to ``grace`` seconds for it to exit.
 
-    KILL simulates a crash. The node stays down until the drill starts it. If the run is killed, the
-    host starts it instead. ``with_all`` kills the whole Kubernetes control plane on the host.
+    The signal KILL simulates a crash. The node stays down until the drill starts it. If raftfleet
+    itself is killed, the host restarts the node automatically. With ``with_all``, the whole
+    Kubernetes control plane on the node's host is killed too.
     """
 
     kind: ClassVar[str] = "stop"
@@ -31,7 +32,7 @@ class Stop:
         self.with_all = with_all
 
     def missing(self, control: Control) -> str:
-        """Return why the node cannot be stopped as requested and restarted, or "" if it can."""
+        """Return why the node cannot be stopped or could not be restarted, or "" if both work."""
         node, system = self.targets[0], control.system
         if (
             control.heals

@@ -45,13 +45,15 @@ ATTRIBUTES_NOT_SUPPORTED: Final = MappingProxyType(
 class TaskModule:
     """The base class of task modules. One stateless instance serves all hosts and threads.
 
-    These attributes declare rules that are checked before any host is contacted. A task can set at
-    most one argument of each tuple in ``exclusive``, and must set at least one of each tuple in
-    ``one_of``. ``refused`` maps unsupported Ansible arguments to a suggested alternative.
+    A task's arguments are checked against the attributes before any host is contacted.
 
-    Arguments in ``idle`` are accepted for compatibility with Ansible and have no effect. A null
-    value counts as an omitted argument, except for the arguments in ``nullable``.
-    ``can_run_in_background`` marks a module that supports `async`.
+    Attributes:
+        exclusive: Tuples of arguments that cannot be used together.
+        one_of: Tuples of arguments, of which a task must set at least one.
+        refused: A suggested alternative for each Ansible argument that is not supported.
+        idle: Arguments that are accepted for compatibility with Ansible but have no effect.
+        nullable: Arguments for which null is a value. For all others, null means omitted.
+        can_run_in_background: Whether the module supports `async`.
     """
 
     name: str = ""
@@ -73,7 +75,10 @@ class TaskModule:
 
 
 def exactly_one(given: Mapping[str, Any], *names: str) -> str:
-    """Return the one argument among ``names`` that is set. Otherwise raise `TaskError`."""
+    """Return which of several alternative arguments a task sets.
+
+    Raise `TaskError` if it sets none of them, or more than one.
+    """
     present = [name for name in names if given.get(name) is not None]
     if len(present) != 1:
         raise TaskError(f"exactly one of {', '.join(names)} is required, not {len(present)}")

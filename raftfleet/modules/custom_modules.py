@@ -42,7 +42,7 @@ _KEYWORDS: Final = {*DYNAMIC, *STATIC, *BLOCK, *HANDLER}
 
 
 class _FoundModule(Record, frozen=True):
-    """A loaded module, its origin, and a function that builds errors pointing at that origin."""
+    """A custom task module, with the file or package that it was loaded from for error messages."""
 
     module: Module
     where: str

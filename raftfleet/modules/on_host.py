@@ -50,9 +50,9 @@ class OnHost:
     A command that times out is stopped and raises `TaskError`. `UnreachableError` is raised if the
     connection is lost, or if the host does not respond to the request to stop a command.
 
-    ``fenced`` wraps each command so that the host rejects it unless this run holds the cluster
-    lock, which keeps two runs from changing one cluster. ``retries`` counts the commands that were
-    run again because the connection broke.
+    With ``fenced``, the host rejects each command unless this run holds the cluster lock. That lock
+    keeps two runs from changing one cluster. ``retries`` counts the commands that were run again
+    because the connection broke.
     """
 
     def __init__(
@@ -127,10 +127,10 @@ class OnHost:
         )
 
     def ask(self, line: str, what: str, *, stdin: bytes = b"") -> bytes:
-        """Run a shell command that must succeed, and return its standard output.
+        """Run a shell command and return its standard output. Raise `TaskError` if it fails.
 
-        ``what`` describes the action for the error message "cannot WHAT". The command runs only
-        once, even if the connection breaks.
+        ``what`` is a phrase such as "read the file", which becomes the error "cannot read the
+        file". The command is never run twice, even if the connection breaks.
         """
         outcome = self.run(line, stdin=stdin, resumable=True)
         if not outcome.ok:

@@ -26,7 +26,7 @@ _MAX_LINE_BYTES: Final = 4096  # the terminal's limit on the bytes in a line
 
 
 class PromptOptions(Record, frozen=True):
-    """The timeout of a prompt in seconds, its clock, and a callback that detects interruption."""
+    """The settings for waiting on user input: a timeout, a clock, and a check for interruption."""
 
     deadline: float
     clock: Clock

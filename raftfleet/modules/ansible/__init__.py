@@ -1,4 +1,7 @@
-"""raftfleet's implementations of Ansible's modules, one per file. Subpackages are shared code."""
+"""raftfleet's implementations of Ansible's standard modules, such as `copy` and `apt`.
+
+Each module has its own file. The subpackages hold code that several modules share.
+"""
 
 from __future__ import annotations
 

@@ -243,9 +243,9 @@ def _package_commands(
 
 
 def _wanted_version(host: OnHost, name: str, *, latest: bool) -> str:
-    """Resolve NAME>=VERSION to NAME=VERSION, or to "" if the installed version is new enough.
+    """Convert a package requirement NAME>=VERSION to the NAME=VERSION that apt-get should install.
 
-    Any other name is returned unchanged.
+    Return "" if the installed version is new enough. A name without `>=` is returned unchanged.
     """
     package, at_least, version = name.partition(">=")
     if not at_least:
@@ -290,7 +290,10 @@ def _apt_get(arguments: Mapping[str, Any], action: list[str]) -> list[str]:
 
 
 def _run_if_changing(host: OnHost, words: list[str]) -> tuple[bool, Outcome]:
-    """Simulate an apt-get command, then run it if it changes anything. Return (changed, outcome)."""
+    """Run an apt-get command only if a dry run shows that it would change something.
+
+    Return whether it changes anything, and the command's exit status and output.
+    """
     summary = " ".join(
         ["apt-get", *words[next(i for i, word in enumerate(words) if word in _VERBS) :]]
     )

@@ -74,7 +74,7 @@ class AptRepository(TaskModule):
     refused = MappingProxyType({"codename": "put the suite in `repo`"})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Search all sources lists for the line, and add or remove it."""
+        """Add the repository line to apt's sources lists, or remove it from them."""
         repository = _plain(arguments["repo"])
         if repository.split(" ")[0] not in _KINDS:
             raise TaskError(
@@ -129,6 +129,6 @@ def _plain(line: str) -> str:
 
 
 def _name(repository: str) -> str:
-    """Derive a file name from a repository's URL in the same way as Ansible."""
+    """Return the name of a repository's sources list file, derived from its URL as in Ansible."""
     address = re.sub(r"\w+://", "", re.sub(r"\[[^\]]+\]", "", repository)).split()[1]
     return "_".join(re.sub("[^a-zA-Z0-9]", " ", address.rpartition("@")[2]).split())

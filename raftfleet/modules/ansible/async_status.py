@@ -41,7 +41,7 @@ class AsyncStatus(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Check the job once. Playbooks wait with `until: result is finished`."""
+        """Return the async job's current status, without waiting for the job to finish."""
         host, job = OnHost(context), arguments["jid"]
         values: dict[str, Any] = {"ansible_job_id": job, "started": True, "finished": False}
         if arguments["mode"] == "cleanup":

@@ -103,7 +103,7 @@ class Blockinfile(TaskModule):
 
 
 def _edit(arguments: Mapping[str, Any]) -> BlockEdit:
-    """Build the edit from a task's arguments. Raise `TaskError` for an invalid regex."""
+    """Return the text edit that a `blockinfile` task requests. An invalid regex raises `TaskError`."""
     where = "insertbefore" if arguments["insertbefore"] is not None else "insertafter"
     anchor = arguments[where] or "EOF"
     marker = arguments["marker"]

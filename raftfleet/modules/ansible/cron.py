@@ -126,7 +126,7 @@ def _check(arguments: Mapping[str, Any]) -> None:
 
 
 def _crontab(user: str | None) -> str:
-    """Return the crontab command for a user. `-u` is omitted if possible, as it requires root."""
+    """Return the `crontab` command for a user. It adds `-u`, which needs root, only if needed."""
     if user is None:
         return "crontab"
     return f'crontab $([ "$(id -un)" = {quote(user)} ] || echo -u {quote(user)})'

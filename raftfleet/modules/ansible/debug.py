@@ -62,7 +62,7 @@ class Debug(TaskModule):
 
 
 def _message(message: Any) -> Result:
-    """Return the result for a message. An empty or non-string message is registered unchanged."""
+    """Return the task result that prints ``message``, which can be a value of any type."""
     if isinstance(message, str) and message:
         return Result(msg=message)
     return Result(values={"msg": message})

@@ -198,7 +198,7 @@ def _shown(values: Mapping[str, Any]) -> str:
 def _target_path(
     host: OnHost, given: str, arguments: Mapping[str, Any]
 ) -> tuple[str, RemoteFile | None, str]:
-    """Return the effective path, its current metadata, and the requested state."""
+    """Return the path that a `file` task acts on, its current metadata, and the requested state."""
     path = given.rstrip("/") or "/"
     current = stat_path(host, path)
     state = arguments["state"] or _default_state(current, arguments)
@@ -269,10 +269,10 @@ def touch(
 def _set_times(
     host: OnHost, current: RemoteFile, arguments: Mapping[str, Any], *, default: str
 ) -> bool:
-    """Set the timestamps of an existing path, and return whether they changed.
+    """Set a path's access and modification times as the task requests. Return whether they changed.
 
-    "preserve" keeps a timestamp, and "now" always counts as a change. ``default`` applies to a
-    timestamp that the task does not set. For a symlink, the timestamps of its target are used.
+    The value "preserve" keeps a timestamp, and "now" always counts as a change. ``default`` is the
+    value for a timestamp that the task omits. For a symlink, the timestamps of its target are used.
     """
     wanted = {name: _requested_time(arguments, name, default) for name in _OPTIONS}
     if set(wanted.values()) == {"preserve"}:

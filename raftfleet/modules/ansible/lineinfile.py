@@ -146,11 +146,11 @@ def _bare(line: str) -> str:
 
 
 class _LineEdit(Record, frozen=True, kw_only=True):
-    """A line to ensure or remove, and the rules for matching and inserting it.
+    """The edit that a `lineinfile` task makes: the line, what it replaces, and where it goes.
 
-    A new line goes after the last match of ``anchor``. ``before`` puts it before the match, and
-    ``first`` uses the first match. Without an anchor it goes at the end of the file, or at the
-    start if ``at_start`` is set.
+    ``anchor`` is the regex from `insertafter` or `insertbefore`. A new line is inserted after its
+    last match. ``before`` inserts before the match instead, and ``first`` uses the first match.
+    Without an anchor, the line is appended to the file, or prepended if ``at_start`` is set.
     """
 
     line: str
@@ -204,7 +204,11 @@ class _LineEdit(Record, frozen=True, kw_only=True):
         return None if not matches else matches[0] if self.first else matches[-1]
 
     def _position(self, lines: list[str]) -> tuple[int | None, int | None]:
-        """Return the index of an identical existing line, and the index at which to insert."""
+        """Return the index at which the wanted line already is, and the index at which to insert it.
+
+        The first is None if the line was not found. The second is None if `insertafter` or
+        `insertbefore` matches no line.
+        """
         existing = position = None
         for index, line in enumerate(lines):
             if _bare(line) == self.line:
@@ -218,7 +222,7 @@ class _LineEdit(Record, frozen=True, kw_only=True):
     def _is_in_place(self, lines: list[str], position: int) -> bool:
         """Return whether the wanted line is already directly after the `insertafter` match.
 
-        This needs its own check, because with `firstmatch` the search stops at that match.
+        With `firstmatch`, the search for the line stops at that match and would miss it.
         """
         return not self.before and position < len(lines) and _bare(lines[position]) == self.line
 

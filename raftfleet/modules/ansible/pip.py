@@ -170,8 +170,8 @@ def _virtualenv_command(arguments: Mapping[str, Any]) -> str:
 def _would_change(host: OnHost, line: str, names: list[str], versions: Mapping[str, str]) -> bool:
     """Return whether pip would install anything.
 
-    `pip --dry-run` needs pip 22.2, and fails if an earlier task would have created its input. In
-    those cases, the requested versions are compared with the installed versions.
+    This uses `pip --dry-run`. If that fails, for example before pip 22.2, the requested versions
+    are compared with the installed versions instead.
     """
     outcome = host.run(f"{line} --dry-run")
     if outcome.ok:
@@ -201,6 +201,6 @@ def _words(arguments: Mapping[str, Any], names: list[str]) -> str:
 
 
 def _pinned(requirement: str) -> tuple[str, str]:
-    """Return a requirement's normalized package name and its `==` version, or ""."""
+    """Return a pip requirement's normalized package name and its pinned version ("" if unpinned)."""
     name = re.split(r"[\s<>=!~@\[;]", requirement.strip(), maxsplit=1)[0]
     return re.sub(r"[-_.]+", "-", name).lower(), requirement.partition("==")[2].strip()

@@ -85,7 +85,10 @@ class Replace(TaskModule):
 
 
 def _section(text: str, after: str, before: str) -> tuple[int, int]:
-    """Return the span of the text between two expressions, or (-1, -1) if they do not match."""
+    """Return the start and end offsets of the text between the regexes `after` and `before`.
+
+    Return (-1, -1) if they do not match.
+    """
     if not after and not before:
         return 0, len(text)
     match = compiled(_between(after, before), "after and before", re.DOTALL).search(text)

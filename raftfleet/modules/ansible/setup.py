@@ -85,7 +85,7 @@ def _words(given: Any) -> list[str]:
 
 
 def may_be_fact(name: str) -> bool:
-    """Return whether a fact is allowed to have this name. Connection variables are reserved."""
+    """Return whether a fact can have this name, which must not be that of a connection variable."""
     return name not in _RESERVED and not name.startswith("ansible_become")
 
 

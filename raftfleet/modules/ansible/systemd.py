@@ -234,7 +234,10 @@ def _properties(text: str) -> dict[str, str]:
 
 
 class _Change(Record):
-    """Applies changes to a unit, except in check mode, and records them for the diff."""
+    """Runs the systemctl commands that change a unit, and records the changes for `--diff`.
+
+    In check mode the changes are only recorded.
+    """
 
     manager: Manager
     check: bool
@@ -298,7 +301,10 @@ def _run(change: _Change, unit: Unit, state: str) -> None:
 
 
 def _check_running(change: _Change, unit: Unit) -> None:
-    """Warn if a started unit is not running. systemctl succeeds even if a condition failed."""
+    """Warn if a systemd unit is not running after it was started.
+
+    `systemctl start` reports success even if a `Condition...=` setting prevented the start.
+    """
     manager = change.manager
     if "--no-block" in manager.options or unit.status.get("Type") == "oneshot":
         return

@@ -142,7 +142,7 @@ def _decompressed(host: OnHost, source: Path, directory: Path) -> Path:
 def _extract_with_tar(
     host: OnHost, dest: str, source: Path, arguments: Mapping[str, Any]
 ) -> Result:
-    """Let the host's tar(1) compare and extract the archive, to support unknown options."""
+    """Extract an archive with the host's tar(1) alone, which accepts any option in `extra_opts`."""
     values = {"dest": dest, "src": arguments["src"]}
     existing = _destination(host, dest)
     if existing is None:
@@ -259,7 +259,10 @@ def _local_archive(host: OnHost, arguments: Mapping[str, Any], directory: Path) 
 
 
 def _stripped_folders(options: list[str]) -> int | None:
-    """Return the value of --strip-components, or None if any option is unknown to raftfleet."""
+    """Return the value of tar's `--strip-components` in `extra_opts`, or 0 if it is not given.
+
+    Return None if there is an option that raftfleet does not interpret and has to leave to tar.
+    """
     count, remaining = 0, list(options)
     while remaining:
         option = remaining.pop(0)

@@ -157,9 +157,9 @@ def _check(arguments: Mapping[str, Any]) -> None:
 
 
 def _wait(host: OnHost, observe: Callable[[float], _Observation], timeout: float) -> _Observation:
-    """Poll until the condition holds or the timeout expires, and return the last observation.
+    """Poll until the condition holds or the timeout expires, and return the last check's result.
 
-    Each call of ``observe`` lasts only a few seconds, so that an interruption is noticed promptly.
+    Each call of ``observe`` polls for only a few seconds, so that Ctrl-C takes effect promptly.
     """
     context = host.context
     end = Deadline.after(min(timeout, host.left), context.clock)
@@ -226,11 +226,11 @@ done
 
 
 class Watch(Record, frozen=True):
-    """A condition that a shell loop on the host polls.
+    """A shell loop that runs on the host and polls until a condition is true.
 
-    ``check`` is the shell condition, and ``then`` runs once it is true. The host checks immediately
-    and then after 0.05, 0.1, 0.2 ... seconds, up to ``max_interval``. The wait therefore ends soon
-    after the event, without load on the connection or the controller.
+    ``check`` is the shell condition, and ``then`` is shell code to run once it is true. The polling
+    interval starts at 0.05 s and doubles up to ``max_interval``. Polling on the host puts no load
+    on the SSH connection or the controller.
     """
 
     check: str
@@ -238,9 +238,11 @@ class Watch(Record, frozen=True):
     then: str = ""
 
     def run(self, host: OnHost, seconds: float, seen: str = "") -> Outcome:
-        """Poll for up to ``seconds``. Exit status 0 means that the condition is true.
+        """Run the polling loop on the host for up to ``seconds``, and return the command's outcome.
 
-        ``seen`` is passed to the condition as `$seen`. Raise `TaskError` if the check cannot run.
+        Exit status 0 means that the condition became true. The condition can read the argument
+        ``seen``, such as a file's previous size and mtime, as `$seen`. Raise `TaskError` if the
+        check cannot run.
         """
         pauses = [pause for pause in _PAUSES if pause < self.max_interval]
         pauses.append(max(0.01, min(self.max_interval, _MAX_INTERVAL)))
@@ -259,9 +261,9 @@ def watch_path(path: str, *, absent: bool, max_interval: float) -> Watch:
 
 
 def watch_content(path: str, *, max_interval: float) -> Watch:
-    """Return a polling loop that waits for a file to change, then prints its signature and text.
+    """Return a shell polling loop that waits for a file to change and then prints it.
 
-    The signature consists of the device, inode, size and mtime, or is ``none`` for a missing file.
+    The loop first prints the file's device, inode, size and mtime, or ``none`` for a missing file.
     Only the end of a large file is printed.
     """
     stat = f"stat -L -c '%d %i %s %.9Y' -- {word(path)} 2>/dev/null"
@@ -366,7 +368,7 @@ class Reader:
         self._seen = _Observation(holds=False, description=f"{path} was not checked")
 
     def __call__(self, seconds: float) -> _Observation:
-        """Wait up to ``seconds`` for the file to change, and return the latest observation."""
+        """Wait up to ``seconds`` for the file to change, and report whether the pattern matches it."""
         outcome = self._watch.run(self._host, seconds, self._signature)
         if outcome.ok:
             signature, _, text = outcome.stdout.partition(b"\n")

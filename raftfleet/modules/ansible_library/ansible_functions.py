@@ -61,7 +61,7 @@ class AnsibleFunctions:
         return bool(in_collection) and missing is None
 
     def _in_project(self, kind: str, name: str) -> bool:
-        """Return whether the project might define the plugin.
+        """Return whether the playbook project's own plugins might define this filter, test or lookup.
 
         A lookup has the name of its file. A filter or test could be defined in any plugin file.
         """
@@ -142,11 +142,14 @@ class _Process:
         self.close = weakref.finalize(self, _close, ours, self._process, scratch)
 
     def is_usable(self, environment: Mapping[str, str]) -> bool:
-        """Return whether the process is still running and was started with these plugin paths."""
+        """Return whether the Ansible process is running and has the plugin paths in ``environment``."""
         return self._plugins == environment and self.close.alive and self._process.poll() is None
 
     def evaluate(self, call: str) -> str:
-        """Send a call and return the JSON response. Raise `TaskError` if there is no response."""
+        """Send a filter, test or lookup call to the Ansible process, and return its JSON response.
+
+        Raise `TaskError` if Ansible does not respond.
+        """
         try:
             self._calls.write(f"{call}\n")
             self._calls.flush()

@@ -144,7 +144,10 @@ def _collection_directory(collection: str, playbook_dir: Path) -> Path | None:
 
 @functools.cache
 def modules_in_group(name: str, playbook_dir: Path) -> frozenset[str]:
-    """Return the fully qualified module names in an action group, or none if it is unknown."""
+    """Return the full names of the modules in an action group (`group/NAME` in `module_defaults`).
+
+    The result is empty for an unknown action group.
+    """
     modules: set[str] = set()
     seen: set[str] = set()
     pending = [name]
@@ -164,7 +167,7 @@ def modules_in_group(name: str, playbook_dir: Path) -> frozenset[str]:
 
 @functools.cache
 def _action_groups(collection: str, playbook_dir: Path) -> Mapping[str, Sequence[Any]]:
-    """Return the action groups that a collection declares."""
+    """Return the action groups (named sets of modules) that an Ansible collection declares."""
     if collection == _CORE:
         files = [directory / "config/ansible_builtin_runtime.yml" for directory in _packages()]
     else:

@@ -73,7 +73,7 @@ class LibraryModule(TaskModule):
 
 
 class Libraries:
-    """Creates a task module for each Ansible module file in a directory.
+    """Finds the custom Ansible modules in a directory, and wraps each so that tasks can use it.
 
     ``reserved`` lists module names that a file cannot override. ``other_folders`` lists directories
     to skip because their files are not Ansible modules.

@@ -106,7 +106,10 @@ class OtherModule(TaskModule):
     def _with_source(
         self, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Mapping[str, Any]:
-        """Make a ``src`` on the controller absolute, because Ansible runs in another directory."""
+        """Return the arguments with ``src`` as an absolute path, if it names a file on the controller.
+
+        A relative path would not be found, because Ansible runs in a different working directory.
+        """
         source = arguments.get("src")
         is_local = _SOURCE_IS_LOCAL.get(self.full_name)
         if not source or is_local is None or not is_local(arguments) or ":" in str(source):
@@ -117,10 +120,10 @@ class OtherModule(TaskModule):
 
 
 class OtherModules(Mapping[str, "Module"]):
-    """The modules that raftfleet can delegate to Ansible, by name.
+    """A mapping from module names to the modules that raftfleet delegates to Ansible.
 
-    Only Ansible can list the contents of a collection, so every fully qualified name is accepted.
-    Iteration yields just the ansible-core names, which are used to suggest fixes for typos.
+    Looking up any fully qualified name succeeds, because only Ansible can list the contents of a
+    collection. Iteration yields only the names of ansible-core's modules, for typo suggestions.
     """
 
     def __init__(self, connection: AnsibleConnection, plugins: PluginFolders) -> None:

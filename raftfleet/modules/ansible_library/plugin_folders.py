@@ -32,7 +32,7 @@ class PluginFolders:
         self._configured = configured
 
     def add(self, directory: Path) -> None:
-        """Add the directory of a role or an imported playbook."""
+        """Add the directory of a role or an imported playbook to the plugin search path."""
         self._folders.setdefault(directory)
 
     def of(self, kind: str) -> list[Path]:

@@ -51,10 +51,11 @@ _NO_TRACEBACK: Final = "(traceback unavailable)"
 
 
 class AnsibleRun:
-    """Runs one module through Ansible.
+    """Runs a module by starting the installed `ansible-playbook`.
 
-    The module is either in the directory ``library`` or found by Ansible, which also searches
-    ``plugins``. ``connection`` returns the connection variables for a host.
+    Ansible searches for the module in the directory ``library``, in the project's plugin
+    directories (``plugins``) and in its own paths. ``connection`` is a function that returns the
+    connection variables for a host.
     """
 
     def __init__(
@@ -206,7 +207,7 @@ def run_environment(directory: Path) -> dict[str, str]:
 
 
 def end(process: subprocess.Popen[bytes]) -> None:
-    """Stop Ansible if it is still running. Ansible forwards the signal to its children."""
+    """Stop the Ansible process with a signal if it is still running. Ansible stops its own children."""
     if process.poll() is None:
         process.terminate()
         with suppress(subprocess.TimeoutExpired):

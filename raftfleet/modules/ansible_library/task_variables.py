@@ -18,8 +18,8 @@ _KINDS: Final = ("files", "templates", "vars")
 def task_variables(variables: Mapping[str, Any]) -> dict[str, Any]:
     """Return a task's variables in a form that can be written to an Ansible inventory.
 
-    Ansible evaluates the templates that came from the project's files. Other strings are encoded so
-    that Ansible does not template them.
+    Jinja templates from playbooks and variable files are left for Ansible to evaluate. Other
+    strings, such as command output, are encoded so that Ansible cannot evaluate them.
     """
     from raftfleet.modules.ansible.setup import may_be_fact  # noqa: PLC0415 - slow to import
 

@@ -19,10 +19,11 @@ __all__ = ["RaftModule"]
 
 
 class RaftModule(TaskModule):
-    """A task module that acts on the cluster. By default it runs once per task, not per host.
+    """The base class of task modules that act on the whole cluster, by default once per task.
 
-    The constructor takes a function that returns the cluster's `Control`. It is not called until
-    the module runs, so a playbook can be loaded without a cluster.
+    The constructor takes a function that returns `Control`, the object that queries the cluster and
+    injects faults. The function is not called until the module runs, so a playbook can be loaded
+    without a cluster.
     """
 
     once = True
@@ -39,12 +40,11 @@ class RaftModule(TaskModule):
         return self._control()
 
     def control_as(self, context: ModuleContext) -> Control:
-        """Return the cluster's `Control`, after checking that `become` matches the nodes' Unix user.
+        """Return the object that controls the cluster, after checking the task's `become` user.
 
-        Raises `TaskError` if the task or its play would become a different user. That user has to
-        be set in the inventory, because commands without a playbook (`raftfleet heal`, `raftfleet
-        down`) and the cluster lock must use the same user. Every module calls this first, also in
-        check mode.
+        Raises `TaskError` if `become` selects another Unix user than the inventory sets for the
+        nodes. Commands such as `raftfleet heal` read only the inventory, and have to act as the
+        same user. Every `raft_*` module calls this first, also in check mode.
         """
         control = self.control
         wanted = context.become
@@ -59,10 +59,10 @@ class RaftModule(TaskModule):
         return control
 
     def deployable(self, context: ModuleContext) -> Control:
-        """Return the cluster's `Control`, after checking that raftfleet manages the nodes' files.
+        """Return the object that controls the cluster, for a task that changes the nodes' files.
 
-        Raises `TaskError` if any node is externally managed, that is, deployed by another tool.
-        Also raises it if `become` does not match the nodes' Unix user.
+        Raises `TaskError` if a node was deployed by another tool than raftfleet, or if `become`
+        selects another Unix user than the inventory sets for the nodes.
         """
         control = self.control_as(context)
         for node in control.nodes:

@@ -62,7 +62,11 @@ class RaftConfig(RaftModule):
     def _write(
         self, node: str, path: PurePosixPath, content: bytes, context: ModuleContext
     ) -> Result:
-        """Write a configuration file if it differs, acquiring the cluster lock only before a write."""
+        """Write a node's configuration file if it differs from the file on the host.
+
+        The cluster lock, which excludes other raftfleet runs, is acquired only if a write is
+        needed.
+        """
         looking = OnHost(replace(context, check_mode=True))
         wanted = Attributes(mode=_MODE)
         folder_exists = looking.run(f"test -d {word(str(path.parent))}").ok

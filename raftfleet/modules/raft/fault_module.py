@@ -105,7 +105,7 @@ class FaultModule(RaftModule):
         """Raise `TaskError` for invalid arguments. This is called before any waiting starts."""
 
     def look(self) -> RaftView:
-        """Return the cluster state against which node selectors such as ``leader`` are resolved."""
+        """Return the current cluster state, which is used to resolve selectors like `node: leader`."""
         return self.control.look()
 
     def inject_fault(
@@ -118,7 +118,10 @@ class FaultModule(RaftModule):
         raise NotImplementedError
 
     def _refuse_waiting(self, arguments: Mapping[str, Any], context: ModuleContext) -> None:
-        """Raise `TaskError` if ``who``, ``within`` or ``poll: 0`` is given without ``while``."""
+        """Raise `TaskError` if a task has options for a deferred fault but no `while` condition.
+
+        These options are `who`, `within` and `poll: 0`.
+        """
         given = [name for name in ("who", "within") if arguments[name] is not None]
         given += ["poll: 0"] if context.leave_after is not None else []
         if given:

@@ -28,11 +28,13 @@ def for_a_while(
     seconds: float | None,
     context: ModuleContext,
 ) -> Result:
-    """Inject a fault, undo it after ``seconds`` (None: leave it), and return the task's result.
+    """Inject a fault, undo it after ``seconds``, and return the task's result.
 
-    If a host does not support the fault, or its effect cannot be confirmed, a drill continues
-    without it and is inconclusive. Outside a drill, the task fails instead. Check mode only checks
-    the prerequisites, and skips the task if one is missing.
+    If ``seconds`` is None, the fault stays active. In check mode, only the prerequisites are
+    checked, and the task is skipped if one is missing.
+
+    If a host does not support the fault or its effect cannot be confirmed, a drill continues and
+    ends as inconclusive. In an ordinary playbook, the task fails instead.
     """
     first = nodes[0] if nodes else ""
     values = {"node": first, "nodes": list(nodes), "groups": list(control.view.led_by(first))}

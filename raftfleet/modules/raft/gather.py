@@ -52,7 +52,10 @@ class RaftGather(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Restart leaders until there is a single leader, or mark the drill as inconclusive."""
+        """Restart leaders until one node is the leader of every Raft group.
+
+        If that does not succeed, the drill is marked as inconclusive.
+        """
         restarted: list[str] = []
         self.control_as(context)
         tries = 0 if context.check_mode else arguments["tries"]

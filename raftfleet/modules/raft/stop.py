@@ -48,11 +48,10 @@ class RaftStop(FaultModule):
     )
 
     def look(self) -> RaftView:
-        """Return the cluster state in which node selectors such as `leader` are resolved.
+        """Return the cluster state that is used to resolve selectors like `node: leader`.
 
-        The nodes are queried only if the drill checks that each fault preserves the quorum.
-        Otherwise the last known state is returned, and `inject_fault` later runs a query that
-        tolerates unreachable hosts.
+        The nodes are queried only in a drill that protects the quorum. Otherwise the last known
+        state is returned, so that an unreachable host does not prevent stopping the other nodes.
         """
         return self.control.look() if self.control.guarded else self.control.view
 

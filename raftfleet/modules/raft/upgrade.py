@@ -34,10 +34,10 @@ class RaftUpgrade(RaftModule):
         state: The phase (required). ``planned`` validates the upgrade. ``begun`` saves the binary
             and configuration that raftfleet deployed, and ``undone`` restores them. ``done`` starts
             the node if necessary, and waits until it has caught up and all nodes agree.
-        ways: With ``planned``, the task files or commands for the upgrade and the rollback.
+        ways: With ``planned``, the task files or commands that upgrade and roll back a node.
         one_way: With ``planned``, accept an upgrade that cannot be rolled back.
         same_version: With ``planned``, accept that only the configuration changes.
-        back: With ``planned``, a rollback will follow. With ``done``, this was a rollback.
+        back: Announces a later rollback with ``planned``, or ends a rollback with ``done``.
 
     The result has the keys `nodes` and, with ``done``, `version` (as reported by the first node).
     Every phase except ``planned`` reports "changed". Check mode changes nothing.

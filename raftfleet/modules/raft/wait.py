@@ -38,7 +38,7 @@ class RaftWait(RaftModule):
     The argument ``for`` is one of these conditions:
 
     - ``agreement``: In every Raft group, all running nodes report the same leader, term and
-      voters, and see the nodes that could become leader. No node lags.
+      voters, and report the leader candidates as up. No node lags.
     - ``failover``: Every Raft group that had ``node`` as its leader has a new leader in a higher
       term, and writes are acknowledged again.
     - ``leader``: Every Raft group has a leader.
@@ -46,7 +46,7 @@ class RaftWait(RaftModule):
     - ``converged``: Every running node has applied the entries that its leaders had when the wait
       began.
     - ``caught_up``: The same as ``converged``, but only for ``node``.
-    - ``recovered``: ``node`` has acknowledged new writes and caught up, and all nodes agree.
+    - ``recovered``: ``node`` has acknowledged new writes and caught up, and ``agreement`` holds.
     - ``fault``: All fault tasks started with `while` and `poll: 0` have injected their faults.
 
     ``timeout`` is in seconds, and by default derived from the system's timing. A background fault
@@ -120,5 +120,4 @@ class RaftWait(RaftModule):
 
 
 def _together(missing: Iterable[str | None]) -> str:
-    """Join the non-empty messages about unmet conditions into one string."""
     return "; ".join(filter(None, missing))

@@ -1,4 +1,7 @@
-"""Lists a tar archive on the controller and checks that no member escapes the destination."""
+"""Lists a tar archive on the controller, and rejects entries that are unsafe to extract.
+
+An entry is unsafe if it could write outside the destination directory.
+"""
 
 from __future__ import annotations
 
@@ -39,9 +42,9 @@ class Member(Record, frozen=True):
 
     @property
     def test(self) -> str:
-        """A shell condition that is true if this archive entry exists on the host with its type.
+        """A shell condition that is true if this archive entry already exists on the host.
 
-        It does not compare the content of files.
+        The path must have the right type, such as file or directory. File content is not compared.
         """
         path = quote(f"./{self.name}")
         if self.kind == "directory":
@@ -69,7 +72,7 @@ class Archive(Record, frozen=True):
 
     @property
     def names(self) -> list[str]:
-        """The paths that extraction creates: all members and their top-level directories."""
+        """The paths that extracting the archive creates: its entries and their top directories."""
         names = {member.name for member in self.members}
         itself = {"."} if self.has_root_entry else set()
         return sorted(names | {name.split("/", 1)[0] for name in names} | itself)
@@ -154,10 +157,10 @@ def _member(opened: tarfile.TarFile, info: tarfile.TarInfo, stripped: int) -> Me
 
 
 def _stripped_path(path: str, stripped: int) -> str | None:
-    """Strip the leading directories from a member's path. Return None if nothing remains.
+    """Apply tar's `--strip-components` to an entry's path. Return None if nothing remains.
 
-    Raise `TaskError` if the path escapes the destination, or has characters that the line-based
-    comparison script cannot handle.
+    Raise `TaskError` if the path leads outside the destination directory. Newlines and backslashes
+    are rejected too, because they would break the script that compares files on the host.
     """
     _reject_unsupported_name(path)
     parts = [part for part in path.split("/") if part not in {"", "."}]
@@ -169,9 +172,10 @@ def _stripped_path(path: str, stripped: int) -> str | None:
 
 
 def _checked_link_target(name: str, target: str) -> str:
-    """Return a symlink's target, or raise `TaskError` if it is outside the destination.
+    """Return the target of a symlink in an archive, after checking that it is safe to extract.
 
-    A ``..`` after a name is also rejected, because that name could itself be a symlink.
+    Raise `TaskError` if the target is outside the destination directory. A target such as `a/../b`
+    is rejected too, because `a` could itself be a symlink.
     """
     _reject_unsupported_name(target)
     parts = [part for part in target.split("/") if part not in {"", "."}]

@@ -1,4 +1,7 @@
-"""Extracts an archive using only the host's tar(1), for `extra_opts` unknown to raftfleet."""
+"""Extracts an archive for `unarchive` by leaving all of the work to the host's tar(1).
+
+This is used when `extra_opts` contains tar options that raftfleet does not interpret itself.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,10 @@ _MODE_DIFFERS: Final = re.compile(r": Mode differs$")
 def unpacked_by_tar(
     host: OnHost, source: Path, dest: str, arguments: Mapping[str, Any]
 ) -> tuple[bool, list[str]]:
-    """Upload and extract an archive unless its files match. Return (changed, member names)."""
+    """Upload an archive and extract it into ``dest``, unless the files there already match it.
+
+    Return whether anything changed, and the names of the archive's entries.
+    """
     with remote_temp_directory(host) as directory:
         archive = f"{directory}/archive"
         install_file(host, source, archive, 0o600)
@@ -63,7 +69,10 @@ def _line(operation: str, archive: str, dest: str, arguments: Mapping[str, Any])
 
 
 def _matches_archive(host: OnHost, archive: str, dest: str, arguments: Mapping[str, Any]) -> bool:
-    """Return whether the files match the archive, ignoring owners and a mode set by the task."""
+    """Return whether the files in ``dest`` already match the archive.
+
+    Ownership is ignored. So are permissions, if the task sets `mode`.
+    """
     outcome = host.run(_line("--diff", archive, dest, arguments))
     messages = [*outcome.out.splitlines(), *outcome.err.splitlines()]
     differences = [line for line in messages if not _NO_DIFFERENCE.search(line)]

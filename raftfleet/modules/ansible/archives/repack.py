@@ -22,11 +22,12 @@ _LINK_LIMIT = 4096
 
 
 class Selection(Record, frozen=True):
-    """Selects archive members by shell-style patterns. An empty ``include`` selects all.
+    """The `include` and `exclude` glob patterns that select which archive entries to extract.
 
-    A pattern also matches everything below a matching directory. As in tar, an ``exclude`` pattern
-    can match at any depth, so `app.ini` also excludes `conf/app.ini`. As in unzip, it must match
-    the whole name in a zip file. ``skipped`` lists exact names to leave out.
+    An empty ``include`` selects every entry. A pattern that matches a directory also matches its
+    contents. In a tar archive, ``exclude`` matches at any depth, so `app.ini` also excludes
+    `conf/app.ini`. In a zip file, it must match the whole path. ``skipped`` lists exact paths to
+    leave out.
     """
 
     include: Sequence[str] = ()
@@ -34,7 +35,7 @@ class Selection(Record, frozen=True):
     skipped: frozenset[str] = frozenset()
 
     def takes(self, name: str, *, zipped: bool = False) -> bool:
-        """Return whether a member is selected."""
+        """Return whether to extract the archive entry ``name``. ``zipped`` is true for a zip file."""
         if name in self.skipped:
             return False
         parts = name.removeprefix("./").rstrip("/").split("/")
@@ -57,9 +58,10 @@ def _any_matches(patterns: Sequence[str], names: Sequence[str]) -> bool:
 
 
 def repacked(source: Path, directory: Path, choice: Selection) -> Path:
-    """Write the selected members to a new tar archive in a directory, and return its path.
+    """Convert a zip or tar archive to a tar archive that has only the entries to extract.
 
-    Return ``source`` if it needs no conversion. Raise `TaskError` if it cannot be read.
+    Return the path of the new archive in ``directory``, or ``source`` itself if it needs no
+    conversion. Raise `TaskError` if ``source`` cannot be read.
     """
     zipped = zipfile.is_zipfile(source) and not tarfile.is_tarfile(source)
     if not zipped and choice == Selection():

@@ -71,9 +71,10 @@ def job_result(host: OnHost, job: str) -> tuple[int, bytes, bytes] | None:
 
 
 def ansible_job_status(host: OnHost, job: str) -> dict[str, Any] | None:
-    """Return the status of a job that Ansible started, or None if the ID is not Ansible's.
+    """Return the status of an async job that was delegated to the installed Ansible.
 
-    Raise `LookupError` if the job does not exist.
+    Return None if ``job`` does not have the format of Ansible's job IDs. Raise `LookupError` if it
+    has that format but the job does not exist.
     """
     if not _ANSIBLE_JOB_ID.fullmatch(job):
         return None
@@ -88,7 +89,7 @@ def ansible_job_status(host: OnHost, job: str) -> dict[str, Any] | None:
 
 
 def forget(host: OnHost, job: str) -> str:
-    """Remove a job's files, and return their path."""
+    """Remove an async job's files from the host, and return the path that was removed."""
     directory = _job_path(host, job)
     host.ask(f"rm -rf -- {directory}", "remove the job's directory")
     return directory

@@ -32,10 +32,11 @@ CONDITIONS: Final = {
 
 
 class Invocation(Record, frozen=True):
-    """A shell command to run for a task.
+    """The shell command that a `command`, `shell` or `script` task runs.
 
-    ``shown`` is the value registered as ``cmd``. ``skipped_status`` is the task's status if
-    `creates` or `removes` skips the command. ``relative`` makes those paths relative to `chdir`.
+    ``shown`` is reported as `cmd` in the task's result. ``skipped_status`` is the task's status if
+    `creates` or `removes` skips the command. If ``relative`` is true, the paths in `creates` and
+    `removes` are relative to `chdir`.
     """
 
     line: str
@@ -124,7 +125,7 @@ def _chdir_failure(outcome: Exited | Signalled, values: Mapping[str, Any]) -> Re
 def skipped_because(
     host: OnHost, arguments: Mapping[str, Any], chdir: str | None = None
 ) -> str | None:
-    """Return the reason why `creates` or `removes` skips the command, or None. Globs work."""
+    """Return why the task's `creates` or `removes` argument skips the command, or None."""
     for name, wanted in (("creates", True), ("removes", False)):
         path = arguments[name]
         if path and _matches(host, host.path(path), chdir) is wanted:
@@ -166,7 +167,7 @@ def _status(outcome: Exited | Signalled) -> int:
 
 
 def _chdir_failed(outcome: Exited | Signalled) -> bool:
-    """Return whether the transport failed to enter the working directory."""
+    """Return whether a command did not start because its working directory could not be entered."""
     if not isinstance(outcome, Exited) or outcome.status != _CANNOT_ENTER:
         return False
     return outcome.err.startswith("cannot enter ")

@@ -53,7 +53,7 @@ def addresses(text: str, earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _entry(name: str, earlier_facts: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
-    """Return an interface's fact name and a copy of the values gathered for it so far."""
+    """Return the name of a network interface's fact, and a copy of that fact's current value."""
     device = name.split("@", maxsplit=1)[0]
     return _fact(device), dict(earlier_facts.get(_fact(device), {"device": device}))
 

@@ -1,8 +1,7 @@
-"""The shell snippets that gather facts, and the subset that each belongs to.
+"""The shell snippets that gather Ansible facts, grouped by their `gather_subset` name.
 
 They require only sh, coreutils and /proc. If a tool or file is missing, the snippet prints nothing
-and its facts are omitted. Cheap snippets come first. Nothing is read twice, and most snippets only
-read a file.
+and its facts are omitted. The fastest snippets run first.
 """
 
 from __future__ import annotations
@@ -202,11 +201,11 @@ SNIPPETS: Final = (
 
 
 def choose_snippets(subsets: Sequence[str]) -> tuple[Snippet, ...]:
-    """Return the snippets that a `gather_subset` list selects, in execution order.
+    """Return the fact-gathering shell snippets that `gather_subset` selects, in execution order.
 
-    The rules are Ansible's. ``min`` is included unless ``!min`` is given, so a list of only
-    exclusions selects just ``min``. A subset that is named overrides an exclusion, and some subsets
-    pull in others. Raise `TaskError` for an unknown subset.
+    The rules are Ansible's. The subset ``min`` is included unless ``!min`` is given. A subset that
+    is both requested and excluded is included, and so are the subsets that it depends on. Raise
+    `TaskError` for an unknown subset.
     """
     named, removed, wanted = set[str](), set[str](), _members("min")
     for subset in map(str.strip, subsets):
@@ -225,7 +224,7 @@ def choose_snippets(subsets: Sequence[str]) -> tuple[Snippet, ...]:
 
 
 def _members(subset: str) -> set[str]:
-    """Return the names of a subset's snippets."""
+    """Return the names of the fact-gathering snippets that one `gather_subset` value selects."""
     if subset == "all":
         return {snippet.name for snippet in SNIPPETS}
     members = {

@@ -69,10 +69,7 @@ def resolve_mode(wanted: str | int, current: int, *, directory: bool = False) ->
 
 
 def _change(mode: int, classes: str, operator: str, letters: str, *, directory: bool) -> int:
-    """Return ``mode`` after applying one chmod-style clause, such as `go-w`.
-
-    The user classes (u, g, o) are changed in turn, so a later class sees the earlier changes.
-    """
+    """Return ``mode`` after applying one chmod-style clause, such as `go-w`."""
     for user_class in "ugo" if not classes or "a" in classes else classes:
         bits = _bits(mode, user_class, letters, directory=directory, masked=not classes)
         if operator == "=":
@@ -82,7 +79,7 @@ def _change(mode: int, classes: str, operator: str, letters: str, *, directory: 
 
 
 def _bits(mode: int, user_class: str, letters: str, *, directory: bool, masked: bool) -> int:
-    """Return the bits that permission letters such as `rwX` stand for in one user class."""
+    """Return the mode bits for chmod letters such as `rwX`, for the user, the group or others."""
     if letters in _SHIFT:
         return ((mode >> _SHIFT[letters]) & 0o7) << _SHIFT[user_class]
     bits = sum(_BITS[letter] for letter in set(letters) & _BITS.keys())
@@ -122,7 +119,7 @@ class Attributes(Record, frozen=True):
         return resolve_mode(self.mode, current.mode, directory=current.is_directory)
 
     def lines(self, current: RemoteFile) -> list[str]:
-        """Return the shell commands that set the attributes that differ from the file's."""
+        """Return the chown, chgrp and chmod commands needed to give a file the requested attributes."""
         lines = []
         no_dereference = "-h " if current.is_link else ""
         if self.owner is not None and self.owner not in {current.owner, str(current.uid)}:
@@ -159,7 +156,7 @@ def _chmod_mode(mode: str | int) -> str:
 
 
 def _exactly(mode: int) -> str:
-    """Format a mode as five digits. With fewer, chmod(1) keeps a directory's set-id bits."""
+    """Format a mode for chmod(1) with five digits, so that it also clears setuid and setgid bits."""
     return f"{mode:05o}"
 
 

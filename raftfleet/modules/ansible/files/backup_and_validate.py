@@ -36,7 +36,10 @@ class BackupAndValidate(Record, frozen=True):
 
     @classmethod
     def of(cls, arguments: Mapping[str, Any]) -> BackupAndValidate:
-        """Read `backup` and `validate` from a task. Raise `TaskError` if ``%s`` is missing."""
+        """Read a task's `backup` and `validate` arguments.
+
+        Raise `TaskError` if the `validate` command has no ``%s`` placeholder for the file's path.
+        """
         validate = arguments.get("validate")
         if validate is not None and _PLACE not in validate:
             raise TaskError(

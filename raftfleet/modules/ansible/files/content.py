@@ -71,7 +71,7 @@ def refuse_encrypted(content: Content, *, decrypt: bool) -> None:
 
 
 def small(content: Content, size: int) -> bytes | None:
-    """Return the content as bytes if it is small enough to send on stdin, else None."""
+    """Return a file's content as bytes, or None if it is too large to send on a command's stdin."""
     if size > _SMALL or isinstance(content, HostFile):
         return None
     return content if isinstance(content, bytes) else content.read_bytes()

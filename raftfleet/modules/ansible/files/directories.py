@@ -19,7 +19,7 @@ __all__ = ["make_directories"]
 
 
 def make_directories(host: OnHost, path: str, wanted: Attributes) -> RemoteFile:
-    """Create a directory and its missing parents, applying the attributes to each new one."""
+    """Create a directory and its missing parents, each with the mode and ownership in ``wanted``."""
     created = None
     for directory in _missing(host, path.rstrip("/") or "/"):
         host.ask(f"mkdir -- {word(directory)} || [ -d {word(directory)} ]", f"create {directory}")

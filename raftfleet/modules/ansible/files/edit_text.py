@@ -48,7 +48,7 @@ class Original(Record, frozen=True):
 
 
 class Edited(Record, frozen=True):
-    """The new text of a file, and the message for the result."""
+    """The result of editing a text file: its new text, and the `msg` for the task's result."""
 
     text: str
     msg: str
@@ -84,7 +84,7 @@ def read_text(host: OnHost, path: str, *, encoding: str = "utf-8") -> Original |
 
 
 def _error_handler(encoding: str) -> str:
-    """Return the codec error handler: UTF-8 preserves invalid bytes, other encodings are strict."""
+    """Return the `errors` argument for decoding a file. Invalid bytes are preserved only in UTF-8."""
     return (
         "surrogateescape" if encoding.lower().replace("_", "-") in {"utf-8", "utf8"} else "strict"
     )
@@ -101,7 +101,10 @@ def deliver_edited(
     arguments: Mapping[str, Any],
     edit: Callable[[str], Edited],
 ) -> Result:
-    """Apply an edit to a file and set its mode and ownership. Symlinks to it are preserved."""
+    """Edit a text file on the host, and set the mode and ownership that the task requests.
+
+    If the path is a symlink, its target is edited and the link is kept.
+    """
     edited = edit(original.text)
     wanted, safeguards = Attributes.of(arguments), BackupAndValidate.of(arguments)
     if edited.text == original.text and not original.exists:

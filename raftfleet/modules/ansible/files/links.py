@@ -22,7 +22,7 @@ _FORCE = "force: true replaces it"
 def make_link(
     host: OnHost, path: str, current: RemoteFile | None, source: str | None, *, force: bool
 ) -> tuple[bool, RemoteFile | None]:
-    """Make a path a symlink to ``source``. A relative source starts at the link's directory."""
+    """Make ``path`` a symlink to ``source``, which can be relative to the link's directory."""
     if source is None:
         if current is not None and current.is_link:
             return False, current

@@ -131,7 +131,7 @@ def parse_stat_output(path: str, output: bytes) -> RemoteFile:
 def parse_stat_line(
     path: str, stat_line: str, *, checksum: str | None = None, target: str | None = None
 ) -> RemoteFile:
-    """Parse the output of stat(1) in `FORMAT`."""
+    """Parse one line of stat(1) output into the metadata of a file on the host."""
     parts = stat_line.split("/")
     uid, gid, owner, group = int(parts[2]), int(parts[3]), parts[4], parts[5]
     return RemoteFile(

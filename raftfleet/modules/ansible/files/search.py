@@ -127,7 +127,10 @@ _IS: Final[Mapping[str, Callable[[int], bool]]] = {
 
 
 class Filter(Record, frozen=True, kw_only=True):
-    """The `find` criteria on a file's name and metadata. A negative size or age means "at most"."""
+    """The criteria of a `find` task for a file's name and metadata.
+
+    A positive size or age is a minimum. A negative value is a maximum, so -10 means at most 10.
+    """
 
     patterns: tuple[re.Pattern[str], ...]
     excludes: tuple[re.Pattern[str], ...]
@@ -238,7 +241,10 @@ def _amount(name: str, text: str | None, units: Mapping[str, int]) -> int | None
 
 
 def _reaches(value: float, threshold: int | None) -> bool:
-    """Return whether a value is at least the threshold. A negative threshold means "at most"."""
+    """Return whether ``value`` meets a size or age criterion of the `find` module.
+
+    A threshold of 10 means at least 10, and -10 means at most 10.
+    """
     if threshold is None:
         return True
     return value >= threshold if threshold >= 0 else value <= -threshold
@@ -253,7 +259,7 @@ class Contents(Record, frozen=True):
 
     @classmethod
     def of(cls, arguments: Mapping[str, Any]) -> Contents:
-        """Build the criterion from a task's arguments."""
+        """Build the file content filter from the `contains` argument of a `find` task."""
         expression = arguments["contains"]
         applies = expression is not None and arguments["file_type"] == "file"
         pattern = compiled(expression, "contains") if applies else None

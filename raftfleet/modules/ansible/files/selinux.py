@@ -42,7 +42,10 @@ def _given(arguments: Mapping[str, Any]) -> dict[str, str]:
 
 
 def reject_recursive_context(host: OnHost, arguments: Mapping[str, Any]) -> None:
-    """Raise `TaskError` if a task that writes many files sets a context on an SELinux host."""
+    """Raise `TaskError` if a task sets an SELinux context and the host has SELinux enabled.
+
+    Tasks that write many files call this, because they cannot set the context of each file.
+    """
     if (wanted := _given(arguments)) and host.run(_ENABLED).ok:
         raise TaskError(
             f"{' and '.join(wanted)}: this module can set the SELinux context of a single file only",

@@ -113,7 +113,7 @@ def _require(checksum: str | None, sha1: str) -> None:
 
 
 def _can_write_unchecked(host: OnHost, path: str, safeguards: BackupAndValidate) -> bool:
-    """Return whether a new file can be written without inspecting the path first."""
+    """Return whether a write can skip the separate command that first inspects the destination."""
     inspect_first = (
         host.context.check_mode or host.fenced is not None or safeguards.validate is not None
     )
@@ -164,7 +164,10 @@ def _put_content(
     current: RemoteFile | None,
     mode: int,
 ) -> RemoteFile:
-    """Write the content and return the new metadata. By default the old ownership is kept."""
+    """Write a file on the host and return its new metadata.
+
+    A replaced file keeps its owner and group unless the task sets them.
+    """
     data = small(content, digest(content)[1]) if host.fenced is None else None
     if data is not None:
         after = _replace_file(host, data, target, wanted, mode, before=current, overwrite=True)[1]
@@ -237,11 +240,11 @@ def _replace_file(
 ) -> tuple[bool, RemoteFile | None]:
     """Write a small file with one command. Return whether it was written, and its metadata.
 
-    Unless ``overwrite`` is set, an existing file is left unchanged and its metadata is returned,
-    with symlinks followed and a SHA-1. The metadata of a dangling symlink is None.
+    An existing file is replaced only if ``overwrite`` is set. Otherwise its metadata and SHA-1 are
+    returned, or None if it is a dangling symlink.
 
-    If the task sets no owner or group, the file gets those of ``before`` where the user's
-    privileges allow it. Raise `TaskError` if the directory is missing or the write fails.
+    ``before`` is the metadata of the old file. Its owner and group are kept if the task sets none
+    and the user is permitted to keep them. Raise `TaskError` if the write fails.
     """
     line = f"export LC_ALL=C; p={word(path)}"
     if not overwrite:
@@ -281,7 +284,7 @@ def missing_directory(path: str) -> TaskError:
 
 
 def _attribute_commands(wanted: Attributes, mode: int, before: RemoteFile | None) -> str:
-    """Return shell code that sets the ownership of the temporary file, and then its mode."""
+    """Return shell code that sets a new file's ownership and mode before it is renamed into place."""
     uid, gid = (before.uid, before.gid) if before is not None else (None, None)
     lines = [_ownership_command("chown", "$o", "$u", wanted.owner, uid)]
     lines.append(_ownership_command("chgrp", "$h", "$g", wanted.group, gid))
@@ -307,9 +310,9 @@ def _ownership_command(
 def install_file(host: OnHost, content: Content, target: str, mode: int) -> None:
     """Write content of any size to a path on the host.
 
-    If the host's commands require this run to hold the cluster lock, the file is uploaded under a
-    temporary name and then renamed. The rename checks the lock, which could have been lost during a
-    long upload.
+    Some writes are allowed only while this run holds the cluster lock, which keeps two runs from
+    changing one cluster. Such a file is uploaded under a temporary name, and renamed only if the
+    lock is still held after the upload.
     """
     if isinstance(content, HostFile):
         part = word(f"{target}.part")

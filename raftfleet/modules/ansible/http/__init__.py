@@ -1,1 +1,4 @@
-"""The HTTP client of `uri` and `get_url`. It runs on the controller and connects from the host."""
+"""The HTTP client of the `uri` and `get_url` modules.
+
+It runs on the controller and tunnels its connections through SSH, so they originate on the host.
+"""

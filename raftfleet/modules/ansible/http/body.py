@@ -23,7 +23,10 @@ _FORM: Final = "application/x-www-form-urlencoded"  # urllib's default content t
 
 
 def body_of(arguments: Mapping[str, Any], host: OnHost) -> tuple[dict[str, str], bytes | None]:
-    """Return the Content-Type header, unless the task sets its own, and the encoded body."""
+    """Return the Content-Type header and the encoded body for the request of a `uri` task.
+
+    The header is omitted if the task sets its own Content-Type.
+    """
     if arguments["src"] is not None:
         content_type, encoded = _FORM, _file(arguments, host)
         return _typed(content_type, arguments), encoded

@@ -140,7 +140,7 @@ class Packages:
         self.results += [f"Installed {file}" for file in files]
 
     def mark_stream(self, name: str, state: str) -> bool:
-        """Mark a dnf module stream. Return False if the name is not a module."""
+        """Mark a dnf module stream for installation or removal. Return False if ``name`` is not one."""
         modules = dnf.module.module_base.ModuleBase(self.base)
         matches, named = modules.get_modules(name)
         if not matches:
@@ -159,7 +159,7 @@ class Packages:
         return True
 
     def mark_group(self, name: str, state: str) -> None:
-        """Mark a package group, or an environment (a set of package groups)."""
+        """Mark a package group, or a dnf environment of groups, for installation, upgrade or removal."""
         self.base.read_comps()
         group = self.base.comps.group_by_pattern(name)
         match = group or self.base.comps.environment_by_pattern(name)
@@ -190,7 +190,10 @@ class Packages:
             self.results.append(f"{error.value}: {name}")
 
     def mark_installed(self, name: str, *, latest: bool) -> None:
-        """Mark a package or glob for installation. A missing one fails unless `skip_broken` is set."""
+        """Mark a package or glob for installation.
+
+        An unavailable package fails the task unless `skip_broken` is set.
+        """
         try:
             satisfied = self.mark_upgrade(name, upgrade=latest or self.arguments["update_only"])
             if satisfied is None and self.arguments["update_only"]:
@@ -206,10 +209,11 @@ class Packages:
             self.failures.append(f"{name} {error}")
 
     def mark_upgrade(self, name: str, *, upgrade: bool) -> bool | None:
-        """Mark an installed package for upgrade if ``upgrade`` is set.
+        """Handle a package that might be installed already, and upgrade it if ``upgrade`` is set.
 
-        Return True if nothing has to be installed, and None if the package is not installed. Return
-        False for a glob or a permitted downgrade, which the caller has to install.
+        Return True if the request is fully handled. Otherwise the caller has to install the
+        package. None means that it is not installed, and False that ``name`` is a glob or an
+        allowed downgrade.
         """
         subject = dnf.subject.Subject(name)
         if dnf.util.is_glob_pattern(name):
@@ -226,7 +230,7 @@ class Packages:
         return True
 
     def is_newer(self, subject: Any) -> bool:
-        """Return whether the package spec names a version older than the installed version."""
+        """Return whether the installed package is newer than the version that the task requests."""
         solution = subject.get_best_solution(self.base.sack)
         query, named = solution["query"], solution["nevra"]
         if not query or named is None or named.has_just_name():
@@ -287,7 +291,7 @@ class Packages:
             raise FailedError(f"Failed to validate GPG signature for {package}: {reason}")
 
     def listed(self, query: str) -> list[dict[str, str]]:
-        """Return the result of `list`: repositories, or packages by category or name."""
+        """Return the repositories or packages that the `list` argument of a `dnf` task requests."""
         if query in {"repos", "repositories"}:
             return [
                 {"repoid": repo.id, "state": "enabled"} for repo in self.base.repos.iter_enabled()
@@ -301,7 +305,7 @@ class Packages:
 
 
 def described(package: Any) -> dict[str, str]:
-    """Return the fields that `list` reports for a package."""
+    """Return the fields that describe a package in the result of a `dnf` task with `list`."""
     full = f"{package.epoch}:{package.name}-{package.version}-{package.release}.{package.arch}"
     return {
         **{

@@ -12,12 +12,16 @@ from ansible.template import trust_as_template
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
-    """Serves raftfleet's calls until the socket closes, then returns an empty result."""
+    """A lookup plugin that evaluates Jinja expressions that raftfleet sends over a socket.
+
+    It runs until the socket closes. The lookup's own result is empty.
+    """
 
     def run(self, terms: list[str], variables: Any = None, **_: Any) -> list[Any]:  # noqa: ARG002 - Ansible's own signature
-        """Evaluate the calls read from the socket, one JSON line each, and write the results.
+        """Read Jinja expressions from raftfleet's socket, evaluate them and write back the results.
 
-        A call is a Jinja expression and the value of the variable `given` that the expression uses.
+        Each request is one JSON line. It holds an expression and its input, which the expression
+        reads from the variable `given`.
         """
         with (
             socket.socket(fileno=int(os.environ["RAFTFLEET_CALLS"])) as connection,
