@@ -20,7 +20,11 @@ NO_LOG_FLUSH = 2  # NOLOGFLUSH: flush neither the data nor the file system's jou
 
 
 def main(folder: str, moment: str, *pids: str) -> None:
-    """Wait until ``moment``, shut down the file system, and print the times before and after."""
+    """Shut down the file system of ``folder`` without flushing it, as a power loss would.
+
+    ``moment`` is the time of the shutdown on CLOCK_BOOTTIME. The times just before and after the
+    shutdown are printed.
+    """
     disk = os.open(folder, os.O_RDONLY)
     time.sleep(max(0.0, float(moment) - time.clock_gettime(time.CLOCK_BOOTTIME)))
     before = time.clock_gettime(time.CLOCK_BOOTTIME)

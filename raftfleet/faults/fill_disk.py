@@ -35,7 +35,7 @@ class FillDisk(HostFault):
 
     @classmethod
     def of_all(cls, nodes: Sequence[str]) -> Self:
-        """Return a fault that is never injected, for checking the prerequisites of the nodes' hosts.
+        """Return a dummy fault, used only to check the prerequisites of the nodes' hosts.
 
         It accepts data on a root file system. Whether the user allows filling that file system is
         checked later, when the `raft_fill_disk` task runs.
@@ -58,7 +58,7 @@ class FillDisk(HostFault):
         return missing_for_disk_fault(control, self.plan(control))
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the shell script that fills the nodes' data disks, and its inputs for each node."""
+        """Return the shell script that fills the data disks, and its inputs for each node."""
         data = {name: control.cluster.data_folder(name) for name in self.targets}
         even = ", even if it is the root disk" if self.root_disk else ""
         return FaultPlan(

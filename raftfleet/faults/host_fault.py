@@ -56,14 +56,14 @@ class HostFault:
 
     @classmethod
     def of_all(cls, nodes: Sequence[str]) -> Self:
-        """Return a fault that is never injected, for checking the prerequisites of the nodes' hosts."""
+        """Return a dummy fault, used only to check the prerequisites of the nodes' hosts."""
         return cls(nodes)
 
     def __init__(self, nodes: Sequence[str]) -> None:
         self.targets = tuple(nodes)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the shell script that injects and undoes the fault, and its inputs for each node."""
+        """Return the shell script that injects and undoes the fault, and its per-node inputs."""
         raise NotImplementedError
 
     @classmethod
@@ -72,7 +72,7 @@ class HostFault:
         return control.host_faults.missing_prerequisites(cls.of_all([node]).plan(control))
 
     def missing(self, control: Control) -> str:
-        """Describe the tools or privileges that the target hosts still need, or return "" if none."""
+        """Describe the tools or privileges missing on the target hosts, or return "" if none."""
         return control.host_faults.missing_prerequisites(self.plan(control))
 
     def inject(self, control: Control) -> bool:
@@ -86,5 +86,5 @@ class HostFault:
 
     @classmethod
     def undo(cls, control: Control, nodes: Sequence[str]) -> None:
-        """Undo the fault on ``nodes``. A fault that covers several nodes is undone on all of them."""
+        """Undo the fault on ``nodes``. A multi-node fault is undone on all of its nodes."""
         control.host_faults.undo(cls.kind, nodes)

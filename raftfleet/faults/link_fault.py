@@ -51,7 +51,7 @@ class LinkFault(HostFault):
 
     @classmethod
     def of_all(cls, nodes: Sequence[str]) -> Self:
-        """Return a fault that is never injected, for checking the prerequisites of the nodes' hosts."""
+        """Return a dummy fault, used only to check the prerequisites of the nodes' hosts."""
         return cls(nodes, nodes)
 
     def inject(self, control: Control) -> bool:

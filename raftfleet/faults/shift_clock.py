@@ -41,7 +41,7 @@ def vdso(pid: int | str) -> tuple[int, bytes]:
             start, end = (int(address, 16) for address in line.split()[0].split("-"))
             with Path(f"/proc/{pid}/mem").open("rb", buffering=0) as memory:
                 return start, os.pread(memory.fileno(), end - start, start)
-    raise LookupError("the process has no vDSO")
+    raise LookupError("the process has no vDSO to patch, so its clock cannot be shifted")
 
 
 def functions(image: bytes) -> dict[bytes, int]:
@@ -76,7 +76,7 @@ def shifted(image: bytes, seconds: int) -> bytes:
             changed[free : free + len(code)] = code
             free += len(code)
     if len(changed) != len(image):
-        raise LookupError("the vDSO has no free space for the patch")
+        raise LookupError("the vDSO has no free space for the patch that shifts the clock")
     return bytes(changed)
 
 

@@ -202,7 +202,10 @@ class GuardedModule:
             where = f"{_short(Path(frame.filename))}:{frame.lineno}"
             raise TaskError(f"{type(error).__name__}: {error} ({where})") from error
         if not isinstance(result, Result):
-            raise TaskError(f"the module {self.name} returned {result!r} instead of a Result")
+            raise TaskError(
+                f"the module {self.name} returned {result!r} instead of a Result",
+                hint="return a raftfleet.modules.writing.Result from its `run` method",
+            )
         return result
 
 

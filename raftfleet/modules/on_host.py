@@ -142,14 +142,24 @@ class OnHost:
     def path(self, path: str) -> str:
         """Expand a leading ``~`` or ``~user`` and environment variables in a path on the host."""
         if not path:
-            raise TaskError("a path is empty")
+            raise TaskError(
+                "a path is empty",
+                hint="check the task's path arguments and the variables that they use",
+            )
         if "\0" in path:
-            raise TaskError("a path contains a NUL character")
+            raise TaskError(
+                "a path contains a NUL character",
+                hint="check the task's path arguments and the variables that they use",
+            )
         if not has_variables(path):
             return path
         # A shell started by a service can have no HOME, so look it up by the user's name.
         line = f'HOME=${{HOME:-$(eval "echo ~$(id -un)")}}; printf %s {quoted_but_expanded(path)}'
         expanded = self.ask(line, f"expand {path}").decode("utf-8", "surrogateescape")
         if expanded.startswith("~"):
-            raise TaskError(f"there is no user {expanded[1:].partition('/')[0]!r} on the host")
+            raise TaskError(
+                f"there is no user {expanded[1:].partition('/')[0]!r} on the host",
+                hint="a path in the task starts with ~USER. Create that user, or use an absolute "
+                "path",
+            )
         return expanded

@@ -46,7 +46,7 @@ class AddHost(TaskModule):
     local = True
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Return a task result that instructs the playbook runner to add the host to the inventory."""
+        """Return a result that makes the playbook runner add the host to the inventory."""
         variables = {key: value for key, value in arguments.items() if key not in self.arguments}
         groups = tuple(map(str, arguments["groups"]))
         name, port = _without_port(arguments["name"])

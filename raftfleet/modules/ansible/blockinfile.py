@@ -103,7 +103,7 @@ class Blockinfile(TaskModule):
 
 
 def _edit(arguments: Mapping[str, Any]) -> BlockEdit:
-    """Return the text edit that a `blockinfile` task requests. An invalid regex raises `TaskError`."""
+    """Return the text edit that a `blockinfile` task requests. Fail on an invalid regex."""
     where = "insertbefore" if arguments["insertbefore"] is not None else "insertafter"
     anchor = arguments[where] or "EOF"
     marker = arguments["marker"]

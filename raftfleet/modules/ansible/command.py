@@ -94,9 +94,15 @@ def _words(arguments: Mapping[str, Any]) -> list[str]:
         try:
             words = shlex.split(arguments["cmd"])
         except ValueError as error:
-            raise TaskError(f"the command cannot be split into words: {error}") from error
+            raise TaskError(
+                f"the command cannot be split into words: {error}",
+                hint="check the command for unbalanced quotes, or pass a list as `argv`",
+            ) from error
     if not words or not words[0]:
-        raise TaskError("the command is empty")
+        raise TaskError(
+            "the command is empty",
+            hint="set `cmd` or `argv`, and check the variables that it uses",
+        )
     return words
 
 

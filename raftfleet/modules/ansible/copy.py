@@ -127,7 +127,10 @@ def _copy_remote(host: OnHost, arguments: Mapping[str, Any]) -> Result:
     if source.is_directory:
         return copy_tree(host, remote_tree(host, source), arguments)
     if source.checksum is None:
-        raise TaskError(f"{path} is not a readable file")
+        raise TaskError(
+            f"{path} is not a readable file",
+            hint="check the type and permissions of `src` on the host",
+        )
     content = HostFile(path, source.checksum, source.size)
     wanted = {**arguments, **_mode_of(Attributes.of(arguments).as_of(source))}
     return _with_source(_write(host, content, path.rpartition("/")[2], wanted), path)

@@ -109,7 +109,10 @@ def _check(arguments: Mapping[str, Any]) -> None:
     if arguments["special_time"] and any(arguments[field] != "*" for field in _TIMES):
         raise TaskError("special_time cannot be combined with minute, hour, day, month and weekday")
     if arguments["env"] and re.search(r"[\s=]", arguments["name"]):
-        raise TaskError(f"{arguments['name']!r} is not a valid variable name")
+        raise TaskError(
+            f"{arguments['name']!r} is not a valid variable name",
+            hint="with env: true, `name` must not contain whitespace or '='",
+        )
     anchor = arguments["insertafter"] or arguments["insertbefore"]
     if anchor and not arguments["env"]:
         raise TaskError(
@@ -165,7 +168,11 @@ def _with_variable(lines: Sequence[str], arguments: Mapping[str, Any]) -> list[s
     if anchor:
         matches = (number for number, line in enumerate(lines) if line.startswith(f"{anchor}="))
         if (anchor_index := next(matches, None)) is None:
-            raise TaskError(f"Variable named '{anchor}' not found.")
+            raise TaskError(
+                f"Variable named '{anchor}' not found.",
+                hint="insertafter and insertbefore must name a variable that is already in the "
+                "crontab",
+            )
         index = anchor_index + bool(arguments["insertafter"])
     return [*lines[:index], new, *lines[index:]]
 

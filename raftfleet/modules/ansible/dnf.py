@@ -139,7 +139,10 @@ class Dnf(TaskModule):
             non_default = {k: v for k, v in arguments.items() if v != self.arguments[k].default}
             return context.run_module("dnf5", {**non_default, "use_backend": None})
         if status == _NO_DNF:
-            raise TaskError(f"dnf is not installed on {context.host.name}")
+            raise TaskError(
+                f"dnf is not installed on {context.host.name}",
+                hint="use the `package` module to select the host's package manager",
+            )
         if not outcome.ok:
             raise TaskError(f"dnf exited without a result: {failure_reason(outcome)}")
         values = json.loads(outcome.stdout)

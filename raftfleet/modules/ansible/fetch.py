@@ -93,7 +93,11 @@ def _target(arguments: Mapping[str, Any], source: str, context: ModuleContext) -
         )
     target = dest.joinpath(*parts)
     if not target.parent.resolve().is_relative_to(dest.resolve()):
-        raise TaskError(f"a link below {dest} points outside of it, on the path to {target}")
+        raise TaskError(
+            f"a link below {dest} points outside of it, on the path to {target}",
+            hint="fetch does not write outside `dest`. Remove the symlink on the controller, or "
+            "choose another `dest`",
+        )
     return target
 
 

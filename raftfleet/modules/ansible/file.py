@@ -131,7 +131,10 @@ def _directory(
 ) -> tuple[bool, RemoteFile | None]:
     if current is not None:
         if not current.is_directory:
-            raise TaskError(f"{path} exists and is not a directory")
+            raise TaskError(
+                f"{path} exists and is not a directory",
+                hint="remove it first with state: absent, or choose another path",
+            )
         return False, current
     if host.context.check_mode:
         return True, None
@@ -210,7 +213,10 @@ def _target_path(
                 raise TaskError(f"{path} is not a directory", hint="remove the trailing slash")
             current = None
     if arguments["src"] and state not in {"link", "hard"}:
-        raise TaskError("src needs state: link or state: hard")
+        raise TaskError(
+            "src needs state: link or state: hard",
+            hint="`src` is the target of a link. To copy a file, use the `copy` module",
+        )
     if state == "hard" and arguments["src"]:
         directory = (
             stat_path(host, path, follow=True)

@@ -119,7 +119,8 @@ def _download(host: OnHost, arguments: Mapping[str, Any]) -> Result:
     existing = stat_path(host, dest, follow=True, checksum=algorithm or "sha1")
     if dest.endswith("/") and existing is None:
         raise TaskError(
-            f"{dest} is not a directory", hint=f"file: {{path: {dest}, state: directory}}"
+            f"{dest} is not a directory",
+            hint=f"create it first: file: {{path: {dest}, state: directory}}",
         )
     old = existing if existing is not None and existing.is_file else None
     if old and digest and not arguments["force"] and old.checksum == digest:
@@ -159,7 +160,10 @@ def _copied(host: OnHost, arguments: Mapping[str, Any], algorithm: str, digest: 
     path = urllib.parse.unquote(urllib.parse.urlsplit(arguments["url"]).path)
     source = stat_path(host, path, follow=True, checksum=algorithm) if digest else None
     if source is not None and source.checksum != digest:
-        raise TaskError(f"The checksum of {path} is not {algorithm}:{digest}")
+        raise TaskError(
+            f"The checksum of {path} is not {algorithm}:{digest}",
+            hint="check the file, or correct the task's `checksum`",
+        )
     source = stat_path(host, path, follow=True, checksum="sha1")
     if source is None or source.checksum is None:
         raise TaskError(f"Request failed: there is no file {path} on the host")

@@ -62,7 +62,10 @@ class Group(TaskModule):
         """Create, modify or delete the group if it is not in the requested state."""
         name, gid = arguments["name"], arguments["gid"]
         if arguments["non_unique"] and gid is None:
-            raise TaskError("non_unique is given without gid")
+            raise TaskError(
+                "non_unique is given without gid",
+                hint="set `gid` to the group ID that should be shared",
+            )
         host = OnHost(context)
         current_gid = _gid(host, name)
         gid_options = [] if gid is None else ["-g", str(gid), *(["-o"] * arguments["non_unique"])]

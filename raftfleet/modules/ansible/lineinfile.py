@@ -117,9 +117,15 @@ def _edit(arguments: Mapping[str, Any]) -> _LineEdit:
     line, regexp, search_string = arguments["line"], arguments["regexp"], arguments["search_string"]
     if arguments["state"] == "present":
         if line is None:
-            raise TaskError("state: present needs line")
+            raise TaskError(
+                "state: present needs line",
+                hint="set `line` to the text that the file should contain",
+            )
         if arguments["backrefs"] and regexp is None:
-            raise TaskError("backrefs needs regexp")
+            raise TaskError(
+                "backrefs needs regexp",
+                hint="set `regexp` to the pattern whose groups `line` refers to",
+            )
     elif line is None and regexp is None and search_string is None:
         raise TaskError("state: absent needs line, regexp or search_string")
     where = "insertbefore" if arguments["insertbefore"] is not None else "insertafter"
@@ -204,7 +210,7 @@ class _LineEdit(Record, frozen=True, kw_only=True):
         return None if not matches else matches[0] if self.first else matches[-1]
 
     def _position(self, lines: list[str]) -> tuple[int | None, int | None]:
-        """Return the index at which the wanted line already is, and the index at which to insert it.
+        """Return the wanted line's current index in the file, and the index to insert it at.
 
         The first is None if the line was not found. The second is None if `insertafter` or
         `insertbefore` matches no line.

@@ -201,6 +201,6 @@ def _words(arguments: Mapping[str, Any], names: list[str]) -> str:
 
 
 def _pinned(requirement: str) -> tuple[str, str]:
-    """Return a pip requirement's normalized package name and its pinned version ("" if unpinned)."""
+    """Return a pip requirement's normalized name and its pinned version ("" if unpinned)."""
     name = re.split(r"[\s<>=!~@\[;]", requirement.strip(), maxsplit=1)[0]
     return re.sub(r"[-_.]+", "-", name).lower(), requirement.partition("==")[2].strip()

@@ -79,9 +79,15 @@ def _split(text: str) -> tuple[str, str]:
     try:
         name = reader.get_token()
     except ValueError as error:
-        raise TaskError(f"the script's name cannot be read: {error}") from error
+        raise TaskError(
+            f"the script's name cannot be read: {error}",
+            hint="check `cmd` for unbalanced quotes",
+        ) from error
     if not name:
-        raise TaskError("cmd does not name a script")
+        raise TaskError(
+            "cmd does not name a script",
+            hint="start `cmd` with the path of a script on the controller",
+        )
     return name, stream.read()
 
 

@@ -90,7 +90,10 @@ class Service(TaskModule):
             if unit is not None:
                 return apply_unit_state(manager, unit, arguments)
             if arguments["use"] == "systemd":
-                raise TaskError(f"{host.transport.host} does not run systemd")
+                raise TaskError(
+                    f"{host.transport.host} does not run systemd",
+                    hint="remove `use` from the task, so that the service manager is detected",
+                )
         if unsupported := next((key for key in _SYSTEMD_ONLY if arguments[key]), None):
             raise TaskError(
                 f"{unsupported} needs systemd, but {host.transport.host} does not run systemd"

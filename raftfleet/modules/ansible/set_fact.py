@@ -41,7 +41,10 @@ class SetFact(TaskModule):
         """Return the variables as facts. Raise `TaskError` for an invalid variable name."""
         facts = {name: value for name, value in arguments.items() if name != "cacheable"}
         if not facts:
-            raise TaskError("set_fact has no variable to set")
+            raise TaskError(
+                "set_fact has no variable to set",
+                hint="give at least one NAME: VALUE argument",
+            )
         for name in facts:
             if not name.isascii() or not name.isidentifier() or keyword.iskeyword(name):
                 raise TaskError(

@@ -43,5 +43,8 @@ class SetStats(TaskModule):
         del context
         for name in arguments["data"]:
             if not str(name).isidentifier():
-                raise TaskError(f"{name!r} is not a valid variable name")
+                raise TaskError(
+                    f"{name!r} is not a valid variable name",
+                    hint="use only letters, digits and underscores in the keys of `data`",
+                )
         return Result(values={"ansible_stats": dict(arguments)})

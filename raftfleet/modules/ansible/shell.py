@@ -59,7 +59,10 @@ class Shell(TaskModule):
         """Run the command line. A non-zero exit status fails the task."""
         text = str(arguments["cmd"])
         if not text.strip():
-            raise TaskError("the command is empty")
+            raise TaskError(
+                "the command is empty",
+                hint="set `cmd`, and check the variables that it uses",
+            )
         line, shell = text, arguments["executable"]
         if shell:
             test = f"[ -x {word(shell)} ] || {{ echo {quote(_NO_SHELL)} >&2; exit {_NOT_FOUND}; }}"

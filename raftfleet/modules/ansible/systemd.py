@@ -115,7 +115,10 @@ def unit_name(name: str) -> str:
 def _check(arguments: Mapping[str, Any]) -> None:
     changes = [name for name in _CHANGES if arguments[name] is not None]
     if changes and arguments["name"] is None:
-        raise TaskError(f"{changes[0]} needs the name of a unit")
+        raise TaskError(
+            f"{changes[0]} needs the name of a unit",
+            hint="set `name` to the systemd unit",
+        )
     if not any(arguments[name] for name in ("name", "daemon_reload", "daemon_reexec")):
         raise TaskError("one of name, daemon_reload and daemon_reexec is required")
 

@@ -115,7 +115,10 @@ class Unarchive(TaskModule):
                 return _extract_with_tar(host, dest, source, {**arguments, "src": shown})
             archive = read_archive(repacked(source, Path(directory), selection), stripped)
             if not archive.members:
-                raise TaskError(f"{source.name} contains no files to extract")
+                raise TaskError(
+                    f"{source.name} contains no files to extract",
+                    hint="check the archive, and the task's `include`, `exclude` and `extra_opts`",
+                )
             if arguments["keep_newer"] and (kept := _newer(host, dest, archive)):
                 older = replace(selection, skipped=frozenset(kept))
                 inside = Path(tempfile.mkdtemp(dir=directory))
@@ -160,7 +163,8 @@ def _destination(host: OnHost, dest: str) -> RemoteFile | None:
         return None
     if existing is None or not existing.is_directory:
         raise TaskError(
-            f"{dest} is not a directory", hint=f"file: {{path: {dest}, state: directory}}"
+            f"{dest} is not a directory",
+            hint=f"create it first: file: {{path: {dest}, state: directory}}",
         )
     return existing
 
@@ -272,7 +276,10 @@ def _stripped_folders(options: list[str]) -> int | None:
         if name in _STRIP_WORDS and not equals and remaining:
             number = remaining.pop(0)
         if name in _REFUSED or (name in _STRIP_WORDS and not number.isdecimal()):
-            raise TaskError(f"the option {option!r} is not supported", hint=f"supported: {_STRIP}N")
+            raise TaskError(
+                f"the option {option!r} is not supported",
+                hint=f"check `extra_opts`. To drop leading directories, use {_STRIP}N",
+            )
         if name not in _STRIP_WORDS:
             return None
         count = int(number)

@@ -149,9 +149,15 @@ def _check(arguments: Mapping[str, Any]) -> None:
     if path is not None and state == "stopped":
         raise TaskError("state: stopped needs port", hint="for a path, use state: absent")
     if state == "drained" and port is None:
-        raise TaskError("state: drained needs port")
+        raise TaskError(
+            "state: drained needs port",
+            hint="set `port` to the TCP port whose connections should close",
+        )
     if port is not None and arguments["search_regex"] is not None and state not in _PRESENT:
-        raise TaskError("search_regex with port needs state: started")
+        raise TaskError(
+            "search_regex with port needs state: started",
+            hint="a pattern can only be read from an open port",
+        )
     if port is not None and not 0 < port < 65536:
         raise TaskError(f"{port} is not a valid port number")
 
@@ -368,7 +374,7 @@ class Reader:
         self._seen = _Observation(holds=False, description=f"{path} was not checked")
 
     def __call__(self, seconds: float) -> _Observation:
-        """Wait up to ``seconds`` for the file to change, and report whether the pattern matches it."""
+        """Wait up to ``seconds`` for the file to change, and report if the pattern matches."""
         outcome = self._watch.run(self._host, seconds, self._signature)
         if outcome.ok:
             signature, _, text = outcome.stdout.partition(b"\n")
@@ -421,7 +427,10 @@ def _addresses(names: Iterable[str]) -> str:
         try:
             address = ipaddress.ip_address("127.0.0.1" if name == "localhost" else name)
         except ValueError:
-            raise TaskError(f"state: drained needs IP addresses, not {name!r}") from None
+            raise TaskError(
+                f"state: drained needs IP addresses, not {name!r}",
+                hint="replace host names in `host` and `exclude_hosts` with their addresses",
+            ) from None
         if address.is_unspecified:
             return _ANYWHERE
         packed = address.packed

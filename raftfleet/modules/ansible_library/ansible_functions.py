@@ -61,7 +61,7 @@ class AnsibleFunctions:
         return bool(in_collection) and missing is None
 
     def _in_project(self, kind: str, name: str) -> bool:
-        """Return whether the playbook project's own plugins might define this filter, test or lookup.
+        """Return whether the project's own plugins might define this filter, test or lookup.
 
         A lookup has the name of its file. A filter or test could be defined in any plugin file.
         """
@@ -142,7 +142,7 @@ class _Process:
         self.close = weakref.finalize(self, _close, ours, self._process, scratch)
 
     def is_usable(self, environment: Mapping[str, str]) -> bool:
-        """Return whether the Ansible process is running and has the plugin paths in ``environment``."""
+        """Return whether Ansible is still running, with the plugin paths in ``environment``."""
         return self._plugins == environment and self.close.alive and self._process.poll() is None
 
     def evaluate(self, call: str) -> str:

@@ -106,7 +106,7 @@ class OtherModule(TaskModule):
     def _with_source(
         self, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Mapping[str, Any]:
-        """Return the arguments with ``src`` as an absolute path, if it names a file on the controller.
+        """Return the arguments with ``src`` made absolute, if it names a file on the controller.
 
         A relative path would not be found, because Ansible runs in a different working directory.
         """

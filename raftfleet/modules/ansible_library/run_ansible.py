@@ -207,7 +207,7 @@ def run_environment(directory: Path) -> dict[str, str]:
 
 
 def end(process: subprocess.Popen[bytes]) -> None:
-    """Stop the Ansible process with a signal if it is still running. Ansible stops its own children."""
+    """Stop the Ansible process if it is still running. Ansible stops its own children."""
     if process.poll() is None:
         process.terminate()
         with suppress(subprocess.TimeoutExpired):

@@ -53,7 +53,8 @@ class RaftModule(TaskModule):
             more = "" if wanted == "root" else f", ansible_become_user: {wanted}"
             raise TaskError(
                 f"{self.name}: become runs this task as {wanted}, but the node {node} belongs to {user}",
-                hint="set the user in the inventory instead, so that every command uses it: "
+                hint="a node must always be managed as the same Unix user. Remove `become` and "
+                "set the user in the inventory instead, so that every command uses it: "
                 f"ansible_become: true{more}",
             )
         return control

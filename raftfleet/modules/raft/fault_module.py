@@ -105,7 +105,7 @@ class FaultModule(RaftModule):
         """Raise `TaskError` for invalid arguments. This is called before any waiting starts."""
 
     def look(self) -> RaftView:
-        """Return the current cluster state, which is used to resolve selectors like `node: leader`."""
+        """Return the cluster state that is used to resolve selectors like `node: leader`."""
         return self.control.look()
 
     def inject_fault(

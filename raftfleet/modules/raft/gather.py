@@ -92,7 +92,10 @@ class RaftGather(RaftModule):
         """Stop a node, wait for the failover, restart the node and wait for convergence."""
         control = self.control
         if not inject(control, Stop(victim, signal, grace)):
-            raise TaskError(f"{victim} is still alive {grace:g} s after SIG{signal}")
+            raise TaskError(
+                f"{victim} is still alive {grace:g} s after SIG{signal}",
+                hint="give raft_gather a longer `grace`, or set signal: KILL",
+            )
         missing = control.waits.failover(victim, None)
         control.start([victim], timeout=None)
         missing = missing or control.waits.converged(None) or control.waits.agreement(None)

@@ -54,7 +54,7 @@ class RaftInstall(RaftModule):
         return Result(Status.CHANGED if changed else Status.OK, values={"files": files})
 
     def _fenced(self, node: str, context: ModuleContext) -> OnHost:
-        """Lock the cluster against other raftfleet runs, and return a command runner for the node's host.
+        """Lock the cluster against other runs, and return a command runner for the node's host.
 
         The host rejects the runner's commands if this run no longer holds the lock.
         """

@@ -77,12 +77,14 @@ def _check(host: OnHost, path: PurePosixPath) -> None:
     name = host.transport.host
     if not host.run("test -d /run/systemd/system").ok:
         raise TaskError(
-            f"{name} does not run systemd", hint="remove raft_service_manager for this host"
+            f"{name} does not run systemd",
+            hint="the inventory requests a systemd unit: remove raft_service_manager for this host",
         )
     quoted_path = word(str(path))
     if host.run(f"test -e {quoted_path} && ! grep -q '^# raftfleet: ' {quoted_path}").ok:
         raise TaskError(
-            f"{path} on {name} was not written by raftfleet", hint="move or remove that file"
+            f"{path} on {name} was not written by raftfleet",
+            hint="raftfleet does not overwrite other unit files: move or remove that file",
         )
 
 

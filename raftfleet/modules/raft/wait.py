@@ -38,7 +38,7 @@ class RaftWait(RaftModule):
     The argument ``for`` is one of these conditions:
 
     - ``agreement``: In every Raft group, all running nodes report the same leader, term and
-      voters, and report the leader candidates as up. No node lags.
+      voters, and can see every node that could become leader. No node lags.
     - ``failover``: Every Raft group that had ``node`` as its leader has a new leader in a higher
       term, and writes are acknowledged again.
     - ``leader``: Every Raft group has a leader.
@@ -104,7 +104,8 @@ class RaftWait(RaftModule):
         if not results:
             raise TaskError(
                 f"{self.name}: no fault is waiting in the background",
-                hint="start a fault task with `while`, `async: SECONDS` and `poll: 0` first",
+                hint="`for: fault` waits for an earlier task. To use it, "
+                "start a fault task with `while`, `async: SECONDS` and `poll: 0` first",
             )
         missed = [result for result in results if result.status is Status.SKIPPED]
         nodes = [node for result in results for node in result.acted_on]

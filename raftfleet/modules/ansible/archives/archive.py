@@ -131,7 +131,9 @@ def _members(opened: tarfile.TarFile, stripped: int) -> list[Member]:
         for depth in range(1, len(directories) + 1):
             if (through := "/".join(directories[:depth])) in links:
                 raise TaskError(
-                    f"{member.name!r} in the archive is reached through the link {through!r}"
+                    f"{member.name!r} in the archive is reached through the link {through!r}",
+                    hint="extracting through a symlink could write outside `dest`, so it is "
+                    "refused. Rebuild the archive with the file under its real path",
                 )
     return members
 
@@ -148,7 +150,10 @@ def _member(opened: tarfile.TarFile, info: tarfile.TarInfo, stripped: int) -> Me
         return Member(name, "hard", target=_stripped_path(info.linkname, stripped) or "")
     source = opened.extractfile(info) if info.isreg() else None
     if source is None:
-        raise TaskError(f"{info.name!r} in the archive is a device or a pipe")
+        raise TaskError(
+            f"{info.name!r} in the archive is a device or a pipe",
+            hint="only files, directories and links can be extracted. Remove it from the archive",
+        )
     digest = hashlib.sha256()
     while chunk := source.read(_BLOCK):
         digest.update(chunk)
@@ -166,7 +171,8 @@ def _stripped_path(path: str, stripped: int) -> str | None:
     parts = [part for part in path.split("/") if part not in {"", "."}]
     if path.startswith("/") or ".." in parts:
         raise TaskError(
-            f"{path!r} in the archive would be unpacked outside the destination directory"
+            f"{path!r} in the archive would be unpacked outside the destination directory",
+            hint="rebuild the archive with relative paths that do not contain '..'",
         )
     return "/".join(parts[stripped:]) or None
 
@@ -182,7 +188,9 @@ def _checked_link_target(name: str, target: str) -> str:
     up = next((at for at, part in enumerate(parts) if part != ".."), len(parts))
     if target.startswith("/") or ".." in parts[up:] or up > name.count("/"):
         raise TaskError(
-            f"the link {name!r} in the archive points outside the destination directory: {target}"
+            f"the link {name!r} in the archive points outside the destination directory: {target}",
+            hint="such links are refused as unsafe. Remove the link from the archive, and create "
+            "it with the `file` module",
         )
     return target
 

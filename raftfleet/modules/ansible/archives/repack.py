@@ -35,7 +35,7 @@ class Selection(Record, frozen=True):
     skipped: frozenset[str] = frozenset()
 
     def takes(self, name: str, *, zipped: bool = False) -> bool:
-        """Return whether to extract the archive entry ``name``. ``zipped`` is true for a zip file."""
+        """Return whether to extract an archive entry. ``zipped`` is true for a zip file."""
         if name in self.skipped:
             return False
         parts = name.removeprefix("./").rstrip("/").split("/")
@@ -96,7 +96,11 @@ def _of_zip(source: Path) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
                 yield info, None
             elif stat.S_ISLNK(mode):
                 if entry.file_size > _LINK_LIMIT:
-                    raise TaskError(f"the link {entry.filename!r} in the archive is too long")
+                    raise TaskError(
+                        f"the link {entry.filename!r} in the archive is too long",
+                        hint="the symlink's target is longer than a path can be. Check whether "
+                        "the zip file is damaged",
+                    )
                 info.type, info.linkname = tarfile.SYMTYPE, opened.read(entry).decode()
                 yield info, None
             else:

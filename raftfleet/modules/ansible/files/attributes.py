@@ -119,7 +119,7 @@ class Attributes(Record, frozen=True):
         return resolve_mode(self.mode, current.mode, directory=current.is_directory)
 
     def lines(self, current: RemoteFile) -> list[str]:
-        """Return the chown, chgrp and chmod commands needed to give a file the requested attributes."""
+        """Return the chown, chgrp and chmod commands that give a file the requested attributes."""
         lines = []
         no_dereference = "-h " if current.is_link else ""
         if self.owner is not None and self.owner not in {current.owner, str(current.uid)}:
@@ -156,7 +156,7 @@ def _chmod_mode(mode: str | int) -> str:
 
 
 def _exactly(mode: int) -> str:
-    """Format a mode for chmod(1) with five digits, so that it also clears setuid and setgid bits."""
+    """Format a mode with five digits, so that chmod(1) also clears a directory's setgid bit."""
     return f"{mode:05o}"
 
 

@@ -82,7 +82,10 @@ def _split(command: str) -> list[str]:
     try:
         return shlex.split(command)
     except ValueError as error:
-        raise TaskError(f"validate cannot be split into words: {error}") from error
+        raise TaskError(
+            f"validate cannot be split into words: {error}",
+            hint="check the `validate` command for unbalanced quotes",
+        ) from error
 
 
 @contextlib.contextmanager

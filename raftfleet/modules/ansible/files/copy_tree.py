@@ -181,7 +181,11 @@ def _make_directory(
 ) -> bool:
     current = stat_path(host, directory, follow=True)
     if current is not None and not current.is_directory:
-        raise TaskError(f"{directory} exists and is not a directory")
+        raise TaskError(
+            f"{directory} exists and is not a directory",
+            hint="a directory has to be copied to this path. Remove the file, or choose another "
+            "`dest`",
+        )
     if current is not None or host.context.check_mode:
         return current is None
     mode = _DIRECTORY_MODE if mode is None else mode

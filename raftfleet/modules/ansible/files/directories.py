@@ -19,16 +19,22 @@ __all__ = ["make_directories"]
 
 
 def make_directories(host: OnHost, path: str, wanted: Attributes) -> RemoteFile:
-    """Create a directory and its missing parents, each with the mode and ownership in ``wanted``."""
+    """Create a directory and its missing parents, each with the requested mode and ownership."""
     created = None
     for directory in _missing(host, path.rstrip("/") or "/"):
         host.ask(f"mkdir -- {word(directory)} || [ -d {word(directory)} ]", f"create {directory}")
         created = stat_path(host, directory)
         if created is None:
-            raise TaskError(f"{directory} was removed right after it was created")
+            raise TaskError(
+                f"{directory} was removed right after it was created",
+                hint="check whether another process on the host deletes it",
+            )
         created = apply_attributes(host, created, wanted)[1]
     if created is None:
-        raise TaskError(f"{path} exists and is not a directory")
+        raise TaskError(
+            f"{path} exists and is not a directory",
+            hint="a directory is needed at this path. Remove the file, or choose another path",
+        )
     return created
 
 

@@ -84,7 +84,7 @@ def read_text(host: OnHost, path: str, *, encoding: str = "utf-8") -> Original |
 
 
 def _error_handler(encoding: str) -> str:
-    """Return the `errors` argument for decoding a file. Invalid bytes are preserved only in UTF-8."""
+    """Return the `errors` argument for decoding a file. Only UTF-8 tolerates invalid bytes."""
     return (
         "surrogateescape" if encoding.lower().replace("_", "-") in {"utf-8", "utf8"} else "strict"
     )

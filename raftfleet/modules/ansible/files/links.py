@@ -26,7 +26,10 @@ def make_link(
     if source is None:
         if current is not None and current.is_link:
             return False, current
-        raise TaskError("state: link needs src")
+        raise TaskError(
+            "state: link needs src",
+            hint="set `src` to the path that the symlink should point to",
+        )
     source = host.path(source)
     if current is not None and current.is_link and current.target == source:
         return False, current
@@ -48,7 +51,10 @@ def make_hard_link(
     if source is None:
         if current is not None and current.state == "hard":
             return False, current
-        raise TaskError("state: hard needs src")
+        raise TaskError(
+            "state: hard needs src",
+            hint="set `src` to the existing file that the hard link should refer to",
+        )
     source = host.path(source)
     file = stat_path(host, source)
     if file is None:

@@ -279,7 +279,10 @@ class Contents(Record, frozen=True):
             try:
                 return self._in(local_path)
             except LookupError as error:
-                raise TaskError(f"encoding: {error}") from error
+                raise TaskError(
+                    f"encoding: {error}",
+                    hint="set `encoding` to a Python codec name such as utf-8",
+                ) from error
 
     def _in(self, local_path: Path) -> bool:
         assert self.pattern is not None  # noqa: S101 - checked above

@@ -49,7 +49,8 @@ def reject_recursive_context(host: OnHost, arguments: Mapping[str, Any]) -> None
     if (wanted := _given(arguments)) and host.run(_ENABLED).ok:
         raise TaskError(
             f"{' and '.join(wanted)}: this module can set the SELinux context of a single file only",
-            hint="remove it, and set the context in a later task: file: {path: ..., recurse: true, setype: ...}",
+            hint="remove the SELinux arguments, and set the context in a later task: "
+            "file: {path: ..., recurse: true, setype: ...}",
         )
 
 

@@ -83,7 +83,10 @@ def write_file(
         target = _resolve_links(host, target)
     values = {"dest": target, "checksum": sha1}
     if current is not None and not current.is_file:
-        raise TaskError(f"{target} exists and is not a file")
+        raise TaskError(
+            f"{target} exists and is not a file",
+            hint="only a regular file can be overwritten. Remove it, or choose another destination",
+        )
     if current is not None and not force:
         return Result(Status.OK, values=values | current.values())
     same = current is not None and current.checksum == sha1 and current.size == size
@@ -109,7 +112,10 @@ def write_file(
 
 def _require(checksum: str | None, sha1: str) -> None:
     if checksum and checksum.lower() != sha1:
-        raise TaskError(f"the checksum of the source is {sha1}, not {checksum}")
+        raise TaskError(
+            f"the checksum of the source is {sha1}, not {checksum}",
+            hint="check the source file, or correct the task's `checksum` (SHA-1)",
+        )
 
 
 def _can_write_unchecked(host: OnHost, path: str, safeguards: BackupAndValidate) -> bool:
@@ -175,7 +181,10 @@ def _put_content(
         install_file(host, content, target, mode)
         after = stat_path(host, target, follow=True)
     if after is None:
-        raise TaskError(f"{target} was removed right after it was written")
+        raise TaskError(
+            f"{target} was removed right after it was written",
+            hint="check whether another process on the host deletes it",
+        )
     if current is not None and data is None:
         wanted = Attributes(
             wanted.mode,
@@ -284,7 +293,7 @@ def missing_directory(path: str) -> TaskError:
 
 
 def _attribute_commands(wanted: Attributes, mode: int, before: RemoteFile | None) -> str:
-    """Return shell code that sets a new file's ownership and mode before it is renamed into place."""
+    """Return shell code that sets a new file's ownership and mode before it is installed."""
     uid, gid = (before.uid, before.gid) if before is not None else (None, None)
     lines = [_ownership_command("chown", "$o", "$u", wanted.owner, uid)]
     lines.append(_ownership_command("chgrp", "$h", "$g", wanted.group, gid))

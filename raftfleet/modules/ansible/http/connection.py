@@ -60,7 +60,7 @@ def pass_through(
         response += chunk
     status = response.split(b"\r\n", 1)[0].decode("latin-1")
     if status.split(" ")[1:2] != ["200"]:
-        raise ConnectionError(f"the proxy does not connect to {authority}: {status}")
+        raise ConnectionError(f"the proxy refused to connect to {authority}: {status}")
 
 
 def authorization(proxy: urllib.parse.SplitResult) -> dict[str, str]:
@@ -91,7 +91,8 @@ def tls_of(host: OnHost, arguments: Mapping[str, Any]) -> ssl.SSLContext:
                 context.load_cert_chain(files["client_cert"], files.get("client_key"))
         except (OSError, ssl.SSLError) as error:
             raise TaskError(
-                f"the certificates, the key or the ciphers cannot be used: {error}"
+                f"the certificates, the key or the ciphers cannot be used: {error}",
+                hint="check the task's TLS arguments: ca_path, client_cert, client_key and ciphers",
             ) from error
     if not arguments["validate_certs"]:
         context.check_hostname = False

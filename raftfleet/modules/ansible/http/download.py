@@ -62,7 +62,10 @@ def wanted_checksum(client: HttpClient, arguments: Mapping[str, Any]) -> tuple[s
         digest = _digest_from_file(client, digest.strip(), _url_file_name(arguments["url"]))
     digest = re.sub(r"\W+", "", digest).lower()
     if not re.fullmatch(r"[0-9a-f]+", digest):
-        raise TaskError(f"{digest!r} is not a hexadecimal digest")
+        raise TaskError(
+            f"{digest!r} is not a hexadecimal digest",
+            hint="write `checksum` as ALGORITHM:DIGEST or ALGORITHM:URL",
+        )
     return algorithm, digest
 
 
@@ -85,7 +88,11 @@ def _digest_from_file(client: HttpClient, url: str, name: str) -> str:
         match = _BSD.fullmatch(line) or _GNU.fullmatch(line)
         if match and match["name"].rpartition("/")[2] == name:
             return match["sum"]
-    raise TaskError(f"{bare_url(url)} has no digest of {name!r}")
+    raise TaskError(
+        f"{bare_url(url)} has no digest of {name!r}",
+        hint="the checksum file must list the name of the downloaded file. Otherwise set "
+        "`checksum` to ALGORITHM:DIGEST",
+    )
 
 
 def file_name(response: HttpResponse) -> str:

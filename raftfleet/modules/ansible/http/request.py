@@ -219,7 +219,7 @@ def content_of(response: HttpResponse, *, decompress: bool, max_bytes: int) -> b
 
 
 def values_of(response: HttpResponse, cookies: Mapping[str, str]) -> dict[str, Any]:
-    """Convert an HTTP response to the fields of a task result: status, url, msg, cookies, headers."""
+    """Convert an HTTP response to task result fields: status, url, msg, cookies and headers."""
     values: dict[str, Any] = {}
     for name in response.headers:
         values[name.lower().replace("-", "_")] = ", ".join(response.headers.get_all(name) or [])

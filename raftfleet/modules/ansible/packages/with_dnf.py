@@ -140,7 +140,7 @@ class Packages:
         self.results += [f"Installed {file}" for file in files]
 
     def mark_stream(self, name: str, state: str) -> bool:
-        """Mark a dnf module stream for installation or removal. Return False if ``name`` is not one."""
+        """Mark a dnf module for installation or removal. Return False if it is not a module."""
         modules = dnf.module.module_base.ModuleBase(self.base)
         matches, named = modules.get_modules(name)
         if not matches:
@@ -159,7 +159,7 @@ class Packages:
         return True
 
     def mark_group(self, name: str, state: str) -> None:
-        """Mark a package group, or a dnf environment of groups, for installation, upgrade or removal."""
+        """Mark a dnf package group or environment group for installation, upgrade or removal."""
         self.base.read_comps()
         group = self.base.comps.group_by_pattern(name)
         match = group or self.base.comps.environment_by_pattern(name)
