@@ -144,12 +144,13 @@ def main(argv: Sequence[str] | None = None) -> None:
 
 
 def run(argv: list[str], transports: Mapping[str, Transport] | None = None) -> int:
-    """Run one command and return its exit code. Only `--debug` prints tracebacks.
+    """Run one raftfleet command line and return its exit code.
 
-    ``transports`` provides existing transports by host name. Other hosts are connected normally.
+    Errors are printed without a traceback unless `--debug` is given. ``transports`` maps host names
+    to open connections, which are used instead of connecting to those hosts.
 
-    With `--output jsonl`, standard output contains only JSON Lines, and the final line is always
-    written. All other output is redirected to standard error.
+    With `--output jsonl`, standard output contains only JSON Lines and always ends with a `recap`
+    object. All other output goes to standard error.
     """
     name = next((word for word in argv if word != DEBUG), "")
     if not (name in _WITH_EVENTS and wants_lines(argv)):
@@ -194,7 +195,7 @@ def _run(argv: list[str], caller: Caller) -> int:
 
 
 def _show_error(error: RaftfleetError, lines: JsonLines | None) -> ExitCode:
-    """Print an error and any errors that were collected with it, and return the exit code."""
+    """Print an error, or all errors of a failed validation, and return the exit code."""
     from raftfleet.session.errors import all_errors
 
     errors = all_errors(error)
@@ -212,7 +213,7 @@ def _write_error(lines: JsonLines | None, error: Exception) -> None:
 
 
 def _internal_error_message(error: Exception) -> str:
-    """Return a message that locates an unexpected exception, without a full traceback."""
+    """Return a short message with an unexpected exception and the place where it was raised."""
     frames = traceback.extract_tb(error.__traceback__)
     our_frames = [f for f in frames if "raftfleet" in f.filename] or list(frames)
     where = (

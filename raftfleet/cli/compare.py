@@ -83,9 +83,9 @@ def _show(title: str, rows: list[str]) -> None:
 
 
 def _read(folder: Path) -> tuple[Judgement, ClusterDescribed | None]:
-    """Evaluate a stored run or series of runs. Return the result and the cluster's metadata.
+    """Evaluate a stored run or series of runs, and return it with its `ClusterDescribed` event.
 
-    The metadata is the last `ClusterDescribed` event, or None if there is none.
+    That event describes the cluster under test. It is None if the journal has no such event.
     """
     from raftfleet.checks import judge
     from raftfleet.journal import is_series, read_journal

@@ -215,7 +215,10 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
 def _report_privileges(
     session: Session, playbooks: Sequence[Playbook], say: Callable[[str], None]
 ) -> Iterator[ExitCode]:
-    """Print each missing privilege as a blocker or a warning, and yield its exit code."""
+    """Print each privilege that the login user is missing, and yield an exit code for each.
+
+    A missing read privilege is only a warning. Any other missing privilege prevents the drill.
+    """
     missing = session.privileges_missing_for(playbooks)
     for privilege in missing:
         reading = privilege.use == "read"
@@ -226,7 +229,7 @@ def _report_privileges(
 
 
 def _disk_full(runs: Path, say: Callable[[str], None]) -> Iterator[ExitCode]:
-    """If the disk for run directories is nearly full, print a blocker and yield its exit code."""
+    """Print an error and yield its exit code if the disk that holds ``runs`` is nearly full."""
     from raftfleet.session.disk_space import check_free_space
 
     try:
@@ -237,9 +240,9 @@ def _disk_full(runs: Path, say: Callable[[str], None]) -> Iterator[ExitCode]:
 
 
 def _initial_state(session: Session, view: RaftView | None) -> str:
-    """Return a line that states which cluster state the printed plan starts from.
+    """Return the line of `--plan` output that describes the cluster's state before the drill.
 
-    This is the observed state in ``view``. If ``view`` is None, every node is assumed to be up.
+    ``view`` is the observed state. If it is None, every node is assumed to be up.
     """
     if view is None:
         system, first = session.fleet.system, session.fleet.nodes[0].name

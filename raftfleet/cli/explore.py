@@ -196,8 +196,8 @@ def _explore(
 ) -> int:
     """Run random fault sequences for ``seconds``, print the result and return the exit code.
 
-    ``drill_args`` are the ``-i`` and ``-e`` options to print in the command that reproduces a
-    failure.
+    If a sequence fails, a command that reproduces it is printed. ``drill_args`` holds the ``-i``
+    and ``-e`` options for that command.
     """
     from raftfleet.explore.exploration import Exploration
     from raftfleet.explore.trials import OutOfTime, Runs, Trials, read_plan
@@ -247,7 +247,7 @@ def _explore(
 
 
 class _Progress:
-    """Prints a line for each fault sequence that was run, also while a failing one is shrunk."""
+    """Prints one progress line for each fault sequence that `raftfleet explore` runs."""
 
     def __init__(self, terminal: Terminal | None, left: Callable[[], float]) -> None:
         self._terminal = terminal

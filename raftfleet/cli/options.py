@@ -128,7 +128,7 @@ def need_inventory(inventories: Sequence[Path]) -> None:
 
 
 class SharedOptions(Record, frozen=True, kw_only=True):
-    """The values of the options that all commands which connect to hosts have in common."""
+    """The values of the command-line options shared by all commands that connect to hosts."""
 
     inventories: tuple[Path, ...]
     extra_vars: tuple[str, ...]
@@ -190,7 +190,7 @@ class SharedOptions(Record, frozen=True, kw_only=True):
 
 
 def shared_options(function: Callable[..., int]) -> Callable[..., int]:
-    """Add the shared options to a command, which receives them as its first argument."""
+    """Decorate a command with common options such as `-i`, passed to it as `SharedOptions`."""
 
     @functools.wraps(function)
     def command(**values: Any) -> int:

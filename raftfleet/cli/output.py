@@ -69,7 +69,10 @@ class OutputOptions(Record, frozen=True, kw_only=True):
         return Terminal(colour=self.colour)
 
     def console(self, verbose: int, *, nodes: bool = False) -> LiveConsole:
-        """Return the console that displays a run's events. ``nodes`` adds the live node status."""
+        """Return the listener that prints a run's events.
+
+        With ``nodes``, it also shows each node's current state during a drill.
+        """
         from raftfleet.report import LiveConsole, QuietConsole
 
         kind = QuietConsole if self.quiet else LiveConsole
@@ -77,7 +80,7 @@ class OutputOptions(Record, frozen=True, kw_only=True):
 
 
 def output_options(function: Callable[..., int]) -> Callable[..., int]:
-    """Add the output options to a command, which receives them as ``output``."""
+    """Add `--output`, `--color`, `--quiet` and `--junit` to a command, as ``output``."""
 
     @functools.wraps(function)
     def command(
@@ -133,7 +136,10 @@ def _remove_old(path: Path) -> None:
 
 
 def _json_lines() -> JsonLines:
-    """Return the writer for `--output jsonl`. `raftfleet.cli.run` writes its final line."""
+    """Return the JSON Lines writer for `--output jsonl`.
+
+    The caller must not finish the output, because `raftfleet.cli.run` writes the closing recap.
+    """
     from raftfleet.report import JsonLines
 
     return Caller.current().lines or JsonLines()

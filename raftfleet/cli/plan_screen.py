@@ -24,8 +24,8 @@ _NODES = 30
 def summary_lines(plans: Sequence[DryRun], above: Sequence[str] = ()) -> Iterator[str]:
     """Yield a summary of the planned drills: affected nodes, duration and worst expected outage.
 
-    The summary is shortened to fit on one screen together with the lines in ``above``, which were
-    already printed.
+    ``above`` holds the lines that were already printed. The summary is shortened so that both fit
+    on one screen.
     """
     impacts = [impact_of(plan.actions) for plan in plans]
     rows = [list(_impact_rows(impact.harms)) for impact in impacts]

@@ -160,7 +160,7 @@ def _split(texts: tuple[str, ...]) -> list[str]:
 def _show_listing(
     options: RunOptions, paths: Sequence[Path], shown: Collection[str], output: OutputOptions
 ) -> int:
-    """List each playbook's hosts, tasks or tags, as selected by ``shown``, without running it.
+    """Print the output of `--list-hosts`, `--list-tasks` or `--list-tags` for each playbook.
 
     With `--output jsonl`, one object is printed for each play.
     """

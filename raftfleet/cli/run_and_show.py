@@ -32,8 +32,8 @@ def run_and_show(
     """Run playbooks as a single run, display its progress and result, and return the exit code.
 
     ``steps`` lists the playbooks, or is a function that takes the `Session` and returns that list.
-    With ``installs``, the product binary to deploy is validated first. With ``remember``, facts
-    carry over from one playbook to the next.
+    Set ``installs`` if the playbooks deploy the product, so that its binary is validated first. Set
+    ``remember`` to keep Ansible facts from one playbook to the next.
     """
     show_notices(options)
     result = run_live(options, steps, output, installs=installs, remember=remember)

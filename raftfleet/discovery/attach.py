@@ -42,14 +42,14 @@ _GROUP: Final = "raft"
 
 
 class Attached(Record, frozen=True):
-    """The result of `raftfleet init`: the discovered cluster, its inventory and any access problems.
+    """The result of `raftfleet init`: the discovered cluster and the inventory generated for it.
 
     Attributes:
         text: The new inventory, or empty if the existing inventory is complete.
-        options: The command-line options that select the inventory.
+        options: The command-line options with which later commands can use the inventory.
         missing: The privileges that the login user is missing.
-        refused: The errors with which the nodes would reject a drill's requests.
-        store: The coordinator that elects the leader (Patroni's DCS or Redis Sentinels), if any.
+        refused: Errors, such as a failed login, that would block a drill's API requests.
+        store: The external service that elects the leader, such as Redis Sentinel, if any.
     """
 
     cluster: FoundCluster
@@ -63,11 +63,14 @@ class Attached(Record, frozen=True):
 def attach(
     options: RunOptions, names: Sequence[str], output: Path, given: Mapping[str, Any]
 ) -> Attached:
-    """Discover the cluster on these hosts, and return the inventory to be written to ``output``.
+    """Discover the cluster on the given hosts, and generate an inventory for the file ``output``.
 
-    ``names`` are ssh destinations, or host patterns if ``options`` has an inventory. The new
-    inventory includes the `-e` variables, and the connection variables in ``given`` that no other
-    inventory sets. Raises the same errors as `find_cluster`.
+    ``names`` are SSH destinations, or host patterns if the user passed an inventory. ``given``
+    holds the connection variables from the command line. They are added to the new inventory, as
+    are the `-e` variables.
+
+    Raises `UnreachableError` if a node's host is unreachable, and `TaskError` unless the hosts run
+    exactly one cluster.
     """
     typed = not options.inventories
     with (
@@ -115,9 +118,10 @@ def _inventory_options(inventories: Sequence[Path]) -> str:
 
 @contextmanager
 def _inventories(options: RunOptions, names: Sequence[str]) -> Iterator[Sequence[Path]]:
-    """Yield the paths of the inventories given with `-i`, or else of a temporary inventory.
+    """Yield the inventory paths to use during discovery.
 
-    The temporary inventory lists the SSH destinations in ``names``.
+    These are the paths given with `-i`. Without `-i`, a temporary inventory is created from the SSH
+    destinations in ``names``.
     """
     if options.inventories:
         yield options.inventories

@@ -43,16 +43,16 @@ Found = TypeVar("Found")
 
 
 class FoundNode(Record, frozen=True):
-    """A node that was discovered on ``host``.
+    """A cluster node that `raftfleet init` discovered on ``host``.
 
     Attributes:
-        added: The variables that the node needs and that the existing inventory is missing.
-        setup: The variables that raftfleet discovers again on every run.
+        added: The variables to write to the new inventory.
+        setup: The settings read from the host, which every run reads again.
         runs: A description of the node's supervisor, such as its systemd unit.
         voters: The ids of the voters that the node reports. Empty if it did not respond.
         version: The product version, or empty if the node does not report it.
         silence: The error message if the node did not respond.
-        unsure: Whether querying its settings failed, so that defaults are assumed.
+        unsure: Whether default settings are assumed because the node could not be queried.
     """
 
     name: str
@@ -81,7 +81,7 @@ class FoundCluster(Record, frozen=True):
     silent: tuple[UnreachableError, ...] = ()
 
     def accesses(self) -> dict[str, tuple[Access, Transport]]:
-        """Return each node's API client and host transport, by node name."""
+        """Return a mapping from node name to the objects that reach the node's API and its host."""
         return {
             member.name: (
                 access_to(member.node, self.system.ports(member.node), member.transport),
@@ -94,13 +94,14 @@ class FoundCluster(Record, frozen=True):
 def find_cluster(
     session: Session, hosts: Sequence[Host], group: str, *, named: str = ""
 ) -> FoundCluster:
-    """Discover the cluster on these hosts, without changing anything.
+    """Discover the cluster that runs on ``hosts``, without changing anything.
 
-    The hosts' variables must already be templated. ``group`` becomes the cluster's name. ``named``
-    is a suffix for the node names, for when another cluster's nodes already use the host names.
+    Templates in the hosts' variables must already be evaluated. ``group`` becomes the cluster's
+    name. ``named`` is appended to each node's name, to distinguish it from another cluster's node
+    on the same host.
 
-    Raises `UnreachableError` for unreachable hosts, unless the cluster is complete without them.
-    Raises `TaskError` if the hosts run no cluster or more than one.
+    Raises `TaskError` unless the hosts run exactly one cluster. An unreachable host raises
+    `UnreachableError`, unless all members were found on the other hosts.
     """
     configured = filter(None, (host.variables.get("raft_system") for host in hosts))
     programs = _programs(session.fleet, next(configured, None))
@@ -141,7 +142,7 @@ def find_cluster(
 
 
 def _named(host: Host, processes: Sequence[RunningNode]) -> list[tuple[str, RunningNode]]:
-    """Pair each node process on a host with the name that it gets in the inventory.
+    """Choose an inventory name for each node process on a host.
 
     A single node is named after its host, and several nodes are named HOST-NAME. If the inventory
     already specifies how the host's node is started, only the first process is used.
@@ -272,10 +273,10 @@ def query_node(system: System, member: FoundNode) -> FoundNode:
 
 
 def _with_settings(system: System, member: FoundNode) -> FoundNode:
-    """Return a copy of ``member`` that includes the settings which the running node reports.
+    """Query a running node for its settings, and return a copy of ``member`` that includes them.
 
-    Variables that are already set take precedence. The query can succeed even if the node refuses
-    status requests. If it fails, the copy has ``unsure`` set.
+    Variables that are already set take precedence. If the query fails, ``unsure`` is true in the
+    copy. The query can succeed even if the node refuses status requests.
     """
     node = member.node
     access = access_to(node, system.ports(node), member.transport)

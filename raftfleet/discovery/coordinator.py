@@ -81,9 +81,9 @@ def find_coordinator(session: Session, cluster: FoundCluster) -> FoundCoordinato
 
 
 def _chosen_on(cluster: FoundCluster) -> tuple[str, tuple[str, ...]]:
-    """Query the nodes for the product name and addresses of the service that elects their leader.
+    """Return the product name and addresses of the external service that elects the leader.
 
-    The first node that reports them is used. Returns ``("", ())`` if no node does.
+    The nodes are queried until one reports this information. The result is ``("", ())`` otherwise.
     """
     for access, _ in cluster.accesses().values():
         reported: Mapping[str, Sequence[str]] = {}
@@ -112,10 +112,10 @@ def _host(session: Session, cluster: FoundCluster, address: str, system: str) ->
 
 
 def _with_connections(session: Session, store: FoundCluster, like: Host) -> FoundCluster:
-    """Return the coordinator's nodes with the inventory variables needed to reach them.
+    """Add connection variables to the nodes of the external service that elects the leader.
 
-    Every node gets `raft_system`. A host that is not in the inventory yet also gets the SSH
-    settings of the host ``like``.
+    Every node gets `raft_system`. A host that is not in the inventory yet also gets a copy of the
+    SSH settings of the host ``like``.
     """
     configured = session.inventory.hosts[like.name].variables
     how = {

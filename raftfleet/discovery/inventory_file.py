@@ -44,10 +44,9 @@ def inventory_text(
 ) -> str:
     """Return the text of a YAML inventory for a discovered cluster.
 
-    ``options`` are the command-line options to show in the example command at the top of the file.
-    Set ``with_hosts`` to include each host's SSH settings, which is needed if no other inventory
-    defines the hosts. ``store`` is the external service that elects the leader (such as Redis
-    Sentinel), if there is one.
+    The file starts with an example command that includes ``options``. Set ``with_hosts`` to include
+    each host's SSH settings. ``store`` is the external service that elects the leader (such as
+    Redis Sentinel), if there is one.
     """
     versions = sorted({member.version for member in cluster.nodes if member.version})
     system = " ".join([cluster.system.name, " and ".join(versions)]).rstrip()

@@ -73,7 +73,7 @@ class Declaration(Record, frozen=True):
 
     @property
     def writes(self) -> bool:
-        """Whether the drill has to send writes, because a check, minimum count or limit depends on them."""
+        """Whether this drill needs a write workload, for example to check that no write is lost."""
         needed = any(name.startswith("acknowledged") for name in self.evidence)
         needed = needed or "outage" in self.budget
         return needed or bool(_CHECKS_OF_WRITES.intersection((*self.expects, *self.forbids)))
@@ -162,11 +162,11 @@ def resolved(
 ) -> Declaration:
     """Return the drill's settings, completed with values from the play's variables.
 
-    Templates in the minimum counts under `evidence:` are rendered, and a count of 0 is dropped. The
-    workload settings come from the variables ``write_rate`` and ``create_rate`` (per second),
-    ``write_budget`` (the most log entries to write while a node is down) and ``keep_data``.
+    Templates in the `evidence:` section are evaluated, and entries that evaluate to 0 are dropped.
+    The write workload is configured by the variables ``write_rate``, ``create_rate``,
+    ``write_budget`` and ``keep_data``.
 
-    Raises `SourceError` for an invalid count and `UsageError` for an invalid variable.
+    Raises `SourceError` for an invalid `evidence:` entry and `UsageError` for an invalid variable.
     """
     counts = {}
     for key, raw in declaration.evidence.items():
@@ -248,11 +248,11 @@ def with_limits(
     commanded: Mapping[str, TimeLimit],
     project: Mapping[str, TimeLimit],
 ) -> Declaration:
-    """Return the declaration with all applicable time limits and the source of each.
+    """Return the drill's settings with its limits on failover time and write outage filled in.
 
     In descending precedence, a limit comes from the command line (``commanded``), the drill's
-    `budget:`, the inventory (``variables``) or the project settings (``project``). All three
-    mappings are keyed by variable name, such as ``max_outage``.
+    `budget:` section, the inventory (``variables``) or raftfleet.toml (``project``). The three
+    arguments are keyed by variable name, such as ``max_outage``.
     """
     budget = dict(declaration.budget)
     stated = {key: f"budget {seconds:g} s" for key, seconds in budget.items()}

@@ -23,10 +23,10 @@ __all__ = ["DrillExtension"]
 class DrillExtension:
     """The playbook extension that runs a play with a `drill:` keyword as a drill.
 
-    ``control`` is not called until a drill starts, so a playbook can be validated without a
-    cluster. ``commanded`` and ``project`` are the time limits from the command line and from the
-    project settings. ``foresee`` receives the cluster state before the drill, and raises an error
-    if the drill cannot run with the nodes that are up.
+    ``control`` is a function that connects to the cluster. It is called only when a drill starts,
+    so a playbook can be validated offline. ``commanded`` and ``project`` hold the failover and
+    outage limits from the command line and from raftfleet.toml. ``foresee`` is called with the
+    cluster state before each drill, and raises an error if the drill cannot run.
     """
 
     forbids: tuple[str, ...] = ("serial", "max_fail_percentage")
@@ -62,7 +62,7 @@ class DrillExtension:
         run_drill(declaration, self._control(), proceed, self._foresee)
 
     def _completed(self, parsed: Declaration, play: PlayInfo) -> Declaration:
-        """Return the declaration with its variables resolved and all time limits applied."""
+        """Return the drill's settings with templates evaluated and time limits filled in."""
         if not play.everyone:
             raise UsageError(
                 f"the drill {parsed.id} has no nodes: no host matches {play.pattern!r}",

@@ -94,12 +94,11 @@ def refuse_misspelt(
 ) -> Iterator[str]:
     """Raise `UsageError` if the name of a `-e` variable looks like a typo of a drill variable.
 
-    A warning is yielded instead in two cases: the variable belongs to another built-in drill, or it
-    comes from `-e @FILE`, which can serve several purposes.
+    A name is not treated as a typo if the drill may read it. To find out, the name is searched for
+    in the directories of the user's playbooks, in ``folders``, and in the strings ``others``.
 
-    A variable is accepted if its name occurs in a file under ``folders`` or next to a user's
-    playbook, or in one of the texts in ``others``. Variables prefixed with the name of ``system``
-    are left to that system's adapter.
+    Only a warning is yielded for a variable of another built-in drill, and for a variable from `-e
+    @FILE`, because such a file can be shared between drills.
     """
     books = list(playbooks)
     defined = {name for book in books for play in book.plays for name in play.settings.variables}
@@ -136,12 +135,12 @@ def check_settings(
     playbooks: Iterable[Playbook],
     folders: Iterable[Path],
 ) -> Iterator[str]:
-    """Detect typos of raftfleet's variable names in the inventory and in `-e` variables (``given``).
+    """Detect misspelt raftfleet variables in the inventory and in the `-e` variables ``given``.
 
-    A misspelt time limit such as `max_outage` raises `UsageError`, because the drill would pass
-    without checking it. So does a misspelt `raft_*` variable on the command line. Other suspected
-    typos only yield warnings, because the variable may belong to another tool. A name is accepted
-    if a template or a file of the user's playbooks or roles reads it.
+    A misspelling of a time limit such as `max_outage` raises `UsageError`, because the drill would
+    pass without checking the limit. A misspelt `raft_*` variable on the command line also raises
+    it. Other suspected typos only yield warnings, because the variable may belong to another tool.
+    Names that the user's playbooks, roles or templates mention are accepted.
     """
     known = (*_COMMON, *_CLUSTER)
     extra = {name: value for name, value in given.items() if name.startswith("raft_")}
@@ -176,10 +175,10 @@ def _built_in_variables() -> frozenset[str]:
 
 
 def _texts(folders: Iterable[Path]) -> list[str] | None:
-    """Return the contents of the files that a playbook could read, or None if there are too many.
+    """Return the text of each file under ``folders``, or None if there are too many files to read.
 
-    Hidden directories are skipped. So are run directories, because they can contain the misspelt
-    name from an earlier run.
+    Hidden directories are skipped. Run directories are skipped too, because an earlier run may have
+    recorded the same misspelt variable name.
     """
     texts, count = [], 0
     for folder in folders:

@@ -29,11 +29,10 @@ def run_drill(
 ) -> None:
     """Run a drill: start the workload, run the tasks, undo the faults and collect the logs.
 
-    Before it injects a fault, the drill undoes faults left by interrupted runs and waits until the
-    cluster is healthy and converged. It raises an error if a node rejects the credentials, or if
-    ``foresee`` rejects the cluster state. If the cluster does not become healthy, or the first
-    writes are not acknowledged, no task runs. The drill is then recorded as aborted, which makes
-    the verdict inconclusive.
+    The drill first undoes faults left by interrupted runs, and waits until the cluster is healthy
+    and accepts writes. If that wait times out, no task runs and the verdict is inconclusive. An
+    error is raised if a node rejects the credentials. ``foresee`` is called with the cluster state,
+    and can raise an error to prevent the drill.
 
     Cleanup runs even if a task fails. Stopped nodes are restarted (unless the drill declares
     ``leaves: down``), logs are collected, and the drill's keys are deleted (unless ``keep_data`` is
@@ -148,10 +147,10 @@ def _heal(declaration: Declaration, control: Control, before: Collection[tuple[s
 
 
 def _read_back(control: Control, *, at_rest: bool) -> str:
-    """Stop the write workload and, if ``at_rest`` is set, read the written keys from every node.
+    """Stop the write workload and, if ``at_rest`` is true, read the written keys from every node.
 
-    The nodes are read even if they do not converge in time, because the journal records the time of
-    each read. Returns an error message, or "" on success.
+    Returns an error message, or "" on success. The keys are read even if some nodes do not catch up
+    with the leader in time.
     """
     try:
         control.writes.end()

@@ -29,11 +29,12 @@ _ELECTIONS = 2
 def exploration_limits(
     control: Control, kinds: Sequence[str], *, beyond_quorum: bool
 ) -> tuple[Limits, list[str]]:
-    """Return the constraints on random fault sequences for this cluster, and a list of warnings.
+    """Determine which faults can be injected into this cluster, and into how many nodes at once.
 
-    A fault kind in ``kinds`` is skipped, with a warning, if any node does not support it. Raises
-    `UsageError` if no kind is left, if the cluster is too large, or if it tolerates no node failure
-    and ``beyond_quorum`` is false.
+    Returns these limits and a list of warnings. A fault kind in ``kinds`` is skipped, with a
+    warning, if any node does not support it. ``beyond_quorum`` allows faults that break the quorum.
+
+    Raises `UsageError` if the cluster is too large or no fault can be injected.
     """
     view = control.look()
     nodes = len(view.nodes)
@@ -101,10 +102,9 @@ def _is_this_machine(control: Control, node: str) -> bool:
 
 
 def describe_settings(control: Control) -> str:
-    """Return the node count and the product's variables as one line, without secrets.
+    """Return the cluster's node count and product settings as one line, without secrets.
 
-    The values come from the inventory and from the first node's configuration. Call
-    `exploration_limits` first, because it reads that configuration.
+    Call `exploration_limits` first, because it reads the settings from the first node's host.
     """
     variables = control.cluster.settings.nodes[0].variables
     names = [name for name in sorted(variables) if name.startswith(f"{control.system.name}_")]

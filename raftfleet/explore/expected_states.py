@@ -44,9 +44,9 @@ def expected_states(sequence: Sequence[Step], nodes: int) -> dict[str, float]:
 class _Cluster:
     """A model of a cluster that tracks its leader, its active faults and each node's history.
 
-    Time is counted in steps. ``successor`` is the index, among the available nodes, of the node
-    that wins elections. If ``is_quick`` is true, a leader that goes down is replaced immediately.
-    Otherwise it is replaced only when a later step waits or needs a leader.
+    ``successor`` decides elections: the winner is the available node at that index. If ``is_quick``
+    is true, a failed leader is replaced immediately. Otherwise the election is delayed until a
+    later step of the fault sequence waits or needs a leader.
     """
 
     def __init__(self, size: int, successor: int, *, is_quick: bool) -> None:
@@ -143,10 +143,10 @@ class _Cluster:
         self._past_leaders.add(node)
 
     def _record_states(self, node: str, happens: str) -> None:
-        """Add the states that describe an event on a node, such as "the old leader goes down".
+        """Record an event on a node as one or more states, such as "the old leader goes down".
 
-        ``happens`` is the event. A state is added for each relevant fact about the node, for
-        example that it was leader before or needs a snapshot.
+        ``happens`` is the event, such as "goes down". It is combined with each fact about the node,
+        for example that the node was leader before or needs a snapshot.
         """
         if node == self._leader:
             self._states.add(f"{self._leader_history} {happens}")

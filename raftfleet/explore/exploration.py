@@ -30,7 +30,7 @@ _PROPOSALS = 300
 
 
 class Exploration:
-    """Searches for a fault sequence that violates a check.
+    """Searches for a fault sequence that makes the cluster fail a check.
 
     ``on_found`` is called with the failing sequence, and again whenever a shorter one is found.
     """
@@ -52,9 +52,10 @@ class Exploration:
 
     @property
     def exit_code(self) -> ExitCode:
-        """The command's exit code, which reports a failure if any fault sequence violated a check.
+        """The exit code of `raftfleet explore`.
 
-        Otherwise it is INCONCLUSIVE if no run had a conclusive verdict, and PASSED if any run had.
+        It signals failure if any fault sequence violated a check. Otherwise it is PASSED if at
+        least one run passed, and INCONCLUSIVE if none did.
         """
         if self.failures:
             return ExitCode.DRILL_FAILED
@@ -93,11 +94,11 @@ class Exploration:
 
 
 def _best_candidate(rng: Random, limits: Limits, expected: Mapping[str, float]) -> tuple[Step, ...]:
-    """Return the random sequence that is predicted to reach the most new states per second.
+    """Generate random fault sequences, and return the one most likely to reach new cluster states.
 
-    ``expected`` is the number of earlier sequences that are predicted to have reached each state.
-    The less often a state was reached, the higher it scores. The search is hill climbing: each
-    candidate is a prefix of the best sequence so far, with a new random ending.
+    Candidates are scored per second of estimated run time. ``expected`` estimates how often each
+    state was reached before, and rarely reached states score higher. The search uses hill climbing:
+    each candidate is a prefix of the best sequence so far, with a new random ending.
     """
 
     def score(sequence: tuple[Step, ...]) -> float:

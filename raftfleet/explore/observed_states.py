@@ -25,7 +25,7 @@ __all__ = ["states_seen"]
 
 
 def states_seen(journal: Journal, snapshot_after: int) -> frozenset[str]:
-    """Return the distinct cluster states in a journal.
+    """Return the distinct cluster states (node roles, lags and faults) that a run went through.
 
     ``snapshot_after`` is the number of entries that a node can fall behind before it needs a
     snapshot, or 0 if that is unknown.

@@ -16,9 +16,10 @@ __all__ = ["playbook"]
 
 
 def playbook(sequence: Sequence[Step], drill: dict[str, Any], comments: Sequence[str] = ()) -> str:
-    """Return the YAML of a playbook that performs the steps of a sequence.
+    """Return the YAML of a playbook that performs the steps of a fault sequence.
 
-    ``drill`` becomes the play's ``drill:`` declaration, and ``comments`` become its header.
+    ``drill`` becomes the play's ``drill:`` section. ``comments`` are written at the top of the
+    file.
     """
     beyond_quorum = drill.get("allow_quorum_loss", False)
     letters = sorted({step.node for step in sequence} - {"", LEADER})

@@ -120,9 +120,10 @@ class Limits(Record, frozen=True):
         return tuple(kept)
 
     def allow(self, before: Sequence[Step], step: Step) -> bool:
-        """Return whether ``step`` is valid after the steps in ``before``.
+        """Return whether ``step`` can be appended to the fault sequence ``before``.
 
-        A node can have only one fault at a time, and at most ``away`` nodes can be unavailable.
+        A node can have only one fault at a time, and at most ``self.away`` nodes can be
+        unavailable.
         """
         faulty = active_faults(before)
         missing = sum(fault not in DEGRADING for fault in faulty.values())
@@ -179,7 +180,7 @@ def estimated_seconds(sequence: Iterable[Step]) -> float:
 def random_sequence(
     rng: Random, limits: Limits, beginning: Sequence[Step] = ()
 ) -> tuple[Step, ...]:
-    """Return a random valid sequence that starts with the steps in ``beginning``."""
+    """Return a random valid fault sequence that starts with the steps in ``beginning``."""
     # Use few fault kinds per sequence. With all of them, a given pair would rarely occur together.
     kinds = rng.sample(limits.faults, min(rng.randint(1, _MAX_KINDS), len(limits.faults)))
     few = replace(limits, faults=tuple(kinds))
@@ -196,9 +197,9 @@ def random_sequence(
 
 
 def _rolling(limits: Limits, before: Sequence[Step]) -> Iterator[Step]:
-    """Yield steps that restart each healthy node in turn, except the initial leader (node A).
+    """Yield the steps of a rolling restart of all healthy nodes except the initial leader.
 
-    Whichever node is elected after A has then been restarted before.
+    This ensures that the next leader is a node that has been restarted.
     """
     kind = next(fault for fault in limits.faults if fault in DOWN)
     faulty = active_faults(before)
@@ -208,7 +209,7 @@ def _rolling(limits: Limits, before: Sequence[Step]) -> Iterator[Step]:
 
 
 def _step(rng: Random, limits: Limits, before: Sequence[Step]) -> Step:
-    """Return a random step that is likely to be valid after the steps in ``before``."""
+    """Return a random next step for the fault sequence ``before``. The step may be invalid."""
     faulty = active_faults(before)
     # A remains the leader until a fault is injected into it.
     has_moved = any(step.node == "A" and step.what not in DEGRADING for step in before)
@@ -242,10 +243,10 @@ def shrink(
     limits: Limits,
     fails: Callable[[tuple[Step, ...]], bool],
 ) -> Iterator[tuple[Step, ...]]:
-    """Shrink a failing sequence, yielding each simpler or shorter version that still ``fails``.
+    """Simplify a failing fault sequence step by step, and yield each version that still fails.
 
-    Shrinking ends when no further step can be removed. Removing a fault also removes the step that
-    ended it.
+    ``fails`` tests a candidate. Removing a fault also removes the step that undoes it. Shrinking
+    ends when no further step can be removed.
     """
     kept = tuple(sequence)
     for candidates in (_simpler_kinds, parts, _without_a_node, _without_a_step):
@@ -276,7 +277,7 @@ def _simpler_kinds(sequence: Sequence[Step], limits: Limits) -> Iterator[Sequenc
 def parts(sequence: Sequence[Step], _: Limits) -> Iterator[Sequence[Step]]:
     """Yield shorter versions of a fault sequence, each with a half or a quarter cut from one end.
 
-    If steps are cut from the beginning, the faults that they left active are still injected.
+    If a removed step injected a fault that was still active at the cut, that fault is kept.
     """
     for cut in (len(sequence) // 2, len(sequence) // 4):
         if cut > 1:

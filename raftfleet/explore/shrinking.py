@@ -53,15 +53,15 @@ class Counterexample(Record, frozen=True):
 
 
 class _PersistentViolationError(Exception):
-    """Raised to stop shrinking when the check is violated in a run without faults."""
+    """Raised to stop shrinking a fault sequence, because the check fails even without any fault."""
 
 
 class Shrinker:
-    """Reduces the fault sequence that just violated ``checks`` to the fewest steps that still fail.
+    """Reduces the most recently run fault sequence to the fewest steps that still violate a check.
 
-    ``shortest`` is the shortest failing sequence so far. Its playbook is written to ``file``, and
-    ``on_found`` is called whenever it changes. ``persistent_checks`` are the checks that were also
-    violated in the following run without faults.
+    ``shortest`` is the shortest failing sequence so far. Whenever it changes, its playbook is
+    written to ``file`` and ``on_found`` is called. ``persistent_checks`` are the checks that fail
+    even in a run without faults.
     """
 
     def __init__(
@@ -98,8 +98,8 @@ class Shrinker:
     def _begin(self) -> None:
         """Choose which violated check to reproduce, and the fault sequence to start shrinking from.
 
-        The chosen check must pass in a run without faults. If the failing sequence does not fail
-        again by itself, it is tried together with the sequence that ran before it.
+        The chosen check must pass in a run without faults. If the failure cannot be reproduced, the
+        previously run sequence is prepended, because it may have contributed to the failure.
         """
         *before, first = (trial.sequence for trial in self._trials.tried[-2:])
         self.persistent_checks = self._trials.run(()).violated
@@ -124,7 +124,7 @@ class Shrinker:
             self._keep(sequence)
 
     def _repeated(self) -> Counterexample:
-        """Rerun the shortest failing sequence up to `_RUNS` times in total, to count how often it fails."""
+        """Rerun the shortest failing sequence several times to measure how often it fails."""
         self._keep(self.shortest.sequence)
         while self.shortest.runs < _RUNS:
             self._fails(self.shortest.sequence)
@@ -132,16 +132,20 @@ class Shrinker:
         return self.shortest
 
     def _fails_within(self, sequence: tuple[Step, ...], tries: int = 1) -> bool:
-        """Return whether a sequence fails within ``tries`` runs, counting its earlier runs."""
+        """Run a fault sequence up to ``tries`` times, and return whether any run failed.
+
+        Earlier runs of the same sequence count too.
+        """
         in_turn = pairwise(self._trials.tried)
         runs = [run for before, run in in_turn if run.sequence == sequence and not before.sequence]
         has_failed = any(self._check in run.violated for run in runs)
         return has_failed or any(self._fails(sequence) for _ in range(tries - len(runs)))
 
     def _fails(self, sequence: tuple[Step, ...]) -> bool:
-        """Run a sequence and return whether it violates the check.
+        """Run a fault sequence and return whether it violates the check that is being reproduced.
 
-        A run without faults comes first, so that damage from another sequence is not blamed on it.
+        A run without faults comes first, so that damage left by an earlier sequence is not
+        attributed to this sequence.
         """
         if self._trials.tried[-1].sequence and self._check in self._trials.run(()).violated:
             raise _PersistentViolationError
@@ -176,11 +180,10 @@ class Shrinker:
 
 
 def _evidence(sequence: Sequence[Step], failed: Sequence[Trial]) -> dict[str, int]:
-    """Return the `evidence:` section for the playbook that reproduces a failure.
+    """Return the minimum event counts (`evidence:`) for the playbook that reproduces a failure.
 
-    A run of that playbook is inconclusive unless it records these minimum counts: 10 acknowledged
-    writes, every fault of the sequence, and the awaited failovers that occurred in all failing
-    runs.
+    A run of that playbook is inconclusive unless it has 10 acknowledged writes and injects every
+    fault. It must also have the failovers that occurred in every failing run.
     """
     waited_for = sum(step.what == "failover" for step in sequence)
     counts = {
@@ -200,9 +203,9 @@ def _most_severe_first(check: str) -> tuple[bool, bool]:
 
 
 def _tries_needed(failure: Counterexample) -> int:
-    """Return how many passing runs are needed to conclude that a shorter sequence does not fail.
+    """Return how often a shortened sequence must pass before it is considered not to fail.
 
-    The less often ``failure`` was reproduced, the more runs are needed.
+    The number is higher if ``failure`` is only reproduced intermittently.
     """
     if failure.failed == failure.runs:
         return 1

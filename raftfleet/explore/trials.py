@@ -106,10 +106,10 @@ class Runs:
         self._snapshot_after = snapshot_after
 
     def __call__(self, playbook: Path) -> tuple[SeriesRun, frozenset[str]]:
-        """Run a playbook, and return the run with its verdict and the cluster states that it reached.
+        """Run a playbook, and return the evaluated run and the cluster states that it reached.
 
-        The run is retried once if the cluster is not healthy. Raises `TaskError` if it is still
-        unhealthy.
+        The run is retried once if the cluster is not healthy. Raises `TaskError` if the cluster is
+        still unhealthy.
         """
         results: list[RunResult] = []
 
@@ -118,7 +118,7 @@ class Runs:
             return results[-1]
 
         def latest() -> SeriesRun:
-            """Return the latest run with its full check results, which ``self.series`` omits."""
+            """Return the latest run with all its check results, not only a summary."""
             return replace(self.series.runs[-1], judgement=results[-1].judgement)
 
         for _ in range(_ATTEMPTS):
@@ -136,9 +136,9 @@ class Runs:
 
 
 def _nodes_missing(run: SeriesRun) -> str:
-    """Return a message if some nodes never responded during the run, otherwise "".
+    """Return a message that names the nodes which never responded during a run, or "" if all did.
 
-    A drill runs without such nodes, but its result would be meaningless.
+    A drill still runs when nodes are missing, but its result is then useless for the search.
     """
     nodes = len(run.cluster.nodes) if run.cluster else 0
     seen = min((drill.evidence["nodes_seen"] for drill in run.judgement.drills), default=nodes)
@@ -146,7 +146,7 @@ def _nodes_missing(run: SeriesRun) -> str:
 
 
 class Trials:
-    """Runs sequences until ``time_is_up`` returns true, and stores each result.
+    """Runs fault sequences until ``time_is_up`` returns true, and stores each result.
 
     After each run, ``on_tried`` is called with the run's number, its result, and the number of
     cluster states that no earlier run reached.
@@ -177,18 +177,19 @@ class Trials:
 
     @property
     def is_new(self) -> bool:
-        """Whether the last sequence was actually run, rather than replayed from `tried.jsonl`."""
+        """Whether the latest result is from a new run, and not replayed by `--continue`."""
         return len(self.tried) > len(self._known)
 
     @property
     def next_known(self) -> Trial | None:
-        """The next stored result to replay, or None if all have been replayed."""
+        """The next stored result of a resumed search (`--continue`), or None if none is left."""
         return self._known[len(self.tried)] if len(self.tried) < len(self._known) else None
 
     def run(self, sequence: tuple[Step, ...]) -> Trial:
-        """Run a sequence and return its result, or replay the stored result when resuming.
+        """Run a fault sequence and return its result.
 
-        Raises `OutOfTime` if the sequence would have to be run after the time limit.
+        A resumed search (`--continue`) returns the stored result instead, if there is one. Raises
+        `OutOfTime` if a real run is needed but the search's time limit has passed.
         """
         tried = self.next_known or self._run_now(sequence)
         if tried.sequence != sequence:

@@ -70,7 +70,8 @@ def _drills(judgement: Judgement) -> Iterator[Annotation]:
 def _faults(events: Sequence[Event]) -> Iterator[Annotation]:
     """Yield a Grafana annotation for each stop signal, crash and injected fault.
 
-    A signal's annotation lasts until the process exited, and a fault's until it was undone.
+    The annotation of a signal ends when the process exited. The annotation of a fault ends when the
+    fault was undone.
     """
     signals: dict[str, NodeSignalled] = {}
     faults: dict[str, tuple[FaultIntent, float | None]] = {}
@@ -98,7 +99,7 @@ def _faults(events: Sequence[Event]) -> Iterator[Annotation]:
 
 
 def _fault(intent: FaultIntent, begin: float | None, end: float | None) -> Iterator[Annotation]:
-    """Yield an annotation for a fault, unless the fault was never confirmed to be in effect."""
+    """Yield a Grafana annotation for a fault, or nothing if its injection was never confirmed."""
     if begin is not None:
         text = f"{intent.kind} of {', '.join(intent.targets)}"
         text += f" from {', '.join(intent.peers)}" if intent.peers else ""
@@ -107,7 +108,7 @@ def _fault(intent: FaultIntent, begin: float | None, end: float | None) -> Itera
 
 
 def _elections(judgement: Judgement, events: Sequence[Event]) -> Iterator[Annotation]:
-    """Yield a Grafana annotation for each election of a leader, except a Raft group's first leader."""
+    """Yield a Grafana annotation for each leader election. Initial leaders are not annotated."""
     measured = {
         (failover.group, failover.new_term): failover
         for drill in judgement.drills

@@ -82,9 +82,10 @@ def _seconds(spool: Spool, journal: Journal, seconds: range, offset: float) -> N
 
 
 class _LiveSeries:
-    """Collects the per-second samples of the cluster state, and ends each time series with a NaN.
+    """Collects per-second samples of the cluster state, for backfilling into Prometheus.
 
-    The series of a role or process state that a node never had are dropped.
+    Each time series ends with a NaN, which stands in for a staleness marker. The series for a role
+    or process state that a node never had is dropped.
     """
 
     def __init__(self, spool: Spool) -> None:
@@ -93,7 +94,7 @@ class _LiveSeries:
         self._held: set[tuple[str, Labels]] = set()
 
     def add(self, name: str, labels: Labels, value: float, second: int) -> None:
-        """Add a time series' value at this second. If the series was interrupted, put a NaN in the gap."""
+        """Add a sample to a time series, preceded by a NaN if the series had a gap."""
         last = self._last.get((name, labels), second)
         if second > last + 1:
             self._mark(name, labels, last + 1)
@@ -103,7 +104,10 @@ class _LiveSeries:
             self._held.add((name, labels))
 
     def end(self) -> None:
-        """End every time series with a NaN, and drop those of roles and states that were always 0."""
+        """Append a NaN to every time series, to mark it as stale.
+
+        The series for a role or process state that a node never had is dropped instead.
+        """
         for (name, labels), last in self._last.items():
             if name in _STATES and (name, labels) not in self._held:
                 self._spool.drop(name, labels)
@@ -144,7 +148,7 @@ def _results(spool: Spool, judgement: Judgement, journal: Journal, seconds: rang
 
 
 def _snapshot(spool: Spool, metric_values: MetricValues, shown: MetricValues, second: int) -> None:
-    """Add one sample to ``spool`` for each time series in ``shown``, valued from ``metric_values``."""
+    """Write one sample of each time series in ``shown`` to ``spool``, at time ``second``."""
     for name, values in shown.values.items():
         for labels in values:
             spool.add(name, labels, metric_values.values[name][labels], second)

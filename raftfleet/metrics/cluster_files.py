@@ -19,11 +19,11 @@ def file_name(cluster: str) -> str:
 
 
 def file_of_cluster(plain: Path, cluster: str, owner: Callable[[Path], str | None]) -> Path:
-    """Return the path of a cluster's metrics file, avoiding the file of a similarly named cluster.
+    """Return the path of a cluster's metrics file, which must not collide with another cluster's.
 
-    The result is ``plain``, or that path with a hash suffix if another cluster already uses it.
-
-    ``owner`` returns the cluster that a file belongs to, or None if it is missing or unreadable.
+    The result is the default path ``plain``, or that path with a hash suffix if another cluster
+    already uses it. ``owner`` is a function that returns the name of the cluster in a file, or None
+    if the file is missing or unreadable.
     """
     mark = hashlib.sha256(cluster.encode()).hexdigest()[:8]
     beside = plain.with_name(f"{plain.stem}-{mark}{plain.suffix}")

@@ -66,7 +66,7 @@ class Collector:
 
 
 def make_registry(*sources: Source) -> CollectorRegistry:
-    """Return a new Prometheus registry that exports only the metrics returned by these functions."""
+    """Return a new Prometheus registry that gets its metrics from the given functions."""
     registry = CollectorRegistry(auto_describe=False)
     registry.register(Collector(*sources))
     return registry

@@ -124,7 +124,10 @@ def _failover(failover: Failover, labels: Labels, offset: float) -> Iterator[Sam
 
 
 def _phases(timeline: Timeline, outages: Sequence[Outage], labels: Labels) -> Iterator[Sample]:
-    """Yield the duration of each failover phase whose start and end were both observed."""
+    """Yield a metric sample with the duration of each phase of a failover, such as the election.
+
+    A phase is skipped unless both its start and its end were observed.
+    """
     write = _first_acknowledgement(timeline, outages)
     for moved in timeline.groups:
         if moved.new_leader is None:
@@ -144,7 +147,10 @@ def _phases(timeline: Timeline, outages: Sequence[Outage], labels: Labels) -> It
 
 
 def _first_acknowledgement(timeline: Timeline, outages: Sequence[Outage]) -> Interval | None:
-    """Return when writes resumed, or None if they did not or an observation gap may hide it."""
+    """Return the time at which writes were acknowledged again after a failover.
+
+    Returns None if writes did not resume, or if a gap in monitoring makes the time uncertain.
+    """
     at = min((first.hi for first in timeline.first_writes.values() if first), default=None)
     gaps = (gap for outage in outages if not outage.via for gap in outage.gaps)
     if at is None or any(lo < at and hi > timeline.gone.lo for lo, hi in gaps):

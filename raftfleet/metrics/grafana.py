@@ -46,7 +46,7 @@ class Grafana:
             )
 
     def annotate(self, marks: Iterable[Annotation], run: str) -> str:
-        """Send those of a run's annotations that Grafana does not have yet. Return a summary to print.
+        """Send a run's annotations to Grafana, skipping duplicates, and return a summary to print.
 
         Raises `UsageError` if a request fails.
         """
@@ -119,7 +119,7 @@ def _address(url: str) -> str:
 
 
 def _error_text(error: Exception) -> str:
-    """Describe an error in one printable line. The response can come from any kind of server."""
+    """Describe a failed HTTP request in one line, made safe to print whatever the server sent."""
     text, response = str(error), getattr(error, "response", None)
     if response is not None:
         try:

@@ -28,7 +28,7 @@ _RECENT = 3.0
 
 
 class DrillProgress:
-    """Tracks which drill is running, whether it has injected a fault, and how many polls succeed.
+    """Tracks the running drill, whether it has injected a fault, and counts of node status polls.
 
     One thread adds events while other threads read, so containers are replaced, never mutated.
     """

@@ -55,11 +55,11 @@ def _rounded(buckets: tuple[float, ...]) -> tuple[float, ...]:
 
 
 class Metric(Record, frozen=True):
-    """The definition of a metric. ``name`` omits the suffix of its type, such as `_total`.
+    """The definition of a Prometheus metric.
 
-    A gauge describes the latest run of its drill. It is removed if the drill runs again and
-    produces no value for it, unless it is marked ``kept``. ``buckets`` holds the bucket bounds of
-    a histogram.
+    ``name`` omits the type's suffix, such as `_total`. ``buckets`` holds a histogram's bucket
+    bounds. A gauge holds a value from the latest run of a drill. If a newer run produces no value,
+    the gauge is removed unless ``kept`` is true.
     """
 
     name: str

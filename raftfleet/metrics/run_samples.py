@@ -54,7 +54,7 @@ def cluster_samples(described: ClusterDescribed) -> Iterator[Sample]:
 
 
 def run_metrics(judgement: Judgement, journal: Journal) -> MetricValues:
-    """Return a run's metric values, with the run's name as the exemplar of each observation."""
+    """Return a run's metric values. Histogram observations carry the run's name as an exemplar."""
     return MetricValues.of(samples(judgement, journal), judgement.run)
 
 
@@ -103,10 +103,10 @@ def _status(event: TaskResult) -> str:
 
 
 def _left_down(journal: Journal, cluster: str) -> Iterator[Sample]:
-    """Yield a sample per node that is 1 if a drill stopped it and failed to start it again.
+    """Yield a gauge sample per node, which is 1 if a drill stopped it and did not restart it.
 
-    Nodes that were already down and that this run did not touch are omitted, because the run
-    that stopped them has reported them.
+    Nodes that were already down and that this run did not touch are omitted, because the run that
+    stopped them has reported them.
     """
     cluster_state, left = ClusterState(), set[str]()
     for event in journal.events:

@@ -33,17 +33,17 @@ _HISTOGRAM = 40
 
 
 class _Series(Record):
-    """One time series' samples in memory, and where its earlier samples are in the temporary file."""
+    """The samples of one time series: the newest in memory, and older ones as file offsets."""
 
     held: list[tuple[float | Histogram, int]] = field(default_factory=list)
     spans: list[tuple[int, int]] = field(default_factory=list)
 
 
 class Spool:
-    """Accepts samples in time order and returns them grouped by series. Use as a context manager.
+    """A disk-backed buffer that takes samples in time order and returns them grouped by series.
 
-    The temporary file is created in ``folder`` and grows to the size of the output. Raises
-    `OSError` if the disk is full.
+    Use it as a context manager. Its temporary file is created in ``folder`` and grows to the size
+    of the output. Raises `OSError` if the disk is full.
     """
 
     def __init__(self, folder: Path, most: int = MOST) -> None:
@@ -61,7 +61,7 @@ class Spool:
 
     @property
     def names(self) -> set[str]:
-        """The names of all metrics that have received a sample, even if it was later discarded."""
+        """The names of all metrics that were ever added, even if their series were dropped."""
         return set(self._series)
 
     def has(self, name: str, labels: Labels) -> bool:

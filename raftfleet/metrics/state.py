@@ -73,11 +73,10 @@ class MetricsState:
         return metric_values
 
     def begin(self, described: ClusterDescribed, drill: str) -> MetricValues | None:
-        """Create a starting drill's counters with the value 0, unless they already exist.
+        """Initialise a drill's counters to 0, so that Prometheus sees their first increase.
 
-        Return all accumulated metrics, or None if no counter had to be created.
-
-        Raises the same errors as `absorb`.
+        Returns all accumulated metrics, or None if the counters already existed. Raises
+        `UsageError` or `JournalError` if the state file cannot be updated.
         """
         cluster, nodes = cluster_name(described), tuple(node.name for node in described.nodes)
         with self._locked():
@@ -198,9 +197,10 @@ def _sweep(path: Path) -> None:
 
 
 def _is_older_than_remembered(run: str, runs: tuple[str, ...]) -> bool:
-    """Return whether a run is too old for the list of counted runs to show if it was counted.
+    """Return whether a run is older than all runs in the list of already counted runs.
 
-    That list keeps only the newest runs. Run names start with a timestamp, so they sort by age.
+    The list keeps only the newest runs, so it cannot show whether such a run was counted. Run names
+    start with a timestamp, so they sort by age.
     """
     return len(runs) >= REMEMBERED and run < runs[0]
 
@@ -215,8 +215,8 @@ _STAMPS = (
 def add_run(before: MetricValues, run: MetricValues, nodes: Iterable[str]) -> MetricValues:
     """Merge a run into the accumulated metrics: add its counters and replace the gauges.
 
-    A run that is exported after a newer run adds to counters and histograms, but replaces no
-    gauges. ``nodes`` are the cluster's current nodes. The series of other nodes are removed.
+    Gauges are not replaced if a newer run has already been merged. Time series of nodes that are no
+    longer in ``nodes`` are removed.
     """
     reported = [(name, labels) for name, series in run.values.items() for labels in series]
     scopes = {scope(METRICS[name], labels) for name, labels in reported}
@@ -239,7 +239,7 @@ def add_run(before: MetricValues, run: MetricValues, nodes: Iterable[str]) -> Me
 
 
 def scope(metric: Metric, labels: Labels) -> Labels:
-    """Return the label values that say whose time series this is: (cluster, drill) or (cluster,)."""
+    """Return a time series' `cluster` label value, and its `drill` label value if any."""
     return labels[: 2 if "drill" in metric.labels else 1]
 
 

@@ -37,12 +37,12 @@ def _exposition(metric_values: MetricValues) -> str:
 def write_shared(
     metric_values: MetricValues, directory: Path, cluster: str, counted_in: Path | None = None
 ) -> Path:
-    """Write a cluster's metrics into node_exporter's textfile directory.
+    """Write a cluster's metrics to its own file in node_exporter's textfile directory.
 
-    Each cluster has its own file. Metrics without a `cluster` label are omitted, because
-    node_exporter rejects a series that occurs in two files. ``counted_in`` is the state file that
-    the metrics come from. Raises `UsageError` if the textfile was written from another state
-    file, which means that two clusters have the same name.
+    Metrics without a `cluster` label are omitted, because node_exporter rejects a series that
+    occurs in two files. ``counted_in`` is the path of the cluster's metrics state file, which
+    identifies the cluster. Raises `UsageError` if another cluster with the same name already uses
+    the textfile.
     """
     values = {
         name: series for name, series in metric_values.values.items() if name != "raftfleet_build"
@@ -65,7 +65,7 @@ def write_shared(
 
 
 def _with_help_of_other_files(text: str, path: Path) -> str:
-    """Replace each HELP line with the one that other clusters' files have for the same metric.
+    """Make the HELP lines in ``text`` match those in other clusters' files in the same directory.
 
     node_exporter drops the series of a file whose help text differs from that of an earlier file.
     The texts can differ if another version of raftfleet wrote the other files.

@@ -43,7 +43,11 @@ class Exemplar(Record, frozen=True):
 
 
 class Histogram(Record):
-    """A histogram's data. ``counts`` is keyed by upper bound, sparse, and not cumulative."""
+    """A histogram's observations.
+
+    ``counts`` maps a bucket's upper bound to the number of observations in that bucket alone. Empty
+    buckets are omitted.
+    """
 
     counts: dict[float, int] = field(default_factory=dict)
     total: float = 0.0
@@ -90,7 +94,7 @@ class MetricValues(Record):
         return metric_values
 
     def add(self, later: MetricValues) -> None:
-        """Merge later values: add counters and histograms, and replace gauges and info metrics."""
+        """Merge in newer metrics, summing counters and histograms and replacing the rest."""
         for name, series in later.values.items():
             for labels, value in series.items():
                 self._put(name, labels, value)

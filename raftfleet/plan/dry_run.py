@@ -65,7 +65,7 @@ class Fleet(Protocol):
 
 
 class Session(Protocol):
-    """The part of `raftfleet.session.Session` that a dry run uses."""
+    """The methods and attributes of `raftfleet.session.Session` that a dry run uses."""
 
     inventory: Inventory
     clock: SystemClock
@@ -127,10 +127,10 @@ class DryRun(Record, frozen=True):
 def inspect_cluster(
     session: Session, report: Callable[[str], None]
 ) -> tuple[RaftView, list[ExitCode]]:
-    """Query the real cluster, and print each node's state and any obstacle to running a drill.
+    """Query the real cluster, and report each node's state and any problem that prevents a drill.
 
-    Each line is passed to ``report``. Returns the observed cluster state and an exit code for each
-    obstacle.
+    Each line of output is passed to ``report``. Returns the observed cluster state and one exit
+    code per problem.
     """
     codes = []
     control = session.control()
@@ -155,10 +155,9 @@ def inspect_cluster(
 
 
 def query_timing(session: Session) -> str:
-    """Query the nodes for their election timing if the inventory does not specify it.
+    """Query the nodes for their election timeouts, unless the inventory specifies them.
 
-    Returns a hint on how to specify the timing if it is still unknown, and an empty string
-    otherwise.
+    Returns "" if the timeouts are now known. Otherwise returns a hint on how to specify them.
     """
     if not missing_timing_hint(session.fleet.system, session.fleet.nodes[0]):
         return ""
@@ -176,12 +175,13 @@ def dry_run(
     *,
     supervised: bool = False,
 ) -> Iterator[DryRun]:
-    """Simulate playbooks one after another without changing any host, and yield each prediction.
+    """Simulate playbooks without changing any host, and yield the predicted outcome of each.
 
-    ``view`` is the initial cluster state. By default all nodes are up and the first node leads
-    every Raft group. ``lacks`` gives the reason for each (fault kind, node) pair that is
-    unsupported. ``seen`` is the nodes' observed status, if available. If ``supervised`` is set, the
-    nodes' systemd or container settings are read from the hosts. Otherwise no host is contacted.
+    ``view`` is the initial cluster state. By default all nodes are up and the first node is leader.
+    ``seen`` is the status that the real nodes reported, if available. ``lacks`` maps (fault kind,
+    node) to the reason why that fault cannot be injected.
+
+    Hosts are contacted only if ``supervised`` is true, to read their systemd or container settings.
     """
     system, nodes = session.fleet.system, session.nodes_as_started
     view = view or fresh_view(system, nodes)

@@ -1,8 +1,8 @@
 """An in-memory model of a cluster, which records each step of a dry run.
 
-`DryRunCluster` replaces the `Control` of a real cluster, so no host is contacted. Stopping a node
-marks it as down, and waiting for a failover elects new leaders. Each step is recorded with its undo
-and its worst-case duration.
+`DryRunCluster` replaces the `Control` object of a real cluster, so no host is contacted. Stopping a
+node marks it as down, and waiting for a failover elects new leaders. Each step is recorded with its
+worst-case duration and with how it is undone.
 """
 
 from __future__ import annotations
@@ -105,7 +105,7 @@ class PlanStep(Record, frozen=True):
 
 
 def fresh_view(system: System, nodes: Sequence[Node]) -> RaftView:
-    """Return the default initial state: all nodes are up, and the first leads every Raft group."""
+    """Return a dry run's default initial state: all nodes are up, and the first node is leader."""
     names, votes = tuple(node.name for node in nodes), system.votes(nodes[0])
     return RaftView(
         nodes=names,
@@ -119,15 +119,16 @@ def fresh_view(system: System, nodes: Sequence[Node]) -> RaftView:
 
 
 class DryRunCluster:
-    """Replaces `raftfleet.cluster.Control` in a dry run, and records steps instead of performing them.
+    """A simulated cluster for dry runs, which records each action instead of performing it.
+
+    It has the same interface as `raftfleet.cluster.Control`.
 
     Attributes:
-        view: The predicted cluster state, which each step updates. The optional argument ``seen``
-            adds the status that the real nodes reported.
+        view: The predicted cluster state, which each action updates.
         limit: The nodes that tasks are allowed to change, or None for all.
         unsupported: The reasons why faults cannot be injected, keyed by fault kind and node.
-        refused: The first fault that a safety check would refuse.
-        given_up: The reasons why the drill would be inconclusive regardless of its later steps.
+        refused: The error for the first fault that a safety check would refuse.
+        given_up: The reasons why the drill's verdict would be inconclusive.
     """
 
     def __init__(
@@ -190,7 +191,7 @@ class DryRunCluster:
         usual: float = USUAL,
         **more: Any,
     ) -> None:
-        """Append a step to the dry run's plan. The arguments become the fields of a `PlanStep`."""
+        """Record one step of the dry run: its host, action, duration and how it is undone."""
         if self.moment and more.get("harm"):
             node, condition = self.moment
             more["harm"] += f" while {condition if host == node else f'{node} is {condition}'}"
@@ -208,7 +209,7 @@ class DryRunCluster:
         return {name for name, state in self._members.items() if state is MemberState.VOTER}
 
     def begin(self, drill: Declaration) -> None:
-        """Add a drill's setup to the plan: waiting for a healthy cluster and starting the workload."""
+        """Record a drill's setup as dry-run steps: wait for a healthy cluster, start writing."""
         self.guarded = not drill.allow_quorum_loss
         self._verification = drill.verification
         self.heals = drill.leaves == "running"
@@ -221,7 +222,7 @@ class DryRunCluster:
             self.note("all", does, _FIRST_WRITES, "removed at the end, unless keep_data is set")
 
     def finish(self, drill: Declaration) -> None:
-        """Add a drill's cleanup to the plan: undoing faults, verifying writes and collecting logs."""
+        """Record a drill's cleanup in the dry run: undo faults, verify writes and collect logs."""
         self.triggers.cancel()
         for kind, nodes in tuple(self._isolated.items()):
             self.undo(kind, nodes)
@@ -267,7 +268,7 @@ class DryRunCluster:
         return next(node for node in self.nodes if node.name == name)
 
     def data_folder(self, name: str) -> str:
-        """Return the node's configured data directory, or the placeholder "its data" if it has none."""
+        """Return a node's data directory for display, or the words "its data" if unknown."""
         return self.system.data_folder(self.node(name)) or "its data"
 
     def transport(self, name: str) -> Transport:
@@ -282,7 +283,7 @@ class DryRunCluster:
         return {}
 
     def check_quorum(self, nodes: Sequence[str]) -> None:
-        """Raise `TaskError` if losing these nodes would break the quorum and the drill forbids that."""
+        """Raise `TaskError` if losing these nodes would break the quorum and that is forbidden."""
         if self.guarded:
             with self._noting_refusal():
                 self.require_quorum(nodes)
@@ -304,7 +305,7 @@ class DryRunCluster:
             raise
 
     def check_watchdogs(self, fault: str, nodes: Sequence[str]) -> None:
-        """Raise `TaskError` if the fault would make a known watchdog device reset a node's host."""
+        """Raise `TaskError` if this fault would cause a watchdog device to reboot a node's host."""
         try:
             refuse_host_reset(fault, map(self.watchdogs.get, nodes))
         except TaskError as error:
@@ -317,10 +318,10 @@ class DryRunCluster:
     def stop(
         self, name: str, signal: str, grace: float, *, heals: bool, with_all: bool = False
     ) -> Stopped:
-        """Add stopping a node to the plan, and mark the node as down.
+        """Simulate stopping a node: record the step and mark the node as down.
 
-        ``heals`` is true if the node is restarted at the end of the drill. ``with_all`` also stops
-        the Kubernetes control plane on its host.
+        ``heals`` is true if the node is to be restarted at the end of the drill. ``with_all`` also
+        stops the Kubernetes control plane on the node's host.
         """
         with self._noting_refusal():
             units = self.supervision.before_stop(name, signal, heals=heals)
@@ -341,9 +342,9 @@ class DryRunCluster:
         return Stopped(name, Ending.EXITED)
 
     def stop_store(self, members: int | None, seconds: float) -> tuple[str, ...]:
-        """Add stopping members of the DCS (Patroni's configuration store) to the plan.
+        """Simulate stopping members of the DCS (Patroni's configuration store) for ``seconds``.
 
-        By default a majority is stopped, and writes are then predicted to fail for all ``seconds``.
+        By default a majority is stopped, and writes are then predicted to fail for that whole time.
         """
         who = f"{members} members" if members else "a majority of the members"
         harm, outage = "stop", 0.0 if members else seconds + self.reaction
@@ -357,14 +358,14 @@ class DryRunCluster:
         return ()
 
     def keep_down(self, names: Collection[str]) -> bool:
-        """Return False, because a dry run assumes that no restart of these nodes is pending."""
+        """Return False, because a dry run has no automatic restart of these nodes to cancel."""
         del names
         return False
 
     def take_away(self, name: str) -> float:
         """Mark a node as unavailable, and return the predicted write outage in seconds.
 
-        The outage is the time of an election. It is 0 if the node is a follower and the quorum
+        The outage is the duration of an election. It is 0 if the node is a follower and the quorum
         survives.
         """
         led = self.view.led_by(name)
@@ -375,12 +376,15 @@ class DryRunCluster:
         return self.reaction if led or self.margin < 0 else 0.0
 
     def missing_prerequisites(self, plan: FaultPlan) -> str:
-        """Return the known reasons why the target hosts do not support this fault."""
+        """Return why the fault cannot be injected on its hosts, or "" if no reason is known."""
         reasons = [self.unsupported.get((plan.kind, node), "") for node in plan.targets]
         return "; ".join(filter(None, reasons))
 
     def inject(self, plan: FaultPlan) -> bool:
-        """Add a fault to the plan, and mark its target nodes as unavailable if it isolates them."""
+        """Simulate injecting the fault that ``plan`` describes, and return True.
+
+        If the fault isolates its target nodes from the cluster, they are marked as unavailable.
+        """
         others = f" from {', '.join(plan.peers)}" if plan.peers else ""
         self.supervision.before_fault(plan.targets)
         for name in plan.targets:
@@ -398,14 +402,14 @@ class DryRunCluster:
         return self._isolated.get(kind, ())
 
     def undo(self, kind: str, nodes: Sequence[str]) -> None:
-        """Add undoing a fault of this kind to the plan, and mark the nodes as available again."""
+        """Simulate undoing a fault of this kind, and mark the nodes as available again."""
         for name in set(self._isolated.get(kind, ())).intersection(nodes):
             self.bring_up(name)
             self.note(name, f"undo the {kind}", _MARGIN, restores=True)
         self._isolated.pop(kind, None)
 
     def start(self, names: Sequence[str], *, timeout: float | None = None) -> tuple[str, ...]:
-        """Add a step to the plan for starting each of these nodes, and mark them as up."""
+        """Simulate starting these nodes: record a step for each and mark it as up."""
         for name in names:
             self.bring_up(name)
             self.supervision.after_start(name)
@@ -414,11 +418,11 @@ class DryRunCluster:
         return tuple(names)
 
     def launch(self, name: str) -> None:
-        """Add starting a node to the plan, without a wait until it is ready."""
+        """Simulate starting a node without waiting until it is ready."""
         self.start([name], timeout=_MARGIN)
 
     def bring_up(self, name: str) -> None:
-        """Mark a node as up. It resumes leadership of any Raft group that has not elected a new leader."""
+        """Mark a node as up. If it was a leader and has not been replaced, it is leader again."""
         leaders = {
             group: name if leader is None and self._led.get(group) == name else leader
             for group, leader in self.view.leaders.items()
@@ -458,7 +462,7 @@ class DryRunCluster:
         return supervisor.planned(use)
 
     def wipe(self, names: Sequence[str]) -> None:
-        """Add a step to the plan for emptying each node's data directories."""
+        """Record a dry-run step that empties the data directories of each of these nodes."""
         for name in names:
             deploy = needed(self.system.deploy, "deploy", self.system)
             paths = ", ".join(map(str, deploy.data_paths(self.node(name))))
@@ -474,7 +478,7 @@ class DryRunCluster:
         return self._members[name] if self.view.leader else None
 
     def may_wipe(self, name: str) -> bool:
-        """Return True, because a dry run assumes that raftfleet created the data directories."""
+        """Return True, because a dry run assumes that wiping the node's data is permitted."""
         del name
         return True
 
@@ -493,12 +497,12 @@ class DryRunCluster:
         return False
 
     def lags(self, name: str) -> str:
-        """Return no lag, because a dry run assumes that the node has caught up."""
+        """Report no replication lag, because a dry run assumes that the node has caught up."""
         del name
         return ""
 
     def change_member(self, name: str, to: MemberState, timeout: float | None) -> None:
-        """Add a membership change to the plan: removing a node, or making it a learner or a voter."""
+        """Simulate a membership change: removing a node, or making it a learner or a voter."""
         self._members[name] = to
         if to is MemberState.ABSENT:
             self._removed.add(name)
@@ -517,20 +521,20 @@ class DryRunCluster:
         self.note(name, _REQUESTS[to].format(name), worst, undo, harm=harm, restores=restores)
 
     def rejoin(self, name: str) -> None:
-        """Add steps to the plan that wipe a removed node, start it and make it a voter again."""
+        """Simulate rejoining a removed node: wipe its data, start it and make it a voter."""
         self.wipe([name])
         self.start([name])
         self.change_member(name, MemberState.VOTER, None)
 
     def recovery(self, node: str, timeout: float | None) -> None:
-        """Add a step to the plan that waits until a node accepts writes again."""
+        """Record a dry-run step that waits until a node accepts writes again."""
         self.waits.until(f"{node} has recovered", timeout)
 
     def await_writes_without(self, victim: str, timeout: float | None) -> None:
-        """Do nothing: a dry run assumes that writes continue without the target node."""
+        """Return at once, because a dry run assumes that writes continue without ``victim``."""
 
     def burst(self, kind: str, count: int, names: Sequence[str]) -> int:
-        """Add ``count`` writes through the nodes ``names`` to the plan, and return how many succeed.
+        """Simulate sending ``count`` writes to the nodes ``names``, and return how many succeed.
 
         All writes are predicted to succeed if the cluster has a quorum, and none otherwise.
         """
@@ -544,7 +548,7 @@ class DryRunCluster:
         return count if self.margin >= 0 else 0
 
     def read_back(self, timeout: float | None) -> tuple[dict[str, int], str | None]:
-        """Add steps to the plan that read back the acknowledged writes and compare the nodes' data."""
+        """Record dry-run steps that verify the acknowledged writes and compare the replicas."""
         rest = 2 * (self.wait_timeout if timeout is None else timeout)
         settings = self._verification
         does = f"wait for convergence, and read the writes back {settings.describe_timeout()}"
@@ -576,8 +580,7 @@ _COMPUTING = frozenset(
 def is_predictable(modules: Collection[str]) -> bool:
     """Return whether a dry run can reliably predict a playbook that uses these modules.
 
-    It cannot if a module, such as `shell`, returns output from a host that later tasks could depend
-    on.
+    The result is False for modules such as `shell`, because later tasks may depend on their output.
     """
     return all(
         name.startswith("raft_") or name in {*_COMPUTING, "pause", "wait_for"} for name in modules
@@ -597,7 +600,7 @@ class DryRunExtension(DrillExtension):
         self._cluster = cluster
 
     def wrap(self, parsed: Declaration, play: PlayInfo, proceed: Callable[[], None]) -> None:
-        """Simulate a drill: add its setup, its tasks and its cleanup to the dry run's plan."""
+        """Simulate a drill, recording its setup, its tasks and its cleanup as dry-run steps."""
         declaration = self._completed(parsed, play)
         self._cluster.begin(declaration)
         proceed()
@@ -605,9 +608,9 @@ class DryRunExtension(DrillExtension):
 
 
 class DryRunModules(Mapping[str, "Module"]):
-    """The playbook modules of a dry run, by name. Modules that act on hosts are replaced by stubs.
+    """The task modules of a dry run, by name.
 
-    A stub only adds its task to the plan.
+    Each module that would act on a host is replaced by a stub, which only records its task.
     """
 
     def __init__(self, modules: Mapping[str, Module], cluster: DryRunCluster) -> None:

@@ -16,10 +16,10 @@ __all__ = ["Impact", "PlannedFault", "impact_of"]
 
 
 class PlannedFault(Record, frozen=True):
-    """A fault on one node, with its start and end in seconds from the beginning of the plan.
+    """A fault that a dry run predicts on one node, timed in seconds from the start of the dry run.
 
-    ``until`` is None if no step of the plan undoes the fault. ``undo`` is the text that explains to
-    the user whether and how the fault is undone.
+    ``until`` is the end of the fault, or None if no step undoes it. ``undo`` explains to the user
+    whether and how the fault is undone.
     """
 
     node: str
@@ -30,9 +30,9 @@ class PlannedFault(Record, frozen=True):
 
 
 class Impact(Record, frozen=True):
-    """A plan's typical duration, its longest expected write outage, and its faults.
+    """The predicted impact of a drill: its typical duration, longest write outage and faults.
 
-    ``outage`` is infinite if the plan ends without a quorum.
+    ``outage`` is infinite if the cluster would be left without a quorum.
     """
 
     seconds: float
@@ -41,7 +41,10 @@ class Impact(Record, frozen=True):
 
 
 def impact_of(steps: Sequence[PlanStep]) -> Impact:
-    """Compute the impact of a plan, assuming that each step takes its typical time."""
+    """Predict the duration, write outage and faults of a drill from its dry-run steps.
+
+    Each step is assumed to take its typical time.
+    """
     now, began = 0.0, []
     for step in steps:
         began.append(now)
@@ -59,10 +62,10 @@ def impact_of(steps: Sequence[PlanStep]) -> Impact:
 
 
 def _outage(steps: Sequence[PlanStep], began: Sequence[float]) -> float:
-    """Return the longest write outage that the plan predicts, in seconds.
+    """Return the longest write outage that these dry-run steps would cause, in seconds.
 
-    An outage lasts for one election, plus any time without a quorum before it. The result is
-    infinite if the plan ends without a quorum.
+    An outage consists of any time without a quorum, followed by one election. The result is
+    infinite if the cluster would be left without a quorum.
     """
     worst = max((step.outage for step in steps), default=0.0)
     lost = None

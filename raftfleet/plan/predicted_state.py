@@ -43,9 +43,9 @@ def healthy(system: System, nodes: Sequence[Node]) -> ClusterState:
 def predict_state(seen: ClusterState, view: RaftView, voters: Collection[str]) -> ClusterState:
     """Convert a dry run's predicted leaders, down nodes and voters into a full `ClusterState`.
 
-    Other details of each node are copied from ``seen``, the state of the real cluster. An example
-    is a reason why the node cannot become leader. A node that was down in ``seen`` is assumed to
-    have caught up with the leader.
+    Details that a dry run does not predict, such as whether a node is eligible to be leader, are
+    copied from ``seen``, the state of the real cluster. A node that was down in ``seen`` is assumed
+    to have caught up with the leader.
     """
     were_down = {name for name in view.nodes if seen.node(name).process is ProcessState.DOWN}
     nodes = {}

@@ -36,10 +36,10 @@ class _Cluster(Protocol):
 
 
 class DryRunSupervision:
-    """Collects the side effects that systemd or another supervisor would add to a dry run's steps.
+    """Predicts a supervisor's side effects in a dry run, such as systemd stopping dependent units.
 
-    ``neighbour`` returns the simulation of a related cluster, such as Patroni's configuration store,
-    or None if there is none.
+    ``neighbour`` is a function that returns the simulation of a related cluster, such as Patroni's
+    configuration store. It returns None if there is no related cluster.
     """
 
     def __init__(self, cluster: _Cluster) -> None:
@@ -52,10 +52,10 @@ class DryRunSupervision:
         self._stopped_with: dict[str, list[tuple[_Cluster, str]]] = {}
 
     def before_stop(self, name: str, signal: str, *, heals: bool) -> tuple[str, ...]:
-        """Return the systemd units that would stop along with a node, and mark their nodes as down.
+        """Return the systemd units that would stop along with a node.
 
-        Raises `TaskError` if a real drill would refuse to stop the node, for example because the
-        dependent units include enough nodes to break a quorum.
+        Nodes that run in those units are marked as down. Raises `TaskError` if a real drill would
+        refuse to stop the node, for example because too few nodes would be left for a quorum.
         """
         units = self.note_stop(name, signal, heals=heals)
         if units:
@@ -63,9 +63,9 @@ class DryRunSupervision:
         return units
 
     def note_stop(self, name: str, signal: str, *, heals: bool) -> tuple[str, ...]:
-        """Return the systemd units that would stop along with a node, and list them as a side effect.
+        """Return the systemd units that would stop along with a node. No node is marked down.
 
-        No node is marked as down.
+        The units are also recorded as a side effect, which `--plan` shows to the user.
         """
         if name not in self.nodes:
             return ()
@@ -94,10 +94,10 @@ class DryRunSupervision:
 
     @contextmanager
     def stopping_store(self, members: int | None) -> Iterator[bool]:
-        """Simulate that members of the DCS (Patroni's configuration store) are down during the block.
+        """Simulate an outage of Patroni's configuration store (DCS) inside a `with` block.
 
-        ``members`` is their number. By default, enough are stopped to break the DCS's quorum.
-        Yields whether systemd would also stop any of the drilled cluster's nodes as a result.
+        ``members`` is the number of DCS members to stop, by default a majority. Yields whether
+        systemd would also stop any node of the cluster under test as a result.
         """
         store = self.neighbour()
         if store is None:
@@ -118,18 +118,18 @@ class DryRunSupervision:
             self._store_effects += store.supervision.take_effects()
 
     def after_start(self, name: str) -> None:
-        """Simulate a node's start, which also restarts the nodes that systemd had stopped with it.
+        """Simulate starting a node, along with any nodes that systemd had stopped together with it.
 
-        The start is counted so that the plan can mention the unit's start rate limit.
+        Starts are counted, so that `--plan` can warn about systemd's start rate limit.
         """
         self._starts[name] += 1
         for cluster, dependent in self._stopped_with.pop(name, ()):
             cluster.bring_up(dependent)
 
     def before_fault(self, names: Sequence[str]) -> None:
-        """List as a side effect that a health check may kill these nodes if a fault makes them hang.
+        """Record a warning that these nodes' supervisor may kill them if a fault makes them hang.
 
-        This applies only to nodes whose supervisor has such a check, such as a systemd watchdog.
+        This applies only if the supervisor has a health check, such as a systemd watchdog.
         """
         for name in names:
             if (node := self.nodes.get(name)) and node.killer:
@@ -137,7 +137,7 @@ class DryRunSupervision:
                 self._add(name, f"{node.killer} may kill it after {after} without a response")
 
     def take_effects(self) -> list[str]:
-        """Return and clear the collected side effects, as one line per effect with the affected nodes."""
+        """Return and clear the predicted side effects of supervisors such as systemd, as text."""
         for name, text in self._start_limits():
             self._add(name, text)
         lines = [f"{', '.join(sorted(names))}: {text}" for text, names in self._effects.items()]

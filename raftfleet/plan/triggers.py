@@ -37,9 +37,9 @@ class _Trigger:
         self.missed = f"no running node can meet the condition: {self.what}"
 
     def wait(self) -> str:
-        """Add a wait for the fault's `while:` condition to the plan, and return a node that could meet it.
+        """Simulate waiting for a fault's `while:` condition, and return a node that could meet it.
 
-        Returns "" if no running node could.
+        Returns "" if no running node could meet the condition.
         """
         self._cluster.note("all", f"wait until {self.what}", self._within)
         self._cluster.elect()
@@ -50,7 +50,7 @@ class _Trigger:
         return node
 
     def record_outcome(self, nodes: Collection[str], reason: str = "") -> None:
-        """Clear the `while:` condition, so that the plan does not attach it to later faults."""
+        """Forget this fault's `while:` condition, so that it is not shown for later faults."""
         del nodes, reason
         self._cluster.moment = None
 
@@ -77,10 +77,10 @@ class DryRunTriggers:
     def arm(
         self, fault: str, condition: str, who: str | Sequence[str], within: float | None
     ) -> _Trigger:
-        """Set up a fault that is injected once one of the nodes ``who`` meets a `while:` condition.
+        """Simulate setting up a fault that waits until one of the nodes ``who`` meets a condition.
 
-        Returns an object whose `wait` method simulates waiting for the condition. Raises
-        `TaskError` for an unknown node name.
+        Returns an object whose `wait` method simulates that wait. Raises `TaskError` for an unknown
+        node name.
         """
         possible(self._cluster.view, who)
         seconds = self._cluster.wait_timeout if within is None else within
@@ -89,9 +89,9 @@ class DryRunTriggers:
         return trigger
 
     def beside(self, work: Callable[[], Any]) -> None:
-        """Add a fault that runs in the background to the plan. ``work`` simulates its injection.
+        """Queue a fault that a real drill would inject in the background, while later tasks run.
 
-        ``work`` is not called until `results` is.
+        The function ``work`` simulates the injection. It is called later, by the `results` method.
         """
         self._cluster.note("all", self._armed)
         self._beside.append(work)
@@ -102,7 +102,7 @@ class DryRunTriggers:
         return [work() for work in waiting]
 
     def cancel(self) -> None:
-        """Discard the pending background faults, and add their cancellation to the plan."""
+        """Discard the queued background faults, and record the cancellation as a dry-run step."""
         if self._beside:
             does = "cancel the background faults that no raft_wait task waited for"
             self._cluster.note("all", does)

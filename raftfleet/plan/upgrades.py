@@ -39,8 +39,7 @@ class _Cluster(Protocol):
 class DryRunUpgrades:
     """Simulates node upgrades and rollbacks in a dry run, in place of `cluster.upgrades.Upgrades`.
 
-    If the upgrade cannot be rolled back, ``one_way`` is a message with the reason, which also asks
-    for `-e one_way=true` if that is missing.
+    ``one_way`` holds a warning for the user if the upgrade could not be rolled back.
     """
 
     def __init__(self, cluster: _Cluster, versions: dict[str, str]) -> None:
@@ -80,7 +79,7 @@ class DryRunUpgrades:
         return " ".join(["upgrade", *([old] if old else []), *(["to", new] if new else [])])
 
     def end(self, name: str, *, back: bool) -> str:
-        """Add steps to the plan that install a node's new version and start it. Return that version.
+        """Simulate installing and starting a node's new version, and return that version.
 
         ``back`` is true for a rollback.
         """

@@ -27,7 +27,10 @@ class _Cluster(Protocol):
 
 
 class DryRunWaits:
-    """Adds waits to a dry run's plan instead of waiting. It replaces `raftfleet.cluster.waits.Waits`."""
+    """Records each wait of a dry run as a step, and returns immediately.
+
+    It has the same interface as `raftfleet.cluster.waits.Waits`.
+    """
 
     def __init__(self, cluster: _Cluster) -> None:
         self._cluster = cluster
@@ -38,13 +41,13 @@ class DryRunWaits:
         self._cluster.note("all", f"wait until {what}", worst, usual=usual)
 
     def let_pass(self, seconds: float, what: str) -> None:
-        """Add a step to the plan that waits for a fixed time, during which a fault stays active."""
+        """Record a dry-run step that waits for a fixed number of seconds."""
         self._cluster.note("all", f"wait for {what}", seconds, usual=seconds)
 
     def failover(self, victim: str, timeout: float | None = None) -> None:
-        """Add a step to the plan that waits until another node replaces ``victim`` as leader.
+        """Record a dry-run step that waits until another node replaces ``victim`` as leader.
 
-        The dry run cannot predict the winner of the election, so it assumes one.
+        The real winner of the election is unpredictable, so the dry run picks a running node.
         """
         cluster = self._cluster
         moving = [group for group, leader in cluster.view.leaders.items() if leader is None]
@@ -55,25 +58,25 @@ class DryRunWaits:
         self.until(what, timeout, usual=cluster.reaction if new else USUAL)
 
     def agreement(self, timeout: float | None = None) -> None:
-        """Add a step to the plan that waits until all nodes agree on the leader."""
+        """Record a dry-run step that waits until all nodes agree on the leader."""
         self.until("all agree", timeout)
 
     def converged(self, timeout: float | None = None, names: Sequence[str] | None = None) -> None:
-        """Add a step to the plan that waits until the nodes have caught up with the leader."""
+        """Record a dry-run step that waits until the nodes have caught up with the leader."""
         self.until(f"{', '.join(names) if names else 'every node'} has caught up", timeout)
 
     def leaders(self, timeout: float | None = None) -> None:
-        """Add a step to the plan that waits until every Raft group has a leader.
+        """Record a dry-run step that waits until every Raft group has a leader.
 
-        The dry run cannot predict the winners of the elections, so it assumes them.
+        The real winners of the elections are unpredictable, so the dry run picks running nodes.
         """
         self._cluster.elect()
         self.until("every group has a leader", timeout)
 
     def answers(self, names: Sequence[str], timeout: float | None = None) -> None:
-        """Add a step to the plan that waits until the nodes respond to status requests."""
+        """Record a dry-run step that waits until the nodes respond to status requests."""
         self.until(f"{', '.join(names)} responds", timeout)
 
     def ready(self, timeout: float | None = None) -> None:
-        """Add a step to the plan that waits until every node has started and is ready."""
+        """Record a dry-run step that waits until every node has started and is ready."""
         self.until("every node is up", timeout)

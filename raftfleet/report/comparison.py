@@ -35,7 +35,8 @@ _WORST_FIRST: Final = (Verdict.FAIL, Verdict.INCONCLUSIVE, Verdict.PASS)
 class Difference(Record, frozen=True):
     """A difference between two runs of a drill, such as a changed verdict or a slower failover.
 
-    ``worse`` is None if a difference in duration is not statistically significant.
+    ``worse`` is True for a regression and False for an improvement. It is None if a difference in
+    duration is not statistically significant.
     """
 
     drill: str
@@ -153,9 +154,10 @@ def _median(durations: Sequence[Interval]) -> Interval:
 
 
 def _change(old: Sequence[Interval], new: Sequence[Interval]) -> float:
-    """Return the signed p-value of a permutation test on the ranks of two sets of durations.
+    """Test whether the durations ``new`` differ from ``old``, and return a p-value with a sign.
 
-    The result is positive if ``new`` is longer, negative if it is shorter, and 0 if neither is.
+    The sign is positive if ``new`` is longer and negative if it is shorter. The result is 0 if
+    neither is longer. The test is a permutation test on ranks.
     """
     every = [*new, *old]
     longer = [sum((a.lo > b.hi) - (a.hi < b.lo) for b in every) for a in every]

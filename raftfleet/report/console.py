@@ -142,7 +142,7 @@ class LiveConsole:
             self._terminal.line(line, STYLES.get(outcome(event), ""))
 
     def _position(self, task: ev.TaskStarted) -> str:
-        """Return a task's file and line, or "" if they have already been printed."""
+        """Return a task's file and line for printing, or "" to avoid printing them twice."""
         if self._verbose >= _SHOW_TASK_PATH or task.task in self._placed:
             return ""
         self._placed.add(task.task)
@@ -278,7 +278,7 @@ class ClusterLines:
         self._terminal.line(f"  {event.node} is still running after {event.waited:.1f} s", "red")
 
     def _seen(self, event: ev.StatusSeen) -> None:
-        """Print each newly elected leader. The leaders at the start of observation are not printed."""
+        """Print a line when a node's status shows a new leader. Initial leaders are not printed."""
         for group, status in event.groups.items():
             if status.role is not Role.LEADER or status.term is None:
                 continue

@@ -263,7 +263,7 @@ def _judged_case(name: str, seconds: float, verdict: Verdict, findings: Sequence
 def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> _Suite:
     """Return a drill's JUnit test suite, with a test case for each check.
 
-    It includes the checks that the drill lists, and any other check that did not pass.
+    A check that the drill does not declare is included only if it did not pass.
     """
     suite = _Suite(f"drill {drill.drill}", drill.start, started.wall, drill.end)
     kinds = {severity: (kind, verdict) for verdict, (kind, severity) in _BAD.items()}

@@ -36,7 +36,7 @@ class LiveNodes:
         self._drawn = 0.0
 
     def __call__(self, event: ev.Event) -> None:
-        """Update the node states from a journal event, and redraw them if they were erased or are stale."""
+        """Update the live display of node states from a journal event, redrawing it if needed."""
         self._cluster_state = advance(self._cluster_state, event)
         if isinstance(event, ev.TaskStarted):
             self._task = event

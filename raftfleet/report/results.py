@@ -82,7 +82,7 @@ def failure_handling_lines(result: TaskResult) -> Iterator[str]:
 
 
 def _where(result: TaskResult) -> str:
-    """Return the host name, followed by the `delegate_to` host if there is one."""
+    """Return the host label of a task result, including the `delegate_to` host if there is one."""
     host = one_line(result.host)
     return f"{host} -> {one_line(result.delegated)}" if result.delegated else host
 
@@ -97,7 +97,7 @@ def _details(result: TaskResult, module: str, verbose: int) -> Iterator[str]:
 
 
 def _of_debug(values: dict[str, Any]) -> dict[str, Any]:
-    """Return the values that `debug` prints: the message, or else the variable and the loop item."""
+    """Return the output of a `debug` task: its message, or else the variable's value."""
     if "msg" in values:
         return {"msg": values["msg"]}
     return {key: value for key, value in values.items() if key not in _NOT_OF_DEBUG}
@@ -148,7 +148,7 @@ def _indented(text: str) -> str:
 
 
 def _output(values: dict[str, Any], *, whole: bool) -> Iterator[str]:
-    """Yield the failed assertion or command, and the last lines of the command's output."""
+    """Yield details of a failed task: the assertion or command, and the end of its output."""
     if "assertion" in values:
         yield f"    assertion: {one_line(values['assertion'])}"
     command = values.get("cmd")

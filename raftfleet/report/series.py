@@ -31,7 +31,10 @@ _TEXT = 70
 
 
 def show_run_of_series(series: Series, each: float, out: Terminal) -> None:
-    """Print the latest run's result and the time remaining, assuming ``each`` seconds per run."""
+    """Print the latest result of a repeated drill, and an estimate of the time remaining.
+
+    ``each`` is the expected duration of one run in seconds.
+    """
     if series.stopped:
         return  # the final verdict reports why the series stopped
     run, left = series.runs[-1], series.wanted - len(series.runs)
@@ -82,7 +85,7 @@ def headline(series: Series) -> str:
 
 
 class Spread(Record, frozen=True):
-    """One row of a repeated drill's table of durations: a percentile, or the worst run."""
+    """One row in the table of a repeated drill's durations, for a percentile or for the maximum."""
 
     name: str
     seconds: str
@@ -90,9 +93,10 @@ class Spread(Record, frozen=True):
 
 
 def spread(series: Series, what: str) -> Iterator[Spread]:
-    """Yield table rows with the percentiles and the worst case of a duration over repeated runs.
+    """Yield table rows with the percentiles and the maximum of a duration over repeated runs.
 
-    ``what`` is ``failover`` or ``outage``. Each run contributes its longest one.
+    ``what`` selects the duration and is ``failover`` or ``outage``. Only the longest value of each
+    run is used.
     """
     for percentile in series.percentiles(what):
         name, limit = f"p{percentile.percent:g}", _limit(series, what, percentile)
@@ -120,7 +124,7 @@ def spread(series: Series, what: str) -> Iterator[Spread]:
 
 
 def _limit(series: Series, what: str, percentile: Percentile) -> str:
-    """Return text that states whether a percentile meets each limit that the user set for it."""
+    """Describe whether a percentile over repeated runs meets the user's time limits."""
     words = {True: "is met", False: "is EXCEEDED", None: "is undecided"}
     return "".join(
         f"; your limit of {limit.seconds:g} s {words[percentile.within(limit.seconds)]}"

@@ -49,7 +49,7 @@ class Terminal:
     def interactive(self) -> bool:
         """Whether the output is a terminal on which a line can be overwritten.
 
-        With `--debug` it cannot, because log lines arrive at any time.
+        This is False with `--debug`, because log lines can be printed at any time.
         """
         return self._is_terminal and debug_handler() is None
 
@@ -64,7 +64,7 @@ class Terminal:
 
     @property
     def covered(self) -> bool:
-        """Whether the live display is currently not on the screen, for example after other output."""
+        """Whether the live display of node states is currently erased and has to be redrawn."""
         return not self._below
 
     @property
@@ -97,10 +97,10 @@ class Terminal:
         self._shown = cells(shown)
 
     def below(self, lines: Sequence[str]) -> None:
-        """Show temporary lines below the cursor until the next output.
+        """Show temporary lines below the cursor, which the next output erases.
 
-        The cursor stays on an empty line above them, so that output from other sources remains
-        readable. The next call redraws any lines that such output has overwritten.
+        The cursor stays on an empty line above them, so that text which other programs print
+        remains readable.
         """
         if not self.live:
             return

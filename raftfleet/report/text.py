@@ -83,7 +83,7 @@ def one_line(text: str) -> str:
 
 
 def seconds(interval: Interval | None) -> str:
-    """Format an interval of seconds, such as ``4.91-4.93 s`` or ``> 60.00 s``."""
+    """Format the lower and upper bound of a duration, such as ``4.91-4.93 s`` or ``> 60.00 s``."""
     if interval is None:
         return "-"
     digits = 3 if interval.lo < 1 else 2

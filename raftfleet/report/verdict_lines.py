@@ -1,4 +1,4 @@
-"""The text of the verdict lines, shared by the terminal, Markdown and HTML reports."""
+"""The `verdict:` line and the result lines below it, for terminal, Markdown and HTML reports."""
 
 from __future__ import annotations
 
@@ -41,7 +41,10 @@ _CODES = {
 
 
 class ResultRow(NamedTuple):
-    """One row of the verdict: its label, its text, and the verdict that determines its colour."""
+    """One line of a run's results, such as `failover`: its label, its text and its verdict.
+
+    The verdict determines the line's colour.
+    """
 
     about: str
     text: str
@@ -150,7 +153,7 @@ def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
 
 
 def _hidden_failover(drill: DrillSummary) -> str:
-    """Return why it is unknown whether a failover took place, or "" if it is known."""
+    """Return why a drill could not determine whether a failover took place, or "" if it could."""
     for failover in drill.not_replaced:
         if failover.unobserved:
             return f"an observation gap hides whether another node replaced {failover.victim}"
@@ -171,9 +174,10 @@ def _why_none(whole: DrillSummary) -> str:
 
 
 def _expected(whole: DrillSummary) -> tuple[str, Verdict]:
-    """Return text and a verdict on whether the slowest failover took as long as it should.
+    """Return a text and a verdict that state whether the slowest failover was fast enough.
 
-    It is compared with the range that the election timeouts predict, and with the user's limit.
+    Its duration is compared with the range that the election timeouts predict, and with the user's
+    `max_failover` limit.
     """
     slowest = whole.slowest
     assert slowest is not None  # noqa: S101 - checked by the caller
@@ -204,9 +208,9 @@ def _expected(whole: DrillSummary) -> tuple[str, Verdict]:
 
 
 def _with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, Verdict]:
-    """Return a result's text and verdict, extended by whether the user's time limit was met.
+    """Append to a result line whether the user's time limit was met, and update its verdict.
 
-    If time without a quorum was excluded, the text also gives the duration that counts.
+    Time during which the drill itself had broken the quorum does not count towards the limit.
     """
     if limit is None:
         return text, verdict
@@ -250,7 +254,7 @@ def _outage(drill: DrillSummary) -> tuple[str, Verdict]:
 
 
 def _kubectl(servers: Sequence[AppliedChanges]) -> Iterator[ResultRow]:
-    """Yield the `kubectl` line: how long `kubectl apply` failed through each API server address."""
+    """Yield a result line on how long `kubectl apply` failed on each Kubernetes API server."""
     if not servers:
         return
     failed = [

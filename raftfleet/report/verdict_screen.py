@@ -65,7 +65,7 @@ def show_end(
 
 
 def _show_refusal(out: Terminal, summary: VerdictSummary, reason: Finding) -> None:
-    """Print the verdict of a run in which no drill started, and the reason. Nothing was measured."""
+    """Print the verdict of a run in which no drill could start, together with the reason."""
     out.line()
     out.line(shortened(headline(summary), _WIDTH), f"bold {_COLOURS[summary.whole.verdict]}")
     lines = _lines(ResultRow("reason", reason.message), most=_HEIGHT - 4)
@@ -117,7 +117,7 @@ def _style(verdict: Verdict) -> str:
 
 
 def _lines(answer: ResultRow, *, most: int = 2) -> list[ResultRow]:
-    """Wrap a verdict line to the screen width. Only the first resulting line has the label."""
+    """Wrap a labelled result line to the screen width, without repeating the label."""
     lines = wrapped(one_line(answer.text), _TEXT, most=most)
     return [
         ResultRow("" if number else answer.about, line, answer.verdict)
@@ -151,7 +151,7 @@ def _look_at(findings: Sequence[Finding], room: int) -> list[ResultRow]:
 
 
 def _shorten_finding(finding: Finding, most: int) -> str:
-    """Shorten a finding to ``most`` lines, keeping its ending, which names the active fault."""
+    """Shorten a finding's text to ``most`` lines. The end is kept, because it names the fault."""
     text = one_line(f"{finding.check}: {finding.message}")
     ending = one_line(finding.during)
     begin, room = text.removesuffix(ending), most * _TEXT - cells(ending)

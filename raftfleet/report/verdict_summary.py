@@ -45,7 +45,7 @@ _FIRST = (
 
 
 class Limit(Record, frozen=True):
-    """A user's limit on failover or outage time, and whether it was met, exceeded or is undecided."""
+    """The user's limit on failover time or write outage, and the result of checking it."""
 
     seconds: float
     verdict: Verdict
@@ -197,7 +197,11 @@ def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSumma
 
 
 def is_clean(exit_: Exit) -> bool:
-    """Return whether an exit was graceful, or was caused by the drill's SIGKILL or member removal."""
+    """Return whether a node's process exit was expected.
+
+    A graceful shutdown is expected, and so is an exit that the drill caused by SIGKILL or by
+    removing the member.
+    """
     killed = exit_.kind is ExitClass.KILLED and exit_.signal == "KILL"
     return exit_.kind is ExitClass.GRACEFUL or killed or exit_.process.ended_by_removal
 
@@ -247,7 +251,7 @@ def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSumm
 
 
 def _worst_changes(drills: Sequence[DrillSummary]) -> tuple[AppliedChanges, ...]:
-    """Return each Kubernetes API server's `kubectl apply` result from the drill where it was worst."""
+    """Return the worst `kubectl apply` result of each Kubernetes API server over all drills."""
     worst: dict[str, AppliedChanges] = {}
     for changes in (changes for drill in drills for changes in drill.applied_changes):
         known = worst.get(changes.server)
@@ -288,9 +292,10 @@ def _limit(drill: DrillJudgement, declared: DrillStarted, name: str, check: str)
 
 
 def _worst_limit(limits: Iterable[Limit | None]) -> Limit | None:
-    """Merge the time limits of several drills into one, or return None if no drill has a limit.
+    """Merge the results of checking a time limit in several drills, or return None if none had one.
 
-    The result has the worst verdict, the lowest limit with that verdict, and the longest durations.
+    The merged result has the worst verdict and the longest measured durations. Its limit is the
+    lowest among the drills with that verdict.
     """
     given = [limit for limit in limits if limit]
     if not given:
@@ -305,9 +310,10 @@ def _worst_limit(limits: Iterable[Limit | None]) -> Limit | None:
 
 
 def _without_consequences(drill: DrillJudgement) -> Iterator[Finding]:
-    """Yield an aborted drill's findings, keeping only the first of those about missing evidence.
+    """Yield a drill's findings, omitting those that are only consequences of an abort.
 
-    The others are consequences of the abort.
+    An aborted drill misses many of its required minimums, such as the number of acknowledged
+    writes. Only the first such finding is kept.
     """
     first = next(iter(drill.of(Severity.GAP)), None)
     yield from (

@@ -35,7 +35,7 @@ _FALSE: Final = frozenset({"0", "off", "f", "false", "n", "no"})
 
 
 class _Value(Record, frozen=True):
-    """The raw text of a setting, and its source: a position in the file or a variable name."""
+    """The unparsed value of an Ansible setting, and the place where it was set."""
 
     text: str
     source: Mark | str
@@ -113,8 +113,8 @@ class _Setting(Record, frozen=True):
     """The definition of one Ansible setting: where to look for its value and how to parse it.
 
     ``keys`` are its names in ansible.cfg, written as `section key`. ``variables`` are its
-    environment variables, which take precedence over the file. If several entries of one tuple are
-    set, the last entry wins.
+    environment variables, which take precedence over the file. Within each of these lists, later
+    names take precedence.
     """
 
     keys: tuple[str, ...]
@@ -308,9 +308,9 @@ class AnsibleSettings(Record, frozen=True, kw_only=True):
     notices: tuple[str, ...] = ()
 
     def complete(self, given: Options) -> Options:
-        """Return the `raftfleet play` options ``given``, combined with these Ansible settings.
+        """Return the `raftfleet play` options ``given``, with defaults from these settings.
 
-        Command-line values take precedence. The tags from both sources are concatenated.
+        Tags are the exception: those from the command line and from the settings are concatenated.
         """
         configured = Options.named(self.play)
         return replace(
@@ -379,7 +379,7 @@ def _find_config_file(environment: Mapping[str, str], notices: list[str]) -> Pat
 
 
 def _ssh_arguments(name: str, connection: dict[str, Any]) -> Iterator[str]:
-    """Remove unsupported ssh arguments from a variable, and yield a warning for each."""
+    """Remove unsupported ssh arguments from ``connection[name]``, and yield a warning for each."""
     options: list[list[str]] = []
     try:
         for word in shlex.split(connection[name]):
@@ -436,7 +436,10 @@ class _Source:
                     )
 
     def _find(self, keys: tuple[str, ...], variables: tuple[str, ...]) -> _Value | None:
-        """Return a value from the environment, or else from the file. An empty value counts as unset."""
+        """Return a setting's value from the environment, or else from ansible.cfg.
+
+        An empty value counts as unset.
+        """
         for variable in reversed(variables):
             if text := self._environment.get(variable):
                 return _Value(text, variable, Path.cwd())
@@ -460,7 +463,7 @@ class _Source:
 
 
 def _parsed(text: str, file: str) -> configparser.ConfigParser:
-    """Parse the file as Ansible does. Raises `SourceError` for a syntax error."""
+    """Parse the text of ansible.cfg as Ansible does. Raises `SourceError` for a syntax error."""
     import configparser  # noqa: PLC0415 - few projects need it
 
     parser = configparser.ConfigParser(inline_comment_prefixes=(";",), interpolation=None)

@@ -30,11 +30,11 @@ __all__ = ["check_system"]
 
 
 def check_system(session: Session, name: str) -> Iterator[TrialResult]:
-    """Try each section of `systems/NAME.yml` on the running cluster, and yield its result.
+    """Test each section of `systems/NAME.yml` on the running cluster, and yield the results.
 
     That file describes how raftfleet operates a product. Keys that the test writes are deleted
-    again. Raises `UsageError` if the inventory's `raft_system` is not ``name``, or if the product
-    has a Python adapter instead of such a file. Errors in the file itself are raised too.
+    again. Raises `UsageError` unless the inventory's `raft_system` is ``name`` and is defined by
+    such a file.
     """
     control = session.control()
     system = control.system

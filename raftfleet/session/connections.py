@@ -74,11 +74,11 @@ class Connections:
         self._read: dict[str, tuple[Mapping[str, object], SshOptions | LocalOptions]] = {}
 
     def connect(self, host: Host, *, timeout: float = math.inf) -> Transport:
-        """Return a connected transport for a host. Raises `UnreachableError` on failure.
+        """Return an open connection to a host. Raises `UnreachableError` on failure.
 
-        The host's variables must already be templated. The shorter of ``timeout`` (in seconds) and
-        the host's own connect timeout applies. Concurrent callers for one host share a single
-        attempt.
+        Templates in the host's variables must already be evaluated. The attempt ends after
+        ``timeout`` seconds, or after the host's own connect timeout if that is shorter. Concurrent
+        callers for one host share a single attempt.
         """
         transport, options = self._get(host)
         deadline = Deadline.after(timeout, self._clock)
@@ -118,12 +118,11 @@ class Connections:
     ) -> dict[str, Transport]:
         """Connect to hosts in parallel, and return a transport for every host, even if unreachable.
 
-        A failed connection is recorded in the run's journal. By default it is retried when the
-        transport is next used.
+        A failed connection is recorded in the run's journal, and is retried when the transport is
+        next used.
 
-        If ``silent_timeout`` is set, there is no retry, and every use of the transport fails
-        immediately. Its value is the minimum number of seconds to wait for a slow host once another
-        host has connected.
+        Setting ``silent_timeout`` disables that retry. It also limits the wait: once one host has
+        connected, the others are given at least that many seconds before they count as unreachable.
         """
         named = {host.name: host for host in hosts}
         transports = {name: self._get(host)[0] for name, host in named.items()}

@@ -27,7 +27,7 @@ _SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 def signals_as_ctrl_c() -> Iterator[None]:
     """Make SIGINT, SIGTERM and SIGHUP raise `KeyboardInterrupt` inside the ``with`` block.
 
-    This covers the time between repeated runs, when no run has its own handlers installed.
+    Use this between repeated runs. During a run, `SignalHandler` handles these signals.
     """
     before = {number: signal.signal(number, signal.default_int_handler) for number in _SIGNALS}
     try:
@@ -40,10 +40,9 @@ def signals_as_ctrl_c() -> Iterator[None]:
 class SignalHandler:
     """Stops a run cleanly on SIGINT, SIGTERM or SIGHUP by setting the ``stop`` event.
 
-    Code that waits during a run checks that event. To handle fewer signals, set ``handled`` before
-    calling `arm`. With ``immediately``, the first signal raises `KeyboardInterrupt`, which is safe
-    for read-only runs. Python supports signal handlers only on the main thread, so none are
-    installed from other threads.
+    To handle fewer signals, set ``handled`` before calling `arm`. If ``immediately`` is true, the
+    first signal raises `KeyboardInterrupt`, which is safe only for read-only runs. Handlers can be
+    installed only from the main thread, so `arm` does nothing on other threads.
     """
 
     def __init__(self, recorder: Recorder, *, immediately: bool = False) -> None:

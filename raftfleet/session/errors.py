@@ -9,14 +9,14 @@ __all__ = ["all_errors", "as_event"]
 
 
 def all_errors(error: RaftfleetError) -> tuple[RaftfleetError, ...]:
-    """Return the error, followed by any other errors found while validating the same input."""
+    """Return the error, followed by the further validation errors that are attached to it."""
     return (error, *error.more) if isinstance(error, SourceError) else (error,)
 
 
 def as_event(error: Exception) -> RunError:
     """Convert an exception to a `RunError` event for the run's journal.
 
-    For an invalid file, the event has the error's position but no excerpt of the file.
+    For an error in an input file, the event records the position but none of the file's content.
     """
     if not isinstance(error, RaftfleetError):
         return RunError(message=f"{type(error).__name__}: {error}", exit_code=ExitCode.DEFECT)

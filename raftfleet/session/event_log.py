@@ -1,4 +1,4 @@
-"""Copy a few journal events to the debug log, to show what each remote command belongs to."""
+"""Copy a few journal events to the debug log, to show which task caused each remote command."""
 
 from __future__ import annotations
 

@@ -45,9 +45,9 @@ T = TypeVar("T")
 class Exports:
     """Exports the metrics of one run to files, a Pushgateway, Grafana and an HTTP endpoint.
 
-    The constructor validates the options and opens the `--metrics-port`, and raises `UsageError` if
-    that fails. A failure after the run only causes a warning and never changes the verdict.
-    ``project`` is the directory that stores the counters which accumulate over all runs.
+    The constructor raises `UsageError` if an option is invalid or `--metrics-port` cannot be
+    opened. An export that fails after the run only causes a warning. Counters that accumulate over
+    all runs are stored under the directory ``project``.
     """
 
     def __init__(self, options: ExportOptions, project: Path) -> None:
@@ -66,7 +66,8 @@ class Exports:
     def watch(self, recorder: Recorder, clock: Clock) -> None:
         """Subscribe to a run's events, and serve live metrics if `--metrics-port` is set.
 
-        When a drill of a stored run starts, its Prometheus counters are created with the value 0.
+        When a drill starts, its counters are exported with the value 0, so that Prometheus sees
+        their first increase. This is skipped for runs that are not saved to disk.
         """
         if recorder.folder is not None:
             recorder.subscribe(lambda event: self._on_event(event, recorder))
@@ -137,7 +138,7 @@ class Exports:
         return MetricsState(state_path(self._project, cluster))
 
     def pushes(self, metric_values: MetricValues, cluster: str) -> Iterator[Callable[[], str]]:
-        """Yield one export function each for the textfile directory and the Pushgateway, if set.
+        """Yield a function for each configured metrics destination, such as a Pushgateway.
 
         Calling a function sends the metrics and returns the path or URL that received them.
         """
@@ -152,7 +153,7 @@ class Exports:
             yield lambda: gateway.push(metric_values, cluster)
 
     def annotations(self, judgement: Judgement, journal: Journal) -> Iterator[Callable[[], str]]:
-        """If Grafana is configured, yield a function that annotates the run and returns the URL."""
+        """Yield a function that sends the run's annotations to Grafana, if it is configured."""
         grafana = self._grafana
         if grafana is not None:
             from raftfleet.metrics.annotations import marks  # noqa: PLC0415 - slow

@@ -28,9 +28,9 @@ _ESCAPE: Final = re.compile(
 def extra_variables(texts: Sequence[str], *, merge: bool = False) -> dict[str, Any]:
     """Parse and combine the values of all ``-e`` options. Later values take precedence.
 
-    Each value is a list of `name=value` strings, inline YAML or JSON that starts with a bracket, or
-    `@FILE` for a YAML or JSON file. With ``merge``, mappings of the same name are merged instead of
-    replaced. Raises `UsageError` for an invalid value.
+    As in Ansible, a value can be `name=value` pairs, inline YAML or JSON, or `@FILE`. With
+    ``merge``, mappings of the same name are merged instead of replaced. Raises `UsageError` for an
+    invalid value.
     """
     combine = merged if merge else replaced
     return functools.reduce(combine, map(_variables, texts), {})

@@ -48,9 +48,9 @@ def no_nodes(group: str, known: Iterable[str] = ()) -> UsageError:
 class Fleet:
     """The hosts and cluster nodes that the inventory and the `-e` variables define.
 
-    Hosts are contacted only by ``find_setups``, which discovers the configuration of externally
-    managed nodes. The constructor rejects invalid connection variables and warns about ineffective
-    ones.
+    This class does not contact hosts itself. It calls ``find_setups`` to discover the configuration
+    of nodes that raftfleet did not deploy. The constructor rejects invalid connection variables and
+    warns about those that have no effect.
     """
 
     def __init__(
@@ -75,7 +75,7 @@ class Fleet:
         return load_inventory(self._options.inventories, merge=self._options.ansible.merge)
 
     def _join_sandbox(self) -> None:
-        """Join the network namespace of a rootless sandbox, so that its hosts are reachable."""
+        """Enter the network namespace of a rootless sandbox if the inventory's hosts are in it."""
         variables = [host.variables for host in self.inventory.hosts.values()]
         if any("raftfleet_sandbox" in host_variables for host_variables in variables):
             from raftfleet.sandbox import join  # noqa: PLC0415 - only for such hosts
@@ -86,9 +86,8 @@ class Fleet:
     def group(self) -> str:
         """The name of the inventory group that contains the cluster's nodes.
 
-        This is the value of `-e raft_group`, or ``raft`` by default. If the variable is not set and
-        there is no group ``raft``, it is the group whose members are exactly the hosts that set
-        ``raft_system``.
+        This is the value of `-e raft_group`, or ``raft`` by default. If neither exists, the group
+        that consists of all hosts with a ``raft_system`` variable is used.
         """
         given, groups = self._options.extra_vars.get("raft_group"), self.inventory.groups
         if given is not None or "raft" in groups:
@@ -165,7 +164,7 @@ class Fleet:
 
     @property
     def set_up_by_role(self) -> bool:
-        """Whether an externally managed node names an Ansible setup role in `raft_role`."""
+        """Whether any externally managed node has an Ansible setup role (`raft_role`)."""
         from raftfleet.cluster import is_externally_managed  # noqa: PLC0415 - as above
 
         every = [self.variables(host) for host in self.hosts.values()]
@@ -174,8 +173,8 @@ class Fleet:
     def variables(self, host: Host) -> dict[str, Any]:
         """Return a host's variables from the inventory and from `-e`, with templates evaluated.
 
-        Where possible, a value keeps its file position for error messages. Connection options from
-        the command line are added unless the host sets the equivalent variable.
+        Connection options from the command line are added unless the host sets the equivalent
+        variable. Values remember the file and line that define them, for use in error messages.
         """
         scope = self._scope(host)
         values = {
@@ -198,8 +197,7 @@ class Fleet:
     def _check_connections(self) -> None:
         """Reject invalid connection variables, and warn about those that have no effect.
 
-        A value whose template cannot be evaluated before the run starts is validated when it is
-        used.
+        A template that cannot be evaluated yet is skipped, and is validated when the run uses it.
         """
         warnings: dict[str, None] = {}
         for host in self.inventory.hosts.values():
@@ -243,10 +241,11 @@ _SIMILARITY: Final = 0.9
 
 
 def check_connection(host: Host, variables: Mapping[str, object], known_hosts: Path) -> None:
-    """Validate a host's templated connection variables, without connecting or calling ssh.
+    """Validate a host's connection variables, without connecting or calling ssh.
 
-    Raises `SourceError` if the position of the invalid variable is known, and `UsageError`
-    otherwise. A line that might contain a secret is not quoted.
+    Templates must already be evaluated. Raises `SourceError` if the file position of the invalid
+    variable is known, and `UsageError` otherwise. The error never quotes a line that might contain
+    a secret.
     """
     try:
         _check_method(host, variables)

@@ -70,7 +70,7 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
 def _remove_keys(control: Control, run: ResidualKeys, report: Callable[[str], None]) -> ExitCode:
     """Delete the test keys that a killed run wrote to the cluster, and return an exit code.
 
-    The keys are kept if the run's journal does not show whether `keep_data` was set.
+    As a precaution, nothing is deleted if it is unknown whether that run had set `keep_data`.
     """
     if run.unclear:
         report(

@@ -60,9 +60,9 @@ def libraries(
 ) -> Libraries:
     """Return the loader for Ansible modules in the project's `library/` directories.
 
-    ``known`` lists the modules that are already available. A library module can replace raftfleet's
-    implementation of an Ansible module, but not a `raft_*` or custom module. ``connection`` holds
-    the default connection variables.
+    ``known`` lists the modules that are already available. A module in `library/` can override a
+    standard module such as `copy`. It cannot override a `raft_*` module or a module from
+    raftfleet.toml. ``connection`` holds the default connection variables.
     """
     return Libraries(
         ansible_connection(PROJECT / "known_hosts", connection),
@@ -73,7 +73,7 @@ def libraries(
 
 
 def other_modules(connection: Mapping[str, object], plugins: PluginFolders) -> OtherModules:
-    """Return the modules that raftfleet does not implement and runs through the installed Ansible."""
+    """Return the fallback that runs a module through Ansible if raftfleet does not implement it."""
     return OtherModules(ansible_connection(PROJECT / "known_hosts", connection), plugins)
 
 
@@ -90,8 +90,8 @@ def project_modules() -> dict[str, Module]:
 def role_folders(playbook: Path, named: Sequence[Path]) -> list[Path]:
     """Return the directories to search for a playbook's roles, in order.
 
-    The user's directories (``named``) come before raftfleet's built-in roles, unless the playbook
-    itself is built in.
+    ``named`` lists the user's role directories. They come before raftfleet's built-in roles, except
+    when the playbook itself is built in.
     """
     ships = playbook.resolve().is_relative_to(shipped("playbooks").resolve())
     return [shipped("roles"), *named] if ships else [*named, shipped("roles")]
@@ -202,8 +202,8 @@ def read_stubbed_playbook(
 ) -> Playbook:
     """Load a playbook for a dry run, without printing its warnings.
 
-    ``stub`` takes task modules and returns replacements that do not touch hosts. The `raft_*`
-    modules are not replaced, because they reach the cluster only through ``control``.
+    ``stub`` is a function that replaces task modules with versions that do not touch hosts. The
+    `raft_*` modules need no replacement, because they act on ``control``, the simulated cluster.
     """
     modules = {**stub({**ansible_modules(), **project_modules()}), **raft_modules(control)}
     plugins = PluginFolders(path.absolute().parent, ansible.plugin_folders)

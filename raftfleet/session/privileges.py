@@ -37,8 +37,8 @@ def privileges_missing_for(
 ) -> list[MissingPrivilege]:
     """Return the privileges that these playbooks need but the login user is missing.
 
-    The check runs no command as root. Unreachable hosts are skipped, because the playbook reports
-    them.
+    The check runs no command as root. Unreachable hosts are skipped, because running the playbook
+    reports them anyway.
     """
     if any(map(_wipes_nodes, playbooks)):
         return _refuse_wipe(control)
@@ -72,11 +72,11 @@ def all_missing_privileges(
 def unsupported_faults(
     control: Callable[[], Control], playbooks: Sequence[Playbook]
 ) -> dict[tuple[str, str], str]:
-    """Check whether each node supports the faults that the playbooks' drills inject.
+    """Return the faults in these playbooks that cannot be injected, with the reason for each.
 
-    Returns a mapping from (fault kind, node name) to the reason why that fault is unsupported. An
-    unreachable host gets an entry whose fault kind is empty. ``control`` is a factory that connects
-    to the cluster, and is called only if there is a fault to check.
+    The result is keyed by (fault kind, node name). For an unreachable host, the fault kind is "".
+    ``control`` is a function that connects to the cluster. It is called only if the playbooks
+    inject a fault.
     """
     drills = [book for book in playbooks if any(play.extensions for play in book.plays)]
     if not drills:
@@ -128,16 +128,16 @@ def by_reason(unsupported: Mapping[tuple[str, str], str]) -> list[str]:
 
 
 def _wipes_nodes(playbook: Playbook) -> bool:
-    """Return whether a playbook stops nodes to wipe their data.
+    """Return whether a playbook that is not a drill stops nodes and wipes their data.
 
-    Drills are excluded, because their variables decide whether they wipe anything.
+    Drills always give False, because their variables decide at run time whether they wipe data.
     """
     drills = any(play.extensions for play in playbook.plays)
     return not drills and {"raft_stop", "raft_wipe"} <= playbook.modules
 
 
 def _refuse_wipe(control: Control) -> list[MissingPrivilege]:
-    """Return a refusal for each externally managed node, whose data must never be wiped.
+    """Return an error for each externally managed node, because its data must never be wiped.
 
     This is checked in advance, because `raft_wipe` would refuse only after the nodes were stopped.
     """

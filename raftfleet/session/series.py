@@ -64,8 +64,8 @@ _UNPACKED = 20
 class Request(msgspec.Struct, frozen=True, kw_only=True):
     """The parameters of a series of repeated runs (`drill --repeat`), stored in `series.json`.
 
-    ``drills`` names the drills of each run, and ``times`` is the number of runs. ``words`` holds
-    the command-line options that `--continue` must repeat unchanged, by option name.
+    ``drills`` names the drills of each run, and ``times`` is the number of runs. ``words`` maps
+    command-line options to their values. The series can be resumed only with the same values.
     """
 
     drills: str
@@ -82,13 +82,13 @@ def begin_series(runs: Path, request: Request, clock: Clock) -> Path:
 
 
 def continue_series(runs: Path, request: Request, begin: str = "--repeat 50") -> Path:
-    """Return the directory of the latest series of the requested drills, for `--continue`.
+    """Find the latest series of the requested drills for `--continue`, and return its directory.
 
-    Its `series.json` is updated with the percentile limits and the number of runs in ``request``.
-    If that number is 0, the stored number is kept.
+    The number of runs and the percentile limits in ``request`` replace the stored values. If the
+    number of runs is 0, the stored number is kept.
 
     Raises `UsageError` if the series was started with different options, or if there is no such
-    series. ``begin`` is the option that the hint suggests for starting a new series.
+    series. In the latter case, the error suggests the command-line option ``begin``.
     """
     for folder in reversed(list_runs(runs)):
         before = _request(folder) if is_series(folder) else None
@@ -117,7 +117,7 @@ def _request(folder: Path) -> Request:
 def read_series(folder: Path, *, brief: bool = False) -> Series:
     """Load a series of repeated runs from its directory, evaluating each run's journal.
 
-    ``brief`` saves memory by keeping only a summary of each run, including runs added later.
+    If ``brief`` is true, the series keeps only a summary of each run, to save memory.
     """
     request = _request(folder)
     runs = list_runs(folder)
@@ -129,11 +129,10 @@ def read_series(folder: Path, *, brief: bool = False) -> Series:
 
 
 def make_runs(folder: Path, series: Series, run: Callable[[Series], RunResult]) -> Iterator[Series]:
-    """Call ``run`` repeatedly until the series has the requested number of runs.
+    """Repeat a drill by calling ``run`` until the series is complete, yielding it after each run.
 
-    ``run`` receives the series so far and performs one run. The updated series is yielded after
-    each run. The series stops early and records the reason if a run was interrupted. It also stops
-    if a run failed before injecting any fault, because the next run would fail too.
+    The series ends early if a run is interrupted. It also ends if a run fails before injecting any
+    fault, because the next run would fail too.
     """
     _write(series, folder)
     while len(series.runs) < series.wanted:
@@ -169,8 +168,7 @@ def _write(series: Series, folder: Path) -> None:
 def _pack_previous_run(series: Series, folder: Path) -> None:
     """Compress the files of the second-to-last run of a series to save disk space.
 
-    The first `_UNPACKED` runs that did not pass stay uncompressed, so that they are easy to
-    inspect.
+    The first few runs that did not pass stay uncompressed, so that they are easy to inspect.
     """
     earlier = [run.judgement for run in series.runs[:-1]]
     not_passed = sum(judgement.verdict is not Verdict.PASS for judgement in earlier)

@@ -90,8 +90,9 @@ _LOGIN = re.compile(r"(^|//|=)[^\s/@:=]+:[^\s/@]+@")
 class RunResult:
     """The result of a run.
 
-    ``judgement`` holds the verdict of every drill. It is None if the run had no drill and no run
-    directory. ``folder`` is the run directory, or None if the run was not stored.
+    ``judgement`` holds the verdict of every drill. It can be None for a run without drills.
+    ``folder`` is the directory with the run's journal and reports, or None if the run was not
+    saved.
     """
 
     exit_code: ExitCode
@@ -135,7 +136,7 @@ class Session:
 
     @property
     def run_name(self) -> str:
-        """The name of the run directory, or the name from the options if the run is not stored."""
+        """The name of the run's directory, or `RunOptions.name` if the run is not saved."""
         return self.folder.name if self.folder else self.options.name
 
     def __enter__(self) -> Self:
@@ -205,11 +206,10 @@ class Session:
     def prepare(
         self, steps: Sequence[Step], *, installs: bool = False
     ) -> list[tuple[Step, Playbook]]:
-        """Load and validate all playbooks before any runs, and return (step, playbook) pairs.
+        """Load and validate all playbooks up front, and return (step, playbook) pairs for `run`.
 
-        If a playbook acts on the cluster, the nodes' settings are validated too. Set ``installs``
-        if the steps deploy the product, so that its binary is also checked. The `upgrade` drill
-        implies this.
+        If a playbook acts on the cluster, the nodes' settings are validated too. The product's
+        binary is validated if ``installs`` is true or the `upgrade` drill is among the steps.
         """
         playbooks = self.load_all([step.path for step in steps])
         raise_together([error for playbook in playbooks for error in playbook.blocking_errors])
@@ -270,7 +270,7 @@ class Session:
         return []
 
     def unsupported_faults(self, playbooks: Sequence[Playbook]) -> Mapping[tuple[str, str], str]:
-        """Map (fault kind, node name) to why that node does not support a playbook's fault."""
+        """Return why the playbooks' faults cannot be injected, keyed by (fault kind, node)."""
         return unsupported_faults(self.control, playbooks)
 
     def check_watchdogs(self, playbooks: Sequence[Playbook]) -> list[str]:
@@ -294,8 +294,8 @@ class Session:
     def check_failover(self, playbooks: Sequence[Playbook]) -> ClusterState | None:
         """Raise `TaskError` before a drill if the cluster reports that it cannot fail over.
 
-        Returns the observed cluster state. Returns None without checking if the playbooks inject no
-        faults, or if the product does not report this condition.
+        Otherwise return the observed cluster state. The check is skipped, and None is returned, if
+        the playbooks inject no faults or the product cannot report its readiness for failover.
         """
         drills = list(filter(_is_drill, playbooks))
         if not (drills and self.fleet.system.says_when_stuck):
@@ -311,10 +311,7 @@ class Session:
         return self.recorder.cluster_state
 
     def refusals(self) -> list[RaftfleetError]:
-        """Test access to the nodes' APIs, and return errors that would block a drill's requests.
-
-        A failed login is an example.
-        """
+        """Test access to the nodes' APIs, and return errors such as rejected credentials."""
         from raftfleet.cluster import refusals  # noqa: PLC0415 - only for a cluster
 
         control = self.control()
@@ -328,7 +325,11 @@ class Session:
         first: bool,
         memory: FactCache | None,
     ) -> ExitCode:
-        """Run one playbook and return its exit code. `--start-at-task` applies only to the ``first``."""
+        """Run one playbook and return its exit code.
+
+        ``first`` is true for the run's first playbook, the only one to which `--start-at-task`
+        applies.
+        """
         options = self.options
         play = msgspec.structs.replace(
             options.play,
@@ -408,9 +409,10 @@ class Session:
     # --- evaluation ----------------------------------------------------------------------------
 
     def _finish(self) -> RunResult:
-        """Evaluate the journal, and write the summary, report and metrics of a stored run.
+        """Compute the run's verdict from its journal, and write its summary, report and metrics.
 
-        A run that has no drill and no run directory is not evaluated.
+        The files are written only if the run is saved to disk. An unsaved run without drills needs
+        no verdict, so none is computed.
         """
         journal = self.recorder.journal()
         judgement = None
@@ -473,7 +475,7 @@ class Session:
 
     @property
     def nodes_as_started(self) -> tuple[Node, ...]:
-        """The cluster's nodes, with the settings that their processes are running with.
+        """The cluster's nodes, with the settings that their running processes actually use.
 
         Settings that have not been read from the hosts come from the inventory.
         """
@@ -527,9 +529,9 @@ class Session:
 
     @cached_property
     def _store(self) -> Control:
-        """The `Control` object for the DCS (the store that holds the leader lock).
+        """The `Control` object for the DCS, the store that holds Patroni's leader lock.
 
-        Its hosts are the inventory group that `store_group` names, which defaults to `store`. The
+        Its hosts are in the inventory group `store`, or in the group that `store_group` names. The
         DCS is a separate cluster, so its events are not part of this run's journal or verdict.
         """
         group = self._store_group
@@ -546,10 +548,10 @@ class Session:
 
     @cached_property
     def _neighbour(self) -> Control | None:
-        """The `Control` object for the related cluster in the inventory, or None if there is none.
+        """The `Control` object for the second cluster of a pair, such as Patroni and its DCS.
 
-        For a cluster such as Patroni, this is its DCS (configuration store). If the
-        DCS itself is under test, this is the cluster that depends on it.
+        If Patroni is under test, this is its configuration store (DCS). If the DCS is under test,
+        this is the Patroni cluster. It is None if the inventory has no such cluster.
         """
         if self.fleet.group == self._store_group:
             return self._related_cluster("raft") if "raft" in self.inventory.groups else None
@@ -584,10 +586,10 @@ class Session:
             return dict(zip(variables, pool.map(ask, variables), strict=True))
 
     def silent_host_timeout(self, hosts: Sequence[Host]) -> float | None:
-        """Return the seconds to wait for a slow host once another host has connected.
+        """Return how many seconds to wait for other hosts once the first has connected.
 
-        Only read-only commands have such a limit. Other runs get infinity, or None if an
-        unreachable host is to be retried on every use.
+        The result is finite only for read-only commands. Otherwise it is infinity, or None if
+        failed connections are to be retried.
         """
         if not self.options.read_only:
             return None if self.options.retry else math.inf
@@ -676,10 +678,10 @@ class Session:
         return {"drill": DrillExtension(self.control, *self.limits, self._fail_early)}
 
     def _fail_early(self, view: RaftView) -> None:
-        """Dry-run the drill that is starting, to detect problems before it changes the cluster.
+        """Simulate a drill just before it starts, to detect problems before it changes the cluster.
 
-        If a safety check would refuse one of the drill's faults, that error is raised now. If all
-        of its faults would be skipped, the drill is marked as inconclusive.
+        If a safety check would refuse one of the drill's faults, that error is raised now. If the
+        hosts support none of its faults, the drill is marked as inconclusive.
         """
         from raftfleet.cluster.watchdogs import HostResetError  # noqa: PLC0415 - only for drills
         from raftfleet.plan.dry_run import dry_run  # noqa: PLC0415 - as above

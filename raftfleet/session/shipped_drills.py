@@ -94,9 +94,9 @@ def steps_of(
 ) -> list[Step]:
     """Return the playbooks to run for a list of drill names.
 
-    With ``clean``, the nodes' data is wiped first. ``given`` holds the `-e` variables. With `-e
-    then=DRILL`, the `upgrade` drill runs DRILL halfway through, while the cluster has mixed
-    versions.
+    With ``clean``, the nodes' data is wiped first. ``given`` holds the `-e` variables. If they
+    include `then=DRILL`, that drill runs in the middle of the `upgrade` drill, while the nodes have
+    different versions.
     """
     more = {} if rounds is None else {"rounds": rounds}
     steps: list[Step] = []

@@ -13,9 +13,8 @@ __all__ = ["current_view"]
 def current_view(control: Control) -> RaftView:
     """Return the current cluster state, which templates see as the variable `raft`.
 
-    Outside a drill the nodes are not polled continuously, so they are queried first. If a Raft
-    group has no leader although a majority is up and this run has no active fault, this waits for
-    an election to finish.
+    Outside a drill the nodes are not polled continuously, so they are queried first. If an election
+    appears to be in progress and this run has no active fault, the call waits for the new leader.
     """
     if control.recorder.cluster_state.drill is None:
         control.look_at_reachable()

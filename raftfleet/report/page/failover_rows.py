@@ -23,7 +23,7 @@ _MEASURED = {Outcome.ELECTED, Outcome.CENSORED}
 class Phase(Record, frozen=True):
     """One phase of a failover, from ``start`` to ``end`` seconds after the leader was lost.
 
-    ``duration`` is its length as text, which is a range if the start or the end is imprecise.
+    ``duration`` is the phase's length as text. It is a range if the measurement is imprecise.
     """
 
     kind: str
@@ -42,7 +42,7 @@ class FailoverRow(Record, frozen=True):
 
     @property
     def until(self) -> float:
-        """How many seconds after the loss of the leader the chart of this failover has to cover."""
+        """The end of this failover's chart, in seconds after the leader was lost."""
         expected = self.failover.predicted.hi if self.failover.predicted else 0.0
         known = [phase.end for phase in self.phases] + [expected, _elected(self.failover)]
         return max(end for end in known if math.isfinite(end))
@@ -80,7 +80,10 @@ def _phases(failover: Failover, timelines: Sequence[Timeline]) -> Iterator[Phase
 
 
 def _ends(timeline: Timeline, moved: GroupMoved) -> Iterator[tuple[str, str, Interval | None]]:
-    """Yield (CSS class, label, end time) for each phase of a failover. An unobserved end is None."""
+    """Yield (CSS class, label, end time) for each phase of a failover.
+
+    The end time is None if the end of the phase was not observed.
+    """
     writes = [first.hi for first in timeline.first_writes.values() if first is not None]
     yield "wait", "until an election starts", moved.raised
     yield "election", "election", moved.elected

@@ -14,11 +14,12 @@ __all__ = ["Lane", "Mark", "in_rows"]
 
 
 class Mark(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A bar on the timeline from ``start`` to ``end``, or a point event if ``end`` is None.
+    """A bar on the HTML timeline from ``start`` to ``end``, or a single point if ``end`` is None.
 
-    Both times are intervals on the controller's clock. An infinite ``end`` was not observed.
-    ``text`` is the tooltip. ``label`` is drawn on the mark if it fits, and ``brief`` otherwise.
-    A mark with a Raft ``group`` is hidden while the page is filtered to another group.
+    Each time is given as a lower and an upper bound on the controller's clock. ``end`` is infinite
+    if the end was not observed. ``text`` is the tooltip. ``label`` is drawn on the bar, or the
+    shorter ``brief`` if ``label`` does not fit. If ``group`` names a Raft group, the bar is hidden
+    while the page shows only another Raft group.
     """
 
     kind: str
@@ -32,10 +33,11 @@ class Mark(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Lane(msgspec.Struct, frozen=True, omit_defaults=True):
-    """One horizontal lane of the timeline, such as a node's roles or the injected faults.
+    """One horizontal lane of the HTML timeline, such as a node's roles or the injected faults.
 
-    ``group`` is set if the lane concerns a single Raft group. With ``by_group``, the lane has one
-    row per Raft group. With ``steps``, the Next and Previous buttons visit its marks.
+    ``group`` is set if the lane concerns a single Raft group. If ``by_group`` is true, the lane has
+    one row per Raft group. If ``steps`` is true, the page's Next and Previous buttons jump between
+    the lane's bars and points.
     """
 
     section: str

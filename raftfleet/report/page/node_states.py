@@ -32,9 +32,9 @@ class NodeStates:
         self._members = journal.of(ev.MemberChanged)
 
     def of_node(self, node: str, over: Interval) -> Iterator[Mark]:
-        """Yield a timeline bar for each period in which a node was starting, stopping, down or faulted.
+        """Yield timeline bars for a node's starts, shutdowns, downtimes and injected faults.
 
-        A period that was still in progress when the run ended lasts until ``over``.
+        ``over`` is the end of the run. Bars that have no recorded end extend to it.
         """
         processes = self._processes.get(node, ())
         for place, process in enumerate(processes):
@@ -48,7 +48,7 @@ class NodeStates:
     def faults(self, over: Interval) -> list[Mark]:
         """Return timeline bars for all faults, stops, kills and membership changes, arranged in rows.
 
-        A fault that was still active when the run ended lasts until ``over``.
+        ``over`` is the end of the run. The bar of a fault that was never undone extends to it.
         """
         marks = [
             Mark("fault", *_span(fault, over), text=_described(fault), label=_short(fault))
@@ -98,7 +98,7 @@ def _life(process: NodeProcess, following: NodeProcess | None, over: Interval) -
 
 
 def _gone(process: NodeProcess) -> Interval | None:
-    """Return the interval in which a process exited, or None if no exit was observed."""
+    """Return the earliest and latest possible exit time of a process, or None if unobserved."""
     if process.exited is not None:
         return process.exited.at
     if process.vanished is not None:

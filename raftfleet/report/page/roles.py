@@ -27,7 +27,7 @@ _COLOURS: Final = 8
 
 
 def leader_kind(position: int) -> str:
-    """Return the CSS classes that give a leader its colour. ``position`` is its index in the node list."""
+    """Return the CSS classes that colour a leader's bar. ``position`` is the node's index."""
     return f"leader by-{position % _COLOURS}"
 
 
@@ -58,7 +58,7 @@ class Roles(Record):
         self._silent.setdefault(event.node, Interval(event.since, event.since))
 
     def saw(self, event: ev.StatusSeen) -> None:
-        """Record a node's status response, which may change its role or end a period without responses."""
+        """Update a node's roles and terms from one of its status responses."""
         changed = Interval(event.since, event.t)
         silent = self._silent.pop(event.node, None)
         if silent is not None and event.t - silent.lo > _SHORTEST_GAP:
@@ -87,7 +87,11 @@ class Roles(Record):
             terms.append((term, node, changed))
 
     def finish(self) -> None:
-        """Add an open-ended gap for each node that was still not responding when the journal ended."""
+        """Finish tracking at the end of the journal.
+
+        A node that is still not responding gets a gap without an end time, and its roles end where
+        that gap begins.
+        """
         for node, silent in self._silent.items():
             self.silences.append((node, silent, None))
             for key in [key for key in self._now if key[0] == node]:
@@ -99,7 +103,7 @@ class Roles(Record):
         return sorted({held.group for held in self.held})
 
     def of_node(self, node: str, over: Interval) -> Iterator[Mark]:
-        """Yield a timeline bar for each role that a node held. The last roles end at ``over``."""
+        """Yield a timeline bar for each role that a node held. ``over`` is the end of the run."""
         for held in self.held:
             if held.node == node:
                 yield Mark(

@@ -32,9 +32,9 @@ _LOGS: Final = "logs-clean"
 class Timeline(msgspec.Struct, frozen=True):
     """The data from which `timeline.js` draws the timeline in the HTML report.
 
-    All times are seconds since ``zero``, the start of the first drill on the controller's clock.
-    ``wall`` is the same instant in Unix time. ``whole`` is the time span of the run, and
-    ``drills`` is the time span of its drills.
+    Times are in seconds since the start of the first drill. ``zero`` is that instant on the
+    controller's clock, and ``wall`` is that instant in Unix time. ``whole`` is the time range of
+    the run, and ``drills`` is the time range of its drills.
     """
 
     zero: float
@@ -173,7 +173,7 @@ def _failover(failover: Failover, drill_end: float) -> Iterator[Mark]:
 
 
 def _later(start: Interval, passed: Interval) -> Interval:
-    """Return the time ``start`` plus the duration ``passed``. This is the inverse of `Interval.minus`."""
+    """Add the duration ``passed`` to the time ``start``, as the inverse of `Interval.minus`."""
     return Interval(passed.lo + start.hi, passed.hi + start.lo)
 
 

@@ -62,7 +62,10 @@ class WriteRuns(Record):
         return sorted(self._writes)
 
     def through(self, via: str) -> Iterator[Mark]:
-        """Yield timeline bars for the writes sent to the node ``via``, one per streak of equal outcomes."""
+        """Yield timeline bars for the writes sent to the node ``via``.
+
+        Consecutive writes with the same outcome share one bar.
+        """
         for run in _runs(sorted(self._writes[via])):
             writes = "1 write" if run.count == 1 else f"{run.count} writes"
             became = _WORDS.get(run.outcome, "not sent")
