@@ -120,7 +120,8 @@ def command(
         )
     if clean and shared.limit:
         raise UsageError(
-            "--clean restarts the whole cluster with empty data, so --limit cannot be used with it"
+            "--clean restarts the whole cluster with empty data, so --limit cannot be used with it",
+            hint="leave out either --clean or --limit",
         )
     name = "+".join(Path(name).stem for name in names)
     if plan or rehearse:

@@ -59,7 +59,9 @@ def command(
     from raftfleet.session.options import PROJECT, ExportOptions
 
     if delete and not push_gateway:
-        raise UsageError("--delete requires --push-gateway URL")
+        raise UsageError(
+            "--delete requires --push-gateway URL, the Pushgateway to delete metrics from"
+        )
     journal = read_journal(find_run(run, runs))
     judgement = judge(journal)
     if openmetrics is not None:

@@ -71,7 +71,9 @@ def _write(text: str, path: Path) -> None:
         with path.open("x", encoding="utf-8") as file:
             file.write(text)
     except OSError as error:
-        raise UsageError(f"cannot write {path}: {error.strerror}") from error
+        raise UsageError(
+            f"cannot write {path}: {error.strerror}", hint="choose another file with -o FILE"
+        ) from error
 
 
 def _default_output(inventories: Sequence[Path]) -> Path:

@@ -82,7 +82,11 @@ class Declaration(Record, frozen=True):
 def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
     """Parse the value of `drill:`. Raise `SourceError` with the position of an invalid entry."""
     if not isinstance(value, dict):
-        raise SourceError("drill: must be a mapping", mark_of(value) or mark)
+        raise SourceError(
+            "drill: must be a mapping",
+            mark_of(value) or mark,
+            hint="for example drill: {id: leader-crash, expects: [writes-survive]}",
+        )
     for key in value:
         _check_word(str(key), _KEYS, "key of drill:", mark_of(key) or mark_of(value) or mark)
     name = value.get("id")
@@ -122,7 +126,7 @@ def _check_word(word: str, known: Iterable[str], noun: str, mark: Mark | None) -
 def _checks(value: Mapping[str, Any], key: str) -> tuple[str, ...]:
     names = value.get(key) or ()
     if not isinstance(names, list | tuple):
-        raise SourceError(f"{key}: must be a list", mark_of(names) or mark_of(value))
+        raise SourceError(f"{key}: must be a list of check names", mark_of(names) or mark_of(value))
     for name in names:
         _check_word(str(name), [*CHECKS, *ALIASES], "check", mark_of(name) or mark_of(value))
     return canonical_names(map(str, names))
@@ -139,7 +143,11 @@ def _evidence(value: Mapping[str, Any]) -> dict[str, Any]:
     for key, count in evidence.items():
         _check_word(str(key), EVIDENCE, "kind of evidence", mark_of(key) or mark_of(evidence))
         if not has_template(count) and _count(count) < 1:
-            raise SourceError(f"{key}: must be a count of at least 1", mark_of(evidence))
+            raise SourceError(
+                f"{key}: must be a count of at least 1",
+                mark_of(evidence),
+                hint="under `evidence:`, give the minimum that a conclusive run must record",
+            )
     return {str(key): count for key, count in evidence.items()}
 
 
@@ -173,7 +181,11 @@ def resolved(
         given = template(raw)  # a string if it was set with -e, as in -e times=3
         count = _count(int(given) if isinstance(given, str) and given.isdecimal() else given)
         if count < 0:
-            raise SourceError(f"{key}: must be a count, not {given!r}", mark_of(raw))
+            raise SourceError(
+                f"{key}: must be a count, not {given!r}",
+                mark_of(raw),
+                hint="a template under `evidence:` must evaluate to a whole number, 0 or more",
+            )
         if count:
             counts[key] = count
     rates = Rates(

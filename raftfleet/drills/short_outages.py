@@ -37,7 +37,7 @@ def see_short_outages(
     if limit < SHORTEST_SEEN:
         raise UsageError(
             f"{source}: an outage shorter than {SHORTEST_SEEN:g} s cannot be distinguished "
-            "from a slow response",
+            "from a slow response, so this limit cannot be checked",
             hint=f"set a limit of at least {SHORTEST_SEEN:g}s",
         )
     rates, kinds = drill.rates, system.writes.kinds
@@ -48,7 +48,8 @@ def see_short_outages(
     total = math.ceil(rates.total + needed - most)
     if "write_rate" in variables:
         raise UsageError(
-            f"{source}: write_rate={rates.total:g} is too low to detect an outage this short",
+            f"{source}: write_rate={rates.total:g} is too low to detect an outage "
+            f"as short as the limit of {limit:g} s",
             hint=f"set write_rate={total} or higher, or unset it to have the rate chosen automatically",
         )
     return replace(drill, rates=replace(rates, total=float(total)))

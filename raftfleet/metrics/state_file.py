@@ -171,10 +171,11 @@ def _check_buckets(row: Buckets, metric: Metric) -> None:
     unknown = {*row.counts, *row.exemplars} - bounds
     if unknown:
         raise ValueError(
-            f"{row.metric} has no bucket {min(unknown)}, but the file holds data for that bound"
+            f"{row.metric} has no bucket {min(unknown)}, but the metrics state file "
+            "holds observations for a bucket with that upper bound"
         )
     if any(count < 0 for count in row.counts.values()) or not math.isfinite(row.total):
-        raise ValueError(f"{row.metric} has a negative count or an invalid sum")
+        raise ValueError(f"{row.metric} has a negative count or an invalid sum in its histogram")
 
 
 def _values(metric_values: MetricValues) -> Iterator[Value]:

@@ -488,7 +488,8 @@ class DryRunCluster:
         left.remove(name)
         if len(set(left).intersection(self.view.up)) < majority(len(left)):
             raise TaskError(
-                f"removing {name} would cost the quorum: too few of the remaining voters are up"
+                f"removing {name} would cost the quorum: too few of the remaining voters are up",
+                hint="start the voters that are down before removing a member",
             )
 
     def has_old_data(self, name: str) -> bool:

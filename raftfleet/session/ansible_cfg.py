@@ -477,7 +477,9 @@ def _parsed(text: str, file: str) -> configparser.ConfigParser:
     except (configparser.DuplicateOptionError, configparser.DuplicateSectionError) as error:
         what = getattr(error, "option", None) or f"[{error.section}]"
         raise SourceError(
-            f"{what} is defined twice", Mark(file, error.lineno or 1, 1, text)
+            f"{what} is defined twice",
+            Mark(file, error.lineno or 1, 1, text),
+            hint="remove one of the two definitions",
         ) from None
     except configparser.ParsingError as error:
         line = error.errors[0][0]

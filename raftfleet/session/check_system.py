@@ -45,7 +45,8 @@ def check_system(session: Session, name: str) -> Iterator[TrialResult]:
         )
     if not isinstance(system, Described):
         raise UsageError(
-            f"{name} is implemented as a Python adapter, so it has no description to test",
+            f"{name} is implemented as a Python adapter, so it has no description to test: "
+            "check-system only tests products that a systems/NAME.yml file defines",
             hint="docs/adding-a-system.md explains how to test an adapter",
         )
     missing = [

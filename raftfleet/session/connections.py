@@ -86,7 +86,9 @@ class Connections:
             attempts = self._attempts.setdefault(host.name, _Attempts())
         before = attempts.count
         if not attempts.lock.acquire(timeout=min(deadline.left, threading.TIMEOUT_MAX)):
-            raise UnreachableError(f"{host.name}: timed out while waiting for the connection")
+            raise UnreachableError(
+                f"{host.name}: timed out while waiting for the connection to this host to open"
+            )
         try:
             if transport not in self._connected:
                 if attempts.count != before and attempts.error is not None:

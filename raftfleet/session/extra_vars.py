@@ -40,7 +40,7 @@ def _variables(text: str) -> dict[str, Any]:
     if text.startswith("@"):
         path = Path(text[1:])
         if not path.is_file():
-            raise UsageError(f"-e {text}: there is no file {path}")
+            raise UsageError(f"-e {text}: there is no file {path} to read variables from")
         loaded = load_yaml(path=path)
     elif text.lstrip().startswith(("{", "[")):
         loaded = load_yaml(text=text, file="-e")
@@ -60,7 +60,7 @@ def _pairs(text: str) -> dict[str, str]:
     while at < end:
         word = _WORD.match(text, at)
         if word is None:
-            raise UsageError(f"-e {text}: a quote is never closed")
+            raise UsageError(f"-e {text}: a quote is never closed", hint="add the closing quote")
         name, equals, value = word[1].partition("=")
         if not equals or not name.isidentifier():
             raise UsageError(

@@ -81,7 +81,7 @@ def project_modules() -> dict[str, Module]:
     """Return the custom task modules from the directories that raftfleet.toml lists."""
 
     def no_cluster() -> Control:
-        raise RuntimeError("only the names of these modules are used")
+        raise RuntimeError("a raft_* module that was loaded only for its name was run")
 
     shipped = {*ansible_modules(), *raft_modules(no_cluster)}
     return load_custom_modules(project_settings(Path()).modules, shipped)
@@ -105,7 +105,7 @@ def check_syntax(paths: Sequence[Path], ansible: AnsibleSettings = _NO_SETTINGS)
     """Validate playbooks without an inventory. Raises `SourceError` if any is invalid."""
 
     def no_cluster() -> Control:
-        raise UsageError("there is no cluster in a syntax check")
+        raise UsageError("--syntax-check does not connect to hosts, so no cluster is available")
 
     for playbook in read_playbooks(
         paths, no_cluster, {"drill": DrillExtension(no_cluster)}, ansible
@@ -122,7 +122,7 @@ def explain(paths: Sequence[Path], ansible: AnsibleSettings) -> Iterator[tuple[s
     """
 
     def no_cluster() -> Control:
-        raise UsageError("there is no cluster with --explain")
+        raise UsageError("--explain does not connect to hosts, so no cluster is available")
 
     for path in paths:
         try:

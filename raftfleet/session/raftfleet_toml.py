@@ -174,7 +174,8 @@ def _folders(value: object, folder: Path, path: Path, text: str) -> tuple[Path, 
         named = folder / str(part)
         if not _is_folder(named):
             raise SourceError(
-                f"there is no directory {part}", _mark(path, text, "modules", str(part))
+                f"there is no directory {part} to load modules from",
+                _mark(path, text, "modules", str(part)),
             )
         directories.append(named)
     return tuple(directories)

@@ -97,8 +97,9 @@ def continue_series(runs: Path, request: Request, begin: str = "--repeat 50") ->
         for name in before.words.keys() | request.words.keys():
             was, now = before.words.get(name, ""), request.words.get(name, "")
             if was != now:
+                option = f"with {name} {was}" if was else f"without {name}"
                 raise UsageError(
-                    f"{folder.name} was started {f'with {name} {was}' if was else f'without {name}'}",
+                    f"{folder.name} was started {option}, but --continue has different options",
                     hint="use the same options, or omit --continue to start a new series",
                 )
         again = replace(request, times=request.times or before.times)
