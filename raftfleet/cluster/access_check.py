@@ -56,7 +56,6 @@ def refusals(
 def _refusal(
     system: System, at: Access, transport: Transport, *, writes: bool
 ) -> RaftfleetError | None:
-    """Return the error if a node denies access; None if it grants access or does not respond."""
     try:
         system.check_allowed(at, writes=writes, timeout=_TIMEOUT)
     except AccessError as error:
@@ -89,7 +88,7 @@ def _tls_mismatch(
 
 
 def _merged(errors: Mapping[str, RaftfleetError]) -> Iterable[RaftfleetError]:
-    """Merge identical errors into one error that lists all affected nodes."""
+    """Merge errors that differ only in the node's name into one error that lists the nodes."""
     nodes: dict[str, list[str]] = {}
     for name, error in errors.items():
         nodes.setdefault(error.message.removeprefix(name), []).append(name)

@@ -43,10 +43,10 @@ _LONGEST_REASON: Final = 200
 
 
 class _Server(Record, frozen=True):
-    """An API server, or the shared endpoint of all API servers.
+    """A Kubernetes API server, or the load balancer in front of all API servers.
 
-    ``host`` is the name to verify in its certificate. ``hosts`` are the hosts that send it
-    requests.
+    ``host`` is the name that its TLS certificate must have. ``hosts`` are the machines from which
+    raftfleet sends requests to it.
     """
 
     name: str
@@ -165,6 +165,6 @@ class _Clients:
             return known
 
     def close(self) -> None:
-        """End the helper processes on the hosts."""
+        """End the helper processes that send the Kubernetes API requests from the hosts."""
         for dialogue in self._dialogues.values():
             dialogue.close()

@@ -72,10 +72,10 @@ def describe_cluster(
     build: str,
     simulated: Sequence[str] = (),
 ) -> ClusterDescribed:
-    """Return the journal event with a cluster's nodes, ports, election timing and log rules.
+    """Return the journal event that describes a cluster's nodes, ports and election timing.
 
-    ``name`` is the nodes' inventory group. If the nodes differ in how long they are allowed to take
-    to shut down, the longest time is used.
+    ``name`` is the nodes' inventory group. The event also holds the patterns that are searched for
+    in the nodes' logs, and the longest shutdown timeout of any node.
     """
     timing, logs = system.timing, system.logs
     exits = [timing.exits(node) for node in nodes] if timing else [_DEFAULT_EXITS]
@@ -146,12 +146,14 @@ class _DependentNodes(Protocol):
 
 
 class Cluster:
-    """All nodes of one inventory group, regardless of `--limit` and failed hosts.
+    """Gives access to the process, API, status and log of every node in one inventory group.
+
+    It includes nodes outside `--limit` and nodes on failed hosts.
 
     ``name`` is the inventory group. ``transports`` holds the connection to each node's host.
     ``period`` and ``timeout`` (seconds) apply to status polls. ``root`` overrides the directory in
-    which hosts keep their process records. If ``holder`` identifies this controller, the cluster
-    has a lock, and hosts reject all changes until ``lock`` is acquired.
+    which hosts store the nodes' PIDs. ``holder`` identifies this controller. If it is given, hosts
+    reject all changes until the cluster lock (``lock``) is acquired.
 
     The attribute ``settings`` holds the settings that the nodes run with. ``led`` maps each node to
     the Raft groups, with their terms, that it led just before its latest fault.
@@ -236,7 +238,7 @@ class Cluster:
 
     @property
     def display_name(self) -> str:
-        """The cluster's name in journals and metrics. ``name`` is its inventory group."""
+        """The name under which the cluster appears in journals and metrics."""
         return display_name(self.name, self.nodes)
 
     def process(self, name: str) -> NodeProcess:
@@ -291,14 +293,14 @@ class Cluster:
         return configured or shell.ask("data_folder.sh", timeout=_VERSION).last("folder")
 
     def deployed(self, name: str, path: str, digest: str) -> None:
-        """Record the binary installed on a node's host. `start` verifies that the node runs it."""
+        """Store a deployed binary's digest, to verify at the next start that the node runs it."""
         self.process(name).deployed[path] = digest
         self.recorder.record(ev.NodeDeployed(node=name, path=path, digest=digest))
 
     def find_residue(self) -> tuple[list[Residue], dict[str, RaftfleetError]]:
-        """Return the faults that interrupted runs left on the hosts, and the errors by node.
+        """Return the faults that interrupted runs left on the hosts.
 
-        A node has an error if its host could not be queried.
+        The second result maps each node whose host could not be queried to the error.
         """
         by_node: dict[str, list[Residue]] = {}
 
@@ -355,7 +357,7 @@ class Cluster:
 
     @contextmanager
     def observing(self) -> Iterator[Callable[[], None]]:
-        """Poll every node's status during the `with` block (see `ClusterWatch.observing`)."""
+        """Poll every node's status during the `with` block."""
         with self._watching.observing() as check:
             yield check
 
@@ -374,14 +376,14 @@ class Cluster:
         self._watching.observer.look_again()
 
     def sample(self) -> None:
-        """Record each node's counts of status polls and failed polls now.
+        """Write each node's counts of status polls and failed polls to the journal immediately.
 
-        Otherwise they are recorded once per second.
+        Without this call, the counts are written once per second.
         """
         self._watching.observer.sample()
 
     def close(self) -> None:
-        """Close the connections to the nodes' APIs; the transports stay open."""
+        """Close the connections to the nodes' APIs. The SSH connections to the hosts stay open."""
         self._watching.close()
 
     # --- acting ----------------------------------------------------------------------------
@@ -395,7 +397,7 @@ class Cluster:
     ) -> tuple[str, ...]:
         """Start nodes one at a time, each after the previous one is up. Return the nodes started.
 
-        A node that cannot come up without a quorum is left pending, and the next start also waits
+        If a node cannot come up until there is a quorum, the next node is started without waiting
         for it. ``timeout`` (seconds) applies to each node. Raises `NodeError` if a node exits or
         times out, and `InterruptedRun` if ``stop`` is set.
         """
@@ -414,9 +416,9 @@ class Cluster:
             return started
 
     def _restore_dependents_of_ready_nodes(self) -> None:
-        """Restart the dependent units of all nodes that are up.
+        """Restart the systemd units that stopped together with a node that is now up again.
 
-        Nodes that still wait for a quorum are skipped, because a dependent unit's start could
+        Nodes that still wait for a quorum are skipped, because starting their dependents could
         block.
         """
         waiting = {*self._starter.pending, *self.recorder.cluster_state.stopped_by_us}
@@ -426,7 +428,11 @@ class Cluster:
     def _start_all(
         self, processes: Sequence[NodeProcess], timeout: float, stop: threading.Event | None
     ) -> tuple[str, ...]:
-        """Start a fully stopped cluster: its bootstrap node first if it has one, else all together."""
+        """Start a cluster in which no node is running.
+
+        If the product needs one node to bootstrap the cluster, that node starts first. Otherwise
+        all nodes start together.
+        """
         first = bootstrap_node(self.system, self._accesses, [process.name for process in processes])
         if not first:
             started = tuple(process.name for process in processes if self._starter.launch(process))
@@ -511,9 +517,10 @@ class Cluster:
         stop: threading.Event | None = None,
         heals: bool = False,
     ) -> None:
-        """Make a node a learner or a voter, or remove it (see `MemberChanges.change`).
+        """Make a node a learner or a voter, or remove it from the cluster.
 
-        With ``heals``, the host records that a removed node has to be added again.
+        With ``heals``, a removal is noted on the node's host, so that `raftfleet heal` can add the
+        node back if this run dies.
         """
         self.process(name)
         undo = self.lock.holder.lines() if self.lock and heals else ""
@@ -546,10 +553,9 @@ class Cluster:
         return sorted(full)
 
     def collect_logs(self, names: Sequence[str] = ()) -> None:
-        """Check these nodes' processes, then fetch and parse their new log lines.
+        """Fetch and parse the new log lines of these nodes (default: all), and record any exits.
 
-        The default is all nodes. An unreachable host or a missing log is recorded and raises no
-        error.
+        An unreachable host or a missing log is recorded in the journal and raises no error.
         """
 
         def collect(name: str) -> None:

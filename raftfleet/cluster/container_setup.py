@@ -39,10 +39,9 @@ class ContainerSetup(Record, frozen=True):
         return {name: value for name, _, value in words}
 
     def api_variables(self, node: str, ports: Sequence[Port]) -> dict[str, object]:
-        """Return the `api_*` variables that reach the node's ports from outside the container.
+        """Return the `api_*` variables with which raftfleet reaches the containerized node's ports.
 
-        The addresses in the node's own settings are not valid there. Raises `UsageError` if the
-        container has its own network and publishes none of the node's ports.
+        Raises `UsageError` if the container has its own network and publishes none of these ports.
         """
         if self.inspection["HostConfig"]["NetworkMode"] == "host":
             return {}

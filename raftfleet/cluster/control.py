@@ -99,10 +99,9 @@ class Control:
 
     @property
     def heals(self) -> bool:
-        """Whether faults must be undone when the drill ends.
+        """Whether the faults that are injected now have to be undone when the drill ends.
 
-        If so, the hosts keep a record of each fault, so that it can be undone even if this run
-        dies.
+        If so, each fault is noted on its hosts, so that it can be undone even if raftfleet crashes.
         """
         return self._heals
 
@@ -119,9 +118,10 @@ class Control:
             self._guarded = self._heals = False
 
     def stop_store(self, members: int | None, seconds: float) -> tuple[str, ...]:
-        """Stop this many members of the DCS (Patroni's configuration store) for ``seconds``.
+        """Stop members of the DCS (Patroni's configuration store) for ``seconds``.
 
-        None stops enough members to break its quorum. Restarts them and returns their names.
+        ``members`` is the number to stop; None means enough to break the quorum of the DCS. Returns
+        their names after restarting them.
         """
         if self._stop_store is None:
             raise UsageError(
@@ -159,9 +159,10 @@ class Control:
         return view_of(self.cluster)
 
     def view_for_templates(self) -> RaftView:
-        """Return the cluster state. In a drill, first wait for a recent status of each running node.
+        """Return the cluster state for playbook templates.
 
-        Otherwise, an overloaded controller could briefly report no leader and only followers.
+        During a drill, it first waits for a recent status of each running node. Stale statuses on
+        an overloaded controller could wrongly show that there is no leader.
         """
         if self.recorder.cluster_state.drill is not None and silent_nodes(
             self.recorder.cluster_state
@@ -205,11 +206,10 @@ class Control:
         return failed
 
     def await_steady(self, foresee: Callable[[RaftView], None] | None = None) -> str | None:
-        """Wait until the running nodes agree on the cluster's state, such as its leader.
+        """Wait until the running nodes agree on the leader and the rest of the cluster state.
 
-        Returns None on success, otherwise the reason. ``foresee`` receives the cluster state and
-        raises an error if the drill cannot run on it. It is called after the wait, and also before
-        the wait if some nodes are down.
+        Returns None on success, otherwise the reason. ``foresee`` is a callback that receives the
+        cluster state and raises an error if the drill cannot run on that cluster.
         """
         view = self.look()
         if not view.up:
@@ -277,7 +277,7 @@ class Control:
                 self.cluster.lock.acquire(stop=self._stop)
 
     def release(self) -> None:
-        """Release the cluster lock if it is held."""
+        """Release the cluster lock if this run holds it."""
         if self.cluster.lock is not None:
             self.cluster.lock.release()
 
@@ -298,9 +298,10 @@ class Control:
         return any(self.cluster.wipe(names).values())
 
     def keep_down(self, names: Collection[str]) -> bool:
-        """Keep nodes down that an interrupted run stopped and that their hosts would restart.
+        """Cancel the automatic restart of those nodes in ``names`` that an interrupted run stopped.
 
-        Only the nodes in ``names`` are considered. Returns whether any restart was cancelled.
+        A host restarts such a node by itself once that run's cluster lock expires. Returns whether
+        any restart was cancelled.
         """
         chosen = [name for name in names if self.limit is None or name in self.limit]
         left = self.cluster.find_residue()[0] if chosen else ()
@@ -314,8 +315,8 @@ class Control:
     def check_quorum(self, nodes: Sequence[str]) -> None:
         """Raise `TaskError` if losing these nodes would leave no quorum or no eligible leader.
 
-        Nothing is checked outside a drill, or if the drill allows quorum loss. If enough other
-        nodes are running but still electing or catching up, it waits for them first.
+        The check applies only during a drill that does not allow quorum loss. It first waits for
+        the other nodes to finish an election or to catch up.
         """
         self.waits.raise_if_interrupted()
         if self.guarded:
@@ -324,7 +325,7 @@ class Control:
     def require_quorum(self, nodes: Sequence[str]) -> None:
         """Raise `TaskError` if losing these nodes would leave no quorum or no eligible leader.
 
-        Unlike `check_quorum`, it also checks outside a drill and if the drill allows quorum loss.
+        The check always applies, even outside a drill or with `allow_quorum_loss`.
         """
         if is_too_soon(self.recorder.cluster_state, nodes):
             what = f"a quorum and a leader without {', '.join(nodes)}"
@@ -351,7 +352,7 @@ class Control:
         self.cluster.change_member(name, to, timeout=timeout, stop=self._stop, heals=self.heals)
 
     def give_up(self, reason: str) -> bool:
-        """Add a reason why the current drill is inconclusive. Return whether a drill is running."""
+        """Mark the current drill as inconclusive. Return False if no drill is running."""
         if reason not in self.given_up:
             self.given_up = "; ".join(filter(None, (self.given_up, reason)))
         return self.recorder.cluster_state.drill is not None

@@ -66,10 +66,9 @@ def _follow(control: Control, store: Control, ended: threading.Event) -> None:
 
 
 def dcs_leader(cluster_state: ClusterState, members: tuple[str, ...], now: float) -> str | None:
-    """Return the leader of the DCS (Patroni's configuration store) as a majority reports it.
+    """Return the leader of the DCS (Patroni's configuration store), as reported by a majority.
 
-    Returns "" if there certainly is no leader, and None if the result depends on members that did
-    not respond.
+    Returns "" if there is no leader, and None if too few members responded to decide.
     """
     down = cluster_state.nodes_in_state(ProcessState.DOWN, now=now)
     for group in cluster_state.groups:

@@ -50,17 +50,17 @@ def nodes_stopped_with(
 
 
 def with_cause(error: TaskError, targets: Iterable[str], dependents: Iterable[str]) -> TaskError:
-    """Return a quorum error with a prefix that names the nodes that systemd would also stop."""
+    """Extend a quorum error to name the nodes that systemd would stop along with the targets."""
     cause = f"systemd would stop {', '.join(dependents)} together with {', '.join(targets)}"
     return TaskError(f"{cause}, and {error.message}", hint=error.hint)
 
 
 class DependentNodes:
-    """Includes in the quorum check the nodes that systemd stops together with a target node.
+    """Handles nodes that systemd also stops when a drill stops a node that their units depend on.
 
-    These nodes can belong to a related cluster: this cluster's DCS (Patroni's configuration store),
-    or the cluster that uses this one as its DCS. ``neighbour`` returns the `Control` of that
-    cluster, or None if the inventory has none.
+    For example, stopping a member of Patroni's DCS (configuration store) can stop the database on
+    the same host. Such nodes count as down in the quorum check. ``neighbour`` returns the `Control`
+    of the other cluster, or None if the inventory has none.
     """
 
     def __init__(self, control: _Control, neighbour: Callable[[], _Control | None]) -> None:
@@ -71,10 +71,11 @@ class DependentNodes:
         self._lock = threading.Lock()
 
     def check(self, targets: Mapping[str, str]) -> None:
-        """Raise `TaskError` if the nodes that systemd would also stop are needed for a quorum.
+        """Raise `TaskError` if systemd would stop nodes needed for a quorum along with the targets.
 
-        ``targets`` maps the nodes to be stopped to their signals. The quorum of a related cluster,
-        such as a Patroni cluster that stores its leader lock here, is checked too.
+        ``targets`` maps the nodes to be stopped to their signals. The affected nodes can belong to
+        another cluster, such as a Patroni cluster that uses this cluster as its configuration
+        store.
         """
         affected = self._affected(targets)
         if not affected or not any(control.guarded for control in self._controls()):
@@ -89,10 +90,10 @@ class DependentNodes:
                 raise with_cause(error, targets, names) from None
 
     def before_stop(self, name: str, signal: str, *, heals: bool) -> None:
-        """Prepare to stop a node: check the quorums, then stop the nodes that depend on its unit.
+        """Check the quorum, then stop the nodes whose systemd units depend on this node's unit.
 
-        Only nodes of a cluster with a running drill are stopped. systemd would stop them anyway,
-        but an explicit stop is recorded in the journal and so is not mistaken for a crash.
+        systemd would stop them anyway, but an explicit stop is recorded in the journal and so is
+        not mistaken for a crash. This applies only to clusters in which a drill is running.
         """
         affected = self._affected({name: signal})
         if not affected:

@@ -1,7 +1,7 @@
-"""Restores the systemd units that stopped because they depend on a node's unit.
+"""Restarts the systemd units that stopped because they depend on a stopped node's unit.
 
-The host records these units before the stop, and queues their start when the node starts, even
-without a controller (`on_host/unit.sh`). This module confirms that they are active again.
+The host queues their start by itself when the node starts (`on_host/unit.sh`). This module confirms
+that they are active again.
 """
 
 from __future__ import annotations

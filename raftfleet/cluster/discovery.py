@@ -93,10 +93,10 @@ def find_setup(
 def _with_certificates(
     discovered: Mapping[str, object], variables: Mapping[str, object], shell: HostShell
 ) -> dict[str, Any]:
-    """Return the discovered settings, with TLS file paths adapted for use by the controller.
+    """Return a node's discovered settings, with the TLS files made usable for API requests.
 
-    If the node's host has a client certificate and the inventory sets none, the paths are kept and
-    requests are sent from that host. Otherwise the CA file's content is copied into ``api_ca``.
+    If the node's host has a client certificate and the inventory sets none, requests are sent from
+    that host. Otherwise the content of the host's CA file is copied into ``api_ca``.
     """
     path = discovered.get("api_ca_file")
     usable = {

@@ -43,7 +43,11 @@ class DrillWrites:
         self._drills = 0
 
     def begin(self, rates: Rates, verification: Verification | None = None) -> str | None:
-        """Start writing through every node. Return a message if some nodes acknowledge too few writes."""
+        """Start the write workload, and wait for the first acknowledged writes through every node.
+
+        Returns None on success. On timeout, returns a message that names the nodes still waited
+        for.
+        """
         self._drills += 1
         cluster = self._cluster
         self.traffic = Traffic(
@@ -60,9 +64,9 @@ class DrillWrites:
         return self.traffic.await_acknowledged(_BEFORE, _FIRST_WRITES)
 
     def observe_for(self, seconds: float) -> None:
-        """Wait ``seconds`` after the faults, so that their delayed effects can appear.
+        """Keep the workload running for ``seconds``, to reveal delayed effects of the faults.
 
-        Then wait briefly until every live node has acknowledged writes since the call began.
+        Afterwards, wait briefly for any live node that has not acknowledged writes in that time.
         """
         before = self.traffic.acknowledged() if self.traffic else {}
         self._waits.let_pass(seconds, "delayed effects of the faults")
@@ -114,11 +118,10 @@ class DrillWrites:
             traffic.remove()
 
     def recovery(self, node: str, timeout: float | None) -> str | None:
-        """Wait until a node serves new writes and has caught up with the leader.
+        """Wait until a node acknowledges new writes and has caught up with the leader.
 
-        Returns None on success, or a message on timeout. A node with failed storage can keep
-        reporting its old status, and so appears up to date until the other nodes elect a new
-        leader. Only new writes reveal the failure.
+        Returns None on success, or a message on timeout. New writes are required because a node
+        with failed storage can keep reporting a healthy status.
         """
         wanted = self._cluster.settings.wait_timeout if timeout is None else timeout
         deadline = Deadline.after(wanted, self._cluster.clock)
@@ -131,10 +134,10 @@ class DrillWrites:
         return self._waits.converged(deadline.left, [node]) or self._waits.agreement(deadline.left)
 
     def burst(self, kind: str, count: int, names: Sequence[str]) -> int:
-        """Write ``count`` times as fast as possible, and return the number of acknowledged writes.
+        """Send ``count`` writes as fast as possible, and return how many were acknowledged.
 
-        Raises `TaskError` outside a drill with a workload, or if the system does not support
-        ``kind``.
+        Raises `TaskError` if no write workload is running, or if the system does not support this
+        ``kind`` of write.
         """
         self._waits.raise_if_interrupted()
         traffic, system = self._writing(), self._cluster.system

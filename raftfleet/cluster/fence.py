@@ -14,10 +14,10 @@ AFTER_LOSS = (
 
 
 class Fence:
-    """The fencing token of one run, and whether the controller still considers it valid.
+    """Holds a run's fencing token for the cluster lock, and tracks whether it is still valid.
 
-    Each host also verifies the token before it allows a change. ``roots`` maps each host to the
-    directory of its lock record, for commands that run as a different user.
+    Each host verifies the token before it allows a change. ``roots`` maps each host to the
+    directory of its lock file.
     """
 
     def __init__(self) -> None:
@@ -26,15 +26,15 @@ class Fence:
         self._closed = "the cluster lock has not been taken"
 
     def valid_token(self) -> str:
-        """Return the token; raise `LockLostError` when it is not valid."""
+        """Return the cluster lock's fencing token, or raise `LockLostError` if it is invalid."""
         if self._closed:
             raise LockLostError(self._closed, hint=AFTER_LOSS)
         return self.token
 
     def open(self) -> None:
-        """Mark the token as valid, after the lock was acquired."""
+        """Mark the fencing token as valid, after the cluster lock was acquired."""
         self._closed = ""
 
     def close(self, reason: str) -> None:
-        """Mark the token as invalid, so that `valid_token` raises an error with this reason."""
+        """Mark the fencing token as invalid. Later changes to hosts fail with this reason."""
         self._closed = reason

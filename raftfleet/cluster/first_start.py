@@ -25,10 +25,10 @@ def none_runs(cluster_state: ClusterState, names: Sequence[str]) -> bool:
 
 
 def bootstrap_node(system: System, accesses: Mapping[str, Access], wanted: Sequence[str]) -> str:
-    """Return the node with the latest data that can bootstrap the cluster, or "" if there is none.
+    """Return the node that has to start first in a stopped cluster, or "" if no node has to.
 
-    Raises `NodeError` if that node is not in ``wanted``. It also raises if a node cannot be
-    queried, because that node could have newer data.
+    That is the node with the latest data. Raises `NodeError` if it is not among the nodes to start
+    (``wanted``), or if any node cannot be queried.
     """
     positions: dict[str, int] = {}
     for name, at in accesses.items():

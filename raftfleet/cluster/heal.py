@@ -1,6 +1,6 @@
 """Finds faults that interrupted runs left on the hosts, and takes over their cluster lock.
 
-It reads only the undo records on the hosts, so the interrupted run's journal is not needed.
+Each host stores a note of its active faults, so the interrupted run's journal is not needed.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ _LONGER = 5.0
 
 
 class Residue(Record, frozen=True):
-    """A change to a node that the interrupted run ``by`` did not undo.
+    """A fault on a node that an interrupted run (``by``) did not undo.
 
-    By default, the node was stopped. With ``removed``, it was also removed from the cluster, so a
-    restart is not enough. ``fault`` is the ID of another kind of fault, such as ``pause-1f2e3d4c``.
-    ``dependents`` are the systemd units that have to be restarted together with the node.
+    ``fault`` is the fault's ID, such as ``pause-1f2e3d4c``, and is empty for a stopped node.
+    ``removed`` means that the node was also removed from the cluster. ``dependents`` are the
+    systemd units that have to be restarted together with the node.
     """
 
     node: str
@@ -45,7 +45,7 @@ class Residue(Record, frozen=True):
 
     @property
     def kind(self) -> str:
-        """The kind of fault, such as ``pause``. It is empty for a stop or a removal."""
+        """The kind of fault, such as ``pause``. It is empty if the node was stopped or removed."""
         return self.fault.rpartition("-")[0]
 
     @property
@@ -54,7 +54,7 @@ class Residue(Record, frozen=True):
         return not (self.removed or self.fault)
 
     def describe(self) -> str:
-        """Return a sentence that describes the change and the run that made it."""
+        """Return a sentence that describes the remaining fault and the run that injected it."""
         if self.fault:
             return f"{self.node} still had a {self.kind} from {self.by}"
         did = "removed from its cluster" if self.removed else "stopped"
@@ -63,7 +63,7 @@ class Residue(Record, frozen=True):
 
 
 def find_residue(shell: HostShell) -> list[Residue]:
-    """Return the faults that interrupted runs left on a node, from its host's undo records.
+    """Ask a node's host which faults interrupted runs have left on the node, and return them.
 
     Raises `RaftfleetError` if the host does not respond.
     """
@@ -112,8 +112,7 @@ def take_over(lock: ClusterLock, clock: Clock, *, stop: threading.Event | None =
 def _expiries(lock: ClusterLock) -> dict[tuple[str, str], float]:
     """Return when the cluster lock expires on each host's boot clock, by host and lock token.
 
-    A later expiry shows that the lock was renewed. The remaining time would not show that: sampled
-    at the renewal interval, it appears constant.
+    Comparing two results shows whether the holder is still renewing the lock.
     """
     return {
         (host, seen.token): seen.now / 100 + seen.left

@@ -1,10 +1,8 @@
 """Converts timestamps between the hosts' clocks and the controller's monotonic clock.
 
-A reply contains two readings of the host's boot clock, ``began`` and ``ended``. They bound the
-clock offset, because the host began after the request was sent and ended before the reply was
-received. This is Cristian's algorithm (1989), keeping both bounds and excluding the host's
-processing time. Several samples give tighter bounds than the best single sample, because one may
-have had a fast request and another a fast reply.
+A host reads its clock after a request was sent and before the reply is received. Each round trip
+therefore gives a lower and an upper bound on the clock offset (Cristian's algorithm). The bounds of
+several round trips are intersected for better precision.
 """
 
 from __future__ import annotations
@@ -56,11 +54,9 @@ _TIMEOUT = 10.0
 
 
 def bounds(reply: Reply) -> list[HostClock]:
-    """Return the bounds on a host's clock offset that follow from the timestamps in its reply.
+    """Return bounds on the offset between a host's clock and the controller's, from one reply.
 
-    ``began`` and ``ended`` give one sample. ``up`` gives a second: it is the uptime, read with 10
-    ms resolution before an interpreter was started. That bound improves with more requests, because
-    they fall at different points within those 10 ms.
+    The bounds follow from the host's timestamps in the reply and from the round-trip time.
     """
     if "began" not in reply or "ended" not in reply:
         return []
@@ -73,9 +69,10 @@ def bounds(reply: Reply) -> list[HostClock]:
 
 
 def _bound(reply: Reply, first: float, last: float, tick: float) -> HostClock:
-    """Return the bounds on the controller's clock of the host's time ``first``.
+    """Return the interval on the controller's clock in which the host's clock showed ``first``.
 
-    The host read ``first`` and ``last`` while it handled the request, with the resolution ``tick``.
+    ``first`` and ``last`` are the host's clock readings at the start and end of one request.
+    ``tick`` is that clock's resolution.
     """
     return HostClock(
         sent=reply.sent - tick,
@@ -85,11 +82,9 @@ def _bound(reply: Reply, first: float, last: float, tick: float) -> HostClock:
 
 
 def combined(samples: Iterable[HostClock], theirs: float) -> HostClock | None:
-    """Convert the host's time ``theirs`` to bounds on the controller's clock.
+    """Convert the host's time ``theirs`` to an interval on the controller's clock.
 
-    The result is the intersection of the bounds from all clock samples, or None if they contradict
-    each other. Each sample's bounds are widened by the possible drift between the sample and that
-    time.
+    The result allows for clock drift. It is None if the clock ``samples`` contradict each other.
     """
     lows, highs = [], []
     for sample in samples:
@@ -142,7 +137,7 @@ class HostClocks:
         return latest
 
     def learn(self, shell: HostShell, reply: Reply) -> None:
-        """Add a reply's timestamps to the host's samples. Discard older samples after a reboot."""
+        """Refine the estimate of a host's clock offset with the timestamps in its reply."""
         new_samples = bounds(reply)
         with self._lock:
             samples = self._samples.setdefault(shell.host, deque(maxlen=_KEPT))
@@ -167,7 +162,7 @@ class HostClocks:
         return converted
 
     def fresh(self, shell: HostShell) -> None:
-        """Read a host's clocks unless they were read in the last few seconds."""
+        """Measure a host's clock offset, unless it was measured in the last few seconds."""
         with self._lock:
             known = self._readings.get(shell.host)
         if not known or self._clock.monotonic() - known[-1][0].received >= _FRESH:
@@ -190,11 +185,7 @@ class HostClocks:
         return guess + ours - (mapped.sent + mapped.received) / 2
 
     def of_exit(self, shell: HostShell, ended: ExitRecord) -> Interval:
-        """Convert the time of a process's exit, as its host recorded it, to the controller's clock.
-
-        The host's uptime has only 10 ms resolution. The wall-clock time in the same record narrows
-        the result.
-        """
+        """Convert a process's exit time, as its host recorded it, to the controller's clock."""
         at = self.ours(shell, ended.at)
         by_wall = self.of_wall(shell.host, ended.wall) if ended.wall else None
         return meet(at, Interval(at.lo, by_wall.hi)) if by_wall and by_wall.hi >= at.lo else at
@@ -202,10 +193,8 @@ class HostClocks:
     def of_wall(self, host: str, stamp: float) -> Interval | None:
         """Convert a host's wall-clock time to an interval on the controller's clock.
 
-        Returns None if the host's clock was never read. A wall clock can be stepped, so each
-        measurement of its offset is trusted only between the previous and the next measurement.
-        After a step, several measurements or none can apply, and the interval then covers all
-        candidates.
+        Returns None if the host's clock was never read. If the wall clock was stepped, the time can
+        be ambiguous, and the interval covers all possibilities.
         """
         with self._lock:
             known = [reading for reading in self._readings.get(host, ()) if reading[1] > 0]

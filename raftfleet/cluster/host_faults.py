@@ -113,8 +113,7 @@ class HostFaults:
     def missing_prerequisites(self, plan: FaultPlan) -> str:
         """Return why a fault cannot be injected on its target hosts, or "" if it can.
 
-        The reason is a missing tool or privilege, or that the fault's effect could not be
-        confirmed.
+        For example, a host is missing a tool or a sudo privilege.
         """
         problems = []
         for node, reply in self._on_each(plan, "check").items():
@@ -204,7 +203,7 @@ class HostFaults:
     def _reboot(
         self, plan: FaultPlan, fault: str, moments: Mapping[str, float]
     ) -> dict[str, Interval]:
-        """Reset the hosts, wait until they have booted, and return when each was reset."""
+        """Reboot the target hosts forcibly, wait for them, and return when each went down."""
         processes = [self._cluster.process(node) for node in plan.targets]
         scheduled = {
             node: self._cluster.clocks.ours(process.shell, Interval(moment, moment)).lo
@@ -231,7 +230,7 @@ class HostFaults:
     def _on_each(
         self, plan: FaultPlan, act: str, fault: str = "", moments: Mapping[str, float] = _NO_MOMENTS
     ) -> dict[str, Reply]:
-        """Run one step of `fault.sh` on all target hosts in parallel."""
+        """Run one step of a fault, such as its injection, on all target hosts in parallel."""
         lock = self._cluster.lock
         by = lock.holder.lines() if lock else ""
 
@@ -294,10 +293,10 @@ class HostFaults:
 
 
 def _how_to_allow(refused: Sequence[MissingPrivilege]) -> str:
-    """Return advice on granting the missing privileges.
+    """Return advice on adding the missing sudo privileges to the sudoers file.
 
-    Sudoers lines are quoted only if they allow one fixed command. For broader lines, the advice
-    names the command that prints them, and states what they grant.
+    Sudoers lines that would grant broad access are not quoted. The advice describes their risk and
+    names the raftfleet command that prints them.
     """
     if not refused[0].message.startswith("sudo does not allow"):
         return refused[0].hint
@@ -316,7 +315,7 @@ def _in_parallel(nodes: Sequence[str], step: Callable[[str], Reply]) -> dict[str
 
 
 def _too_far_apart(injected_at: Mapping[str, Interval]) -> str:
-    """Return a message if the hosts certainly did not inject the fault simultaneously."""
+    """Return a message if a fault meant to be simultaneous hit the hosts too far apart, else ""."""
     if not injected_at:
         return ""
     apart = max(at.lo for at in injected_at.values()) - min(at.hi for at in injected_at.values())

@@ -1,4 +1,4 @@
-"""Waits for hosts to boot after a reset, and records when they were reset."""
+"""Waits for hosts to come back after a forced reboot, and records when they went down."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ _LOOK: Final = 0.5
 
 
 def await_boots(cluster: Cluster, scheduled: Mapping[str, float]) -> dict[str, Interval]:
-    """Wait until the nodes' hosts have booted and accept commands. Return when each was reset.
+    """Wait until the nodes' hosts are back after a forced reboot. Return when each went down.
 
-    Each reset lies between its ``scheduled`` time and the boot. Raises `NodeError` if a host is not
-    back within ten minutes.
+    ``scheduled`` holds the planned time of each reboot. Raises `NodeError` if a host is not back
+    within ten minutes.
     """
     deadline = Deadline.after(_LONGEST_BOOT, cluster.clock)
     with ThreadPoolExecutor(len(scheduled), "boot") as pool:
@@ -44,7 +44,7 @@ def await_boots(cluster: Cluster, scheduled: Mapping[str, float]) -> dict[str, I
 
 
 def _await_boot(cluster: Cluster, node: str, after: float, deadline: Deadline) -> float:
-    """Wait for a host to boot, and return the latest possible boot time."""
+    """Wait for a rebooted host to respond, and return an upper bound on the time of its boot."""
     shell, turn = cluster.process(node).shell, threading.Condition()
     while True:
         with suppress(UnreachableError):

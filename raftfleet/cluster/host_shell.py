@@ -113,24 +113,24 @@ class Reply(Record, frozen=True):
         return key in self._values
 
     def last(self, key: str, default: str = "") -> str:
-        """Return the value of the last line with this key."""
+        """Return the value of the script's last `KEY VALUE` output line with this key."""
         return self._values.get(key, [default])[-1]
 
     def all(self, key: str) -> list[str]:
-        """Return the value of every line with this key."""
+        """Return the values of all of the script's `KEY VALUE` output lines with this key."""
         return self._values.get(key, [])
 
     def pair(self, key: str) -> tuple[float, float]:
-        """Return the two numbers in the last line with this key."""
+        """Return the two numbers in the script's last `KEY VALUE` output line with this key."""
         first, second = self.last(key).split()
         return float(first), float(second)
 
 
 class HostShell(Record, frozen=True):
-    """Runs scripts for one node on its host.
+    """Runs raftfleet's shell scripts on the host of one node.
 
-    ``root`` overrides the directory of raftfleet's records on the host (/run/raftfleet for root).
-    ``fence`` provides the lock token for commands that change the host.
+    ``root`` overrides the directory of raftfleet's state files on the host. ``fence`` provides the
+    cluster lock's fencing token for commands that change the host.
     """
 
     node: Node
@@ -174,9 +174,10 @@ class HostShell(Record, frozen=True):
         stdin: bytes = b"",
         **variables: str | float,
     ) -> Reply:
-        """Run a script that changes the host, which requires the cluster lock.
+        """Run a script that changes the node's host, and return its parsed output.
 
-        Raises the errors of `ask`, and `LockLostError` if the host rejects the lock token.
+        Raises `LockLostError` if this run does not hold the cluster lock. Other failures raise the
+        same errors as `ask`.
         """
         if self.fence is None:
             return self.ask(script, *words, timeout=timeout, stdin=stdin, **variables)
@@ -197,11 +198,11 @@ class HostShell(Record, frozen=True):
         return "\n".join([*self._preamble(given), host_script("fence.sh"), line])
 
     def arming(self, undo: str, by: str, **variables: str | float) -> dict[str, str]:
-        """Return the two scripts with which the host undoes a fault by itself if this run dies.
+        """Return two scripts with which a host undoes a fault by itself if raftfleet crashes.
 
         ``undo_script`` runs the shell code ``undo``, which can use these ``variables`` and the
         functions of `state.sh`. ``deadman`` starts that script when the cluster lock expires.
-        ``by`` identifies this run (see `Holder.lines`).
+        ``by`` identifies this run.
         """
         token = self.fence.valid_token() if self.fence else ""
         about = [f"# by {line}" for line in by.splitlines()]

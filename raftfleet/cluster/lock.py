@@ -65,10 +65,10 @@ _RELEASE_POLL = (0.01, 0.06)
 
 
 class ClusterLock:
-    """Acquires, renews and releases the lock of one cluster for one run.
+    """Acquires, renews and releases the lock that admits only one run at a time to a cluster.
 
-    ``shells`` has one entry per node (see `LockHosts`). ``ttl`` is in seconds. Acquiring and
-    releasing are not thread-safe.
+    ``shells`` runs commands on each node's host. ``ttl`` is the lock's lifetime in seconds.
+    Acquiring and releasing are not thread-safe.
     """
 
     def __init__(
@@ -99,7 +99,7 @@ class ClusterLock:
 
     @property
     def holder(self) -> Holder:
-        """The identity of this controller, as written to the lock records."""
+        """The identity under which this controller holds the cluster lock."""
         return self._holder
 
     @property
@@ -109,7 +109,7 @@ class ClusterLock:
 
     @property
     def held(self) -> bool:
-        """Whether the lock was acquired and not released; it may have been lost since."""
+        """Whether this run acquired the cluster lock and has not released it. It may be lost."""
         return self._renewer is not None
 
     def look(self) -> dict[str, LockStatus | RaftfleetError]:
@@ -224,7 +224,7 @@ class ClusterLock:
     # --- renewing ----------------------------------------------------------------------------
 
     def _renew(self) -> int:
-        """Renew the lock, acquire it on hosts where it is free, and return how many granted it."""
+        """Renew the cluster lock on every host, and return how many hosts granted it."""
         start = self._clock.boottime()
         limit = _ticks(self._ttl * (1 - _DRIFT))
         acts = {host: read + limit for host, read in self._proven.items()}
@@ -287,7 +287,7 @@ class ClusterLock:
                 self._record(ev.LockRenewedLate(seconds=late))
 
     def _cannot_renew(self) -> bool:
-        """Return whether so many hosts have rejected this run that no renewal can succeed."""
+        """Return whether too many hosts have rejected this run for it to keep the cluster lock."""
         return len(self._read) < self._hosts.majority
 
     def _record_loss(self, held: int, late: float) -> None:
@@ -299,9 +299,9 @@ class ClusterLock:
         self._record(ev.LockLost(reason=reason))
 
     def regain(self, *, timeout: float) -> None:
-        """Wait until every host accepts this run's commands again after a reboot.
+        """Restore the cluster lock on rebooted hosts, and wait until they accept commands again.
 
-        If the lock was lost because a majority rebooted, it is acquired again.
+        If the lock was lost because a majority of the hosts rebooted, it is acquired again.
         """
         deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
         began = self._clock.boottime()
@@ -318,7 +318,7 @@ class ClusterLock:
     # --- releasing ---------------------------------------------------------------------------
 
     def release(self) -> None:
-        """Release the lock if it is held. On unreachable hosts it expires instead."""
+        """Release the cluster lock if it is held. On unreachable hosts, it is left to expire."""
         if self._renewer is None:
             return
         with self._wakeup:
@@ -348,7 +348,10 @@ _TIMEOUT = 5.0
 
 
 class LockHosts:
-    """The hosts that store the lock. Nodes with the same machine and user share one record."""
+    """The hosts that store the cluster lock.
+
+    Nodes that run on the same machine as the same user count as one host.
+    """
 
     def __init__(self, shells: Sequence[HostShell], fence: Fence) -> None:
         once = {(shell.node.identity.machine, shell.become): shell for shell in reversed(shells)}
@@ -398,7 +401,10 @@ class LockHosts:
 
 
 def lock_held_error(others: Sequence[LockStatus]) -> LockHeldError:
-    """Return a `LockHeldError` for the holder that most hosts report."""
+    """Return the error that names the other controller that holds the cluster lock.
+
+    If the hosts disagree, the most frequently reported holder is named.
+    """
     tokens = [other.token for other in others]
     status = max(others, key=lambda other: tokens.count(other.token))
     return LockHeldError(

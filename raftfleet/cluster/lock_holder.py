@@ -57,7 +57,7 @@ class Holder(Record, frozen=True):
         )
 
     def lines(self) -> str:
-        """Serialize the holder as `KEY VALUE` lines for a record on a host."""
+        """Serialize the lock holder's identity as `KEY VALUE` lines, to be stored on a host."""
         fields = ((f, " ".join(str(getattr(self, f)).split())) for f in self.__struct_fields__)
         return "\n".join(f"{name} {text or '-'}" for name, text in fields)
 
@@ -76,11 +76,11 @@ class Holder(Record, frozen=True):
 
 
 class LockStatus(Record, frozen=True):
-    """The lock record on one host, with a reading of the host's clock.
+    """The state of the cluster lock on one host.
 
-    ``now`` is the boot clock in hundredths of a second. ``left`` is the seconds until the record
-    expires. ``epoch`` is the highest epoch that the host has stored. An empty ``token`` means that
-    there is no record.
+    ``token`` identifies the holder, and is empty if the lock is free. ``left`` is the seconds until
+    the lock expires. ``now`` is the host's uptime in hundredths of a second. ``epoch`` is a counter
+    that increases with each new holder.
     """
 
     holder: Holder
@@ -106,15 +106,14 @@ class LockStatus(Record, frozen=True):
         )
 
     def is_left_from(self, us: str, dead: Collection[str]) -> bool:
-        """Whether this lock record belongs to an earlier run and has expired or lost its process.
+        """Whether this host's lock belongs to another run that has died or let it expire.
 
-        ``us`` is this run's lock token. ``dead`` holds the tokens of holders whose processes have
-        ended.
+        ``us`` is this run's lock token. ``dead`` holds the tokens of runs known to have died.
         """
         return self.token not in {"", us} and (not self.held or self.token in dead)
 
     def describe(self, *, dead: bool = False) -> str:
-        """Return the holder, since when it holds the lock, and when the lock expires."""
+        """Describe which run holds the cluster lock, since when, and when the lock expires."""
         when = f"expires in {self.left:.0f} s unless renewed" if self.held else "expired"
         when = "whose process is dead" if dead else when
         since = _clock_time(self.holder.since)

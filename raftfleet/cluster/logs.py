@@ -60,7 +60,10 @@ class _File(Record, frozen=True):
     path: str
 
     def begins_as(self, before: _File) -> bool:
-        """Whether the file still starts with the same bytes as ``before``, as far as is known."""
+        """Whether this log file starts with the same bytes as ``before``, an earlier listing of it.
+
+        The result is True if the two cannot be compared, for example without a checksum.
+        """
         return "-" in {self.head, before.head} or before.size < _HEAD or self.head == before.head
 
 
@@ -90,7 +93,7 @@ class _Listing(Record, frozen=True):
         )
 
     def not_read(self) -> Iterator[tuple[str, str]]:
-        """Yield each path that cannot be read, with the reason."""
+        """Yield each log path that cannot be read on the host, with the reason."""
         yield from ((pattern, "no such file on the host") for pattern in self.unmatched)
         yield from ((path, "not a readable file") for path in self.unreadable)
         for line in self.closed:
@@ -113,10 +116,7 @@ def _zone(offset: str) -> timezone:
 
 
 class NodeLogs:
-    """Collects the lines that one node has logged since `remember` was called.
-
-    The settings of the attribute ``node`` determine the log paths.
-    """
+    """Collects the lines that one node has added to its logs since the last collection."""
 
     def __init__(
         self,
@@ -172,7 +172,7 @@ class NodeLogs:
         return self._logs.files(self.node) if self._logs else ()
 
     def remember(self) -> bool:
-        """Mark the current end of every log file. Earlier lines will not be collected.
+        """Save the current size of each log file, so that only later lines are collected.
 
         Returns False if the disk is full, so that the node cannot log any more.
         """
@@ -190,9 +190,10 @@ class NodeLogs:
         return not listing.disk_full
 
     def follow(self) -> Stream:
-        """Start streaming new log lines from the host. The stream begins with the line ``following``.
+        """Start streaming the node's new log lines from its host, like `tail -f`.
 
-        Raises `TaskError` if the output of an externally managed node cannot be read.
+        The stream's first line is the word ``following``. Raises `TaskError` if the output of an
+        externally managed node cannot be read.
         """
         if self._output_supervisor and not self._since:
             raise _unreadable(self._output_supervisor)
@@ -216,7 +217,7 @@ class NodeLogs:
         return self._system.redact(b"\n".join(parts))
 
     def messages_in(self, line: bytes) -> Iterator[tuple[float, Interval | None, str]]:
-        """Parse a line from `follow`. Yield each entry's timestamp, controller time and message."""
+        """Parse a log line into its timestamp, that time on the controller, and its message."""
         if self._output_supervisor:
             printed = self._output_supervisor.output_lines(line.decode("utf-8", "replace"))
             records: Sequence[LogLine] = [self._record_of(entry) for entry in printed]
@@ -236,9 +237,9 @@ class NodeLogs:
     def collect(self) -> None:
         """Fetch the node's new log lines and store them in the run directory.
 
-        Lines that the adapter recognizes, such as the start of a snapshot, are recorded in the
-        journal. The matches of each of the adapter's log rules are counted. A log that cannot be
-        fetched is recorded as missing and raises no error.
+        Known events, such as the start of a snapshot, and counts of known error patterns are
+        recorded in the journal. A log that cannot be fetched is recorded as missing and raises no
+        error.
         """
         if self._logs is None:
             reason = f"the adapter of {self._system.name} does not implement `logs`"
@@ -385,9 +386,9 @@ class NodeLogs:
             return target.read_bytes()
 
     def _keep(self, kept: PurePosixPath, content: bytes) -> str:
-        """Append log content, with secrets masked, to its copy in the run directory.
+        """Append log content, with secrets masked, to the log's copy in the run directory.
 
-        Returns the copy's relative path, or "" if there is no run directory.
+        Returns the copy's relative path, or "" if this run stores no files.
         """
         folder = self._recorder.folder
         if folder is None:
@@ -403,7 +404,7 @@ class NodeLogs:
         return str(path)
 
     def _add_lines(self, content: bytes) -> float | None:
-        """Parse log content and keep its lines for matching against the adapter's log rules.
+        """Parse log content, and keep its lines for the later search for known error patterns.
 
         Returns the time of the last line on the controller's clock.
         """
@@ -418,10 +419,10 @@ class NodeLogs:
         return newest
 
     def _written(self, stamp: float) -> Interval | None:
-        """Convert a log timestamp to the controller's clock.
+        """Convert a log timestamp to an interval on the controller's clock.
 
-        A fault may have moved the node's clock. If it is unclear whether the line was written
-        during that fault, the result covers both possibilities.
+        If a clock-skew fault may have been active when the line was written, the interval covers
+        both the skewed and the true time.
         """
         at = self._clocks.of_wall(self._shell.host, stamp)
         cluster_state = self._recorder.cluster_state
@@ -443,7 +444,7 @@ class NodeLogs:
         return self._logs.parse(text) if self._logs else ()
 
     def _record_markers(self, content: bytes, start: int) -> None:
-        """Record in the journal each log line that contains a text that the adapter looks for."""
+        """Record in the journal the log lines that report known events, such as a snapshot."""
         offset = start
         for line in content.splitlines(keepends=True):
             text_only = _CONTROL.sub(b"", line) if b"\x1b" in line else line

@@ -80,8 +80,8 @@ class MemberChanges:
         A rejected request is retried, because many systems reject changes while the previous change
         is still in progress. Raises `TaskError` with the last reason after ``timeout`` seconds.
 
-        If ``undo`` is given, it is stored on the node's host as the identity of this run, so that
-        `raftfleet heal` can add a removed node back.
+        ``undo`` identifies this run. If it is given, a removal is noted on the node's host, so that
+        `raftfleet heal` can add the node back.
         """
         if to is not MemberState.VOTER:
             self._note(name, to, undo)
@@ -95,7 +95,7 @@ class MemberChanges:
             self._note(name, to)
 
     def _note(self, name: str, to: MemberState, undo: str = "") -> None:
-        """Record the membership on the node's host, for its next start and for `heal`."""
+        """Note a node's new membership on its host, for its next start and `raftfleet heal`."""
         shell = self._shells[name]
         home = str(shell.node.home)
         shell.change("member.sh", timeout=_NOTE, home=home, joins=str(JOINS), to=to, undo=undo)
@@ -131,10 +131,7 @@ class MemberChanges:
         self._recorder.record(ev.MemberChanged(node=name, to=to, at=_changed_at(cluster_state)))
 
     def _ask(self, name: str, to: MemberState) -> WriteOutcome:
-        """Send one request to change a node's membership, and return the outcome.
-
-        It goes to the leader of the first Raft group, or else to any leader.
-        """
+        """Send one request to the leader to change a node's membership, and return the outcome."""
         part = needed(self._system.membership, "membership", self._system)
         leaders = self._recorder.cluster_state.leaders()
         leader = leaders.get(self._system.groups[0]) or next(iter(leaders.values()), None)

@@ -30,7 +30,7 @@ class Members:
         self._waits = waits
 
     def state(self, name: str) -> MemberState | None:
-        """Return whether a node is a voter, a learner or absent, or None while that is unclear."""
+        """Return a node's membership (voter, learner or absent), or None if it is unknown."""
         return self._recorder.cluster_state.member_state(name)
 
     def check_removal(self, name: str) -> None:
@@ -60,10 +60,11 @@ class Members:
         return lagging.get(name, "" if marks else "no group has a leader")
 
     def rejoin(self, name: str) -> None:
-        """Make a removed node a voter again. Its data is wiped unless it is still a member.
+        """Add a removed node back to the cluster as a voter.
 
-        This cannot be interrupted, because it undoes a fault. If a step raises `TaskError` or
-        `NodeError`, the call can be repeated.
+        If the removal had completed, the node's old data is wiped first. Ctrl-C does not interrupt
+        this, because it undoes a fault. After a `TaskError` or `NodeError`, the call can be
+        repeated.
         """
         cluster, waits = self._cluster, Waits(self._cluster)
         with cluster.observing():

@@ -58,11 +58,10 @@ _SENT_BY_SYSTEMD = frozenset({-signals.SIGKILL, -signals.SIGABRT})
 
 
 class NodeProcess:
-    """Controls one node's process.
+    """Finds, starts and stops one node's process.
 
-    Operations are serialized, except that a kill can interrupt a graceful stop. ``deployed`` maps
-    installed files to their digests. `start` raises an error if the node runs one of these files
-    with a different digest.
+    Operations run one at a time, except that a kill can interrupt a graceful stop. ``deployed``
+    maps the installed binaries to their digests, so that a start can verify which binary runs.
     """
 
     def __init__(
@@ -91,7 +90,7 @@ class NodeProcess:
 
     @property
     def console(self) -> PurePosixPath:
-        """The file on the host with the node's output."""
+        """The path of the file on the host that receives the node's stdout and stderr."""
         return self.shell.node.home / CONSOLE
 
     @property
@@ -116,9 +115,9 @@ class NodeProcess:
     # --- process state ---------------------------------------------------------------------
 
     def found(self) -> bool:
-        """Check the node's process on its host, record its state, and return whether it is running.
+        """Return whether the node's process is running, and record its state in the journal.
 
-        A running process is recorded every time, which shows that it was not restarted in between.
+        The state is recorded even if it is unchanged, as evidence that the node was not restarted.
         """
         with self._lock:
             process = self._look()
@@ -198,7 +197,7 @@ class NodeProcess:
                 self._recorder.record(ev.NodeFound(node=self.name, incarnation=None))
 
     def _write_exit(self, incarnation: Incarnation, ended: ExitRecord) -> None:
-        """Record an exit that raftfleet did not cause."""
+        """Record in the journal that the node exited although raftfleet did not stop it."""
         self._recorded_exits.add(_process(incarnation))
         self._recorder.record(
             ev.NodeExited(
@@ -210,7 +209,7 @@ class NodeProcess:
         )
 
     def ended_by_reset(self, at: Interval) -> None:
-        """Record that a host reset ended the process, and record any process started since the boot."""
+        """Record that a forced reboot ended the node's process, and whether the node runs again."""
         with self._lock:
             ended = self._recorder.cluster_state.node(self.name).incarnation
             if ended is not None:
@@ -250,7 +249,7 @@ class NodeProcess:
             return True
 
     def record_external_start(self) -> None:
-        """Record the start of a process that a playbook task or the host's boot started."""
+        """Record in the journal that a playbook task or the host's boot started the node."""
         with self._lock:
             process = self._look()
             if process is not None and process.alive:
@@ -340,7 +339,7 @@ class NodeProcess:
     # --- output ----------------------------------------------------------------------------
 
     def last_output(self, process: Process | None) -> str:
-        """Return the last lines of a process's console, or else of its log, with secrets masked."""
+        """Return the last lines of a node's output, or else of its log, with secrets masked."""
         logs, supervisor, output = self._system.logs, self.supervisor, ""
         if (
             isinstance(supervisor, ExternalSupervisor)
@@ -443,7 +442,7 @@ class NodeProcess:
         return self.shell.arming(undo, by, **how, **variables)
 
     def keep_down(self) -> None:
-        """Cancel the automatic restart that the host would perform for an interrupted run."""
+        """Cancel the host's pending automatic restart of a node that an interrupted run stopped."""
         self.shell.change("keep_down.sh", timeout=_TIMEOUT)
 
     def has_unmarked_data(self) -> bool:

@@ -42,9 +42,8 @@ def wait_timeout(timing: Timing | None) -> float:
 class NodeSettings:
     """The settings that a cluster's nodes actually run with, which can differ from the inventory.
 
-    `compare` reads them from the hosts and nodes. ``nodes`` are the nodes with these settings
-    applied. ``wait_timeout`` is the default timeout of waits in seconds, derived from the election
-    timing.
+    ``nodes`` are the nodes with these settings applied. ``wait_timeout`` is the default timeout in
+    seconds for waiting on the cluster, derived from its election timeout.
     """
 
     def __init__(
@@ -79,16 +78,15 @@ class NodeSettings:
     def compare(self) -> tuple[str, ...]:
         """Read the nodes' actual settings, and return messages on how they differ from the inventory.
 
-        The messages are also recorded. Nodes restart with the settings of their last deployment, so
-        these determine the election timing. Settings that running nodes report fill in values that
-        the inventory omits. Unresponsive nodes are skipped.
+        Both the deployed files and the running nodes are consulted. Unresponsive nodes are skipped.
+        The messages are also recorded in the journal.
         """
         return (*self._compare_deployed(), *self.compare_running())
 
     def compare_running(self) -> tuple[str, ...]:
-        """Return messages on how the settings that running nodes report differ from the inventory.
+        """Return a message for each setting of a running node that differs from the inventory.
 
-        The messages are also recorded, and `wait_timeout` is updated.
+        The messages are also recorded in the journal.
         """
         texts = tuple(self._compare_running())
         self.wait_timeout = wait_timeout(self.timing)
@@ -106,7 +104,7 @@ class NodeSettings:
         return replace(node, variables={**reported, **node.variables})
 
     def _compare_deployed(self) -> Iterator[str]:
-        """Read the settings with which the hosts start the nodes, and yield the differences."""
+        """Yield a message for each deployed setting that differs from the inventory."""
         deployments: dict[str, Deployed] = {}
 
         def read(name: str) -> None:
@@ -127,7 +125,7 @@ class NodeSettings:
         )
 
     def _compare_running(self) -> Iterator[str]:
-        """Query the running nodes for their settings, and yield the differences."""
+        """Yield a message for each setting of a running node that differs from the inventory."""
         reported: dict[str, Mapping[str, object]] = {}
         errors: dict[str, str] = {}
 
@@ -166,7 +164,7 @@ class NodeSettings:
             yield self._record_warning(text)
 
     def _differ(self, by_node: Mapping[str, Sequence[str]], advice: str) -> Iterator[str]:
-        """Record and yield a message for each difference in ``by_node``."""
+        """Record and yield a message for each setting that differs from the inventory."""
         for names, text in describe_differences(by_node, advice):
             yield self._record_warning(text, names)
 

@@ -59,7 +59,7 @@ class PodSetup(Record, frozen=True):
 
     @property
     def liveness_probe(self) -> tuple[str, float]:
-        """The name of the pod's liveness probe, and the shortest hang (seconds) that fails it.
+        """The name of the pod's liveness probe, and the seconds that the node must hang to fail it.
 
         The kubelet kills the node when the probe fails. Without a probe, the value is ("", 0.0).
         """
@@ -70,9 +70,10 @@ class PodSetup(Record, frozen=True):
         return "the kubelet (liveness probe)", float(period * (failures - 1))
 
     def api_variables(self, node: str, ports: Sequence[Port]) -> dict[str, object]:
-        """Return the `api_*` variables needed to reach the pod: none, if it uses the host network.
+        """Return no extra `api_*` variables, because a pod on the host network needs none.
 
-        Raises `UsageError` for any other pod, whose address has to be set in the inventory.
+        Raises `UsageError` if the pod has its own network. Its address must then be in the
+        inventory.
         """
         del ports
         if self.spec.get("hostNetwork"):

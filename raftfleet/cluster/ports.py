@@ -24,12 +24,12 @@ _HOLDERS = 30.0
 
 
 class PortStatus(Record, frozen=True):
-    """A node's latest process, and which of its ports are open.
+    """A node's most recent process, and which of the node's ports are open.
 
-    ``held`` are the ports on which the node listens, and ``missing`` those on which nothing
-    listens. ``foreign`` maps the ports that another process occupies to the sockets' inodes.
-    Without permission to read /proc/PID/fd, all sockets count as the running node's. The state was
-    read after ``asked_at``, on the controller's clock.
+    The node listens on the ports in ``held``, and nothing listens on those in ``missing``.
+    ``foreign`` maps ports that other processes occupy to their socket inodes. If /proc/PID/fd is
+    not readable, every open port is attributed to the node. ``asked_at`` is when the controller
+    sent the query.
     """
 
     process: Process | None

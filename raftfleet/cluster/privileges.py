@@ -70,13 +70,11 @@ _COMMA: Final = re.compile(r"(?<!\\), *")
 
 
 class MissingPrivilege(Record, frozen=True):
-    """A privilege or tool that is missing on a host, with its consequence for drills.
+    """A sudo privilege or tool that a drill needs but that is missing on a host.
 
-    ``use`` is its purpose: a key of `ExternalSupervisor.root_commands` or
-    `ExternalSupervisor.fault_commands` (such as ``start``, ``stop`` or ``kill``), ``ask`` for
-    querying the node, or ``read`` for reading its log. Without ``read``, a drill can run but cannot
-    evaluate the log. ``sudoers`` is the line that allows the command. ``grants`` describes what
-    that line grants, if it is more than one fixed command.
+    ``use`` is what it is needed for, such as ``start``, ``stop``, ``kill``, ``ask`` (querying the
+    node) or ``read`` (reading its log). ``sudoers`` is the sudoers line that would allow the
+    command. ``grants`` describes any broader access that this line would give.
     """
 
     node: str

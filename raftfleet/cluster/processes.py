@@ -33,12 +33,11 @@ Measured on an idle host: 0.2-0.4 ms, and up to 2.3 ms for systemd's exit timest
 
 
 class ExitRecord(Record, frozen=True):
-    """How a node's process ended, as recorded on its host by its parent shell or by systemd.
+    """The exit time and status of a node's process, as recorded on its host.
 
-    ``at`` is on the host's boot clock. ``wall`` is the wall clock when the record was written (Unix
-    time, 0 if unknown). ``status`` is the exit status, or the negative number of the signal that
-    ended the process. A shell reports 128 plus that number, so a program that itself exits with 129
-    to 192 looks as if a signal had ended it.
+    ``at`` is the exit time on the host's boot clock, and ``wall`` the Unix time (0 if unknown).
+    ``status`` is the exit status, or the negated signal number. Exit statuses from 129 to 192 are
+    read as signals, because that is how a shell reports a signal.
     """
 
     status: int
@@ -47,11 +46,11 @@ class ExitRecord(Record, frozen=True):
 
 
 class Process(Record, frozen=True):
-    """One process of a node, as recorded on its host.
+    """One run of a node's process, from its start to its exit, as recorded on its host.
 
-    ``began`` is its start time on the host's boot clock. ``sigign`` lists the signals that were
-    ignored at its start. ``console`` is the size of the console log before its start. ``ended`` is
-    None if it is still running or its exit was not recorded.
+    ``began`` is its start time on the host's boot clock. ``sigign`` lists the signals that it
+    ignored at its start. ``console`` is the offset in the node's output file at which its output
+    begins. ``ended`` is None if no exit was recorded.
     """
 
     incarnation: Incarnation
@@ -83,10 +82,10 @@ def find(shell: HostShell) -> Incarnation | None:
 
 
 def latest_process(shell: HostShell, *, wait: float = 0.0) -> Process | None:
-    """Return a node's latest process, running or not; None when it was never started.
+    """Return a node's most recent process, running or not, or None if it was never started.
 
-    ``wait`` is the number of seconds to wait for the record of its exit. Raises `UsageError` if the
-    node is running under an earlier name of its host or inventory group.
+    ``wait`` is the number of seconds to wait for the host to record an exit status. Raises
+    `UsageError` if the host or its inventory group was renamed while the node was running.
     """
     turns = int(wait * 100)
     home = "" if shell.supervisor and shell.supervisor.foreign else str(shell.node.home)
@@ -120,11 +119,7 @@ def process_in(reply: Reply, *, alive: bool) -> Process | None:
 
 
 def exit_in(reply: Reply) -> ExitRecord | None:
-    """Parse a process's exit status and time from a script's output; None if they are absent.
-
-    The node's parent shell records the uptime with 10 ms resolution. systemd's time has
-    microseconds.
-    """
+    """Parse a process's exit status and time from a script's output; None if they are absent."""
     with contextlib.suppress(ValueError):
         status, uptime = int(reply.last("exit.status")), float(reply.last("exit.uptime"))
         lo, hi = reply.pair("exit.at") if "exit.at" in reply else (uptime, uptime + _TICK)

@@ -52,9 +52,9 @@ def check_fault_allowed(cluster_state: ClusterState, nodes: Sequence[str]) -> No
 
 
 def is_too_soon(cluster_state: ClusterState, nodes: Sequence[str]) -> bool:
-    """Return whether stopping these nodes is unsafe now but should become safe after a wait.
+    """Return whether stopping these nodes would break the quorum now, but not after a short wait.
 
-    That is the case if enough other nodes are running and reachable but are not ready yet.
+    That is the case if enough other nodes are running but are still electing or catching up.
     """
     away = {
         *nodes,
@@ -135,9 +135,8 @@ def may_remove(cluster_state: ClusterState, node: str, now: float | None = None)
 def _behind(cluster_state: ClusterState, group: str, now: float | None) -> dict[str, int | None]:
     """Return the responsive nodes that lag too far to count for a quorum, with their lag.
 
-    The lag is in log entries, and None if it is unknown. It is measured against the leader, or
-    against the longest log if there is no leader. The result is empty for systems that do not
-    report log indices.
+    The lag is the number of log entries behind the leader, or None if unknown. Without a leader,
+    the longest log is the reference.
     """
     logs = {name: status.last_log for name, status in cluster_state.views(group, now).items()}
     leader = cluster_state.leader(group, now)

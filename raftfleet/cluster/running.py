@@ -31,9 +31,9 @@ _CONTAINER: Final = re.compile(r"(?:libpod-(?:payload-)?|docker[-/])([0-9a-f]{64
 class RunningNode(Record, frozen=True):
     """A node process that was discovered on a host.
 
-    ``variables`` are the inventory variables that name its systemd unit, container or pod. If none
-    was found, they are empty and ``place`` describes where the process runs. ``name`` distinguishes
-    it from other nodes on the host.
+    ``variables`` are the inventory variables that name its systemd unit, container or pod. If it
+    has none of these, ``place`` describes where the process runs. ``name`` distinguishes it from
+    other nodes on the host.
     """
 
     program: str

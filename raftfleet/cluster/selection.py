@@ -66,7 +66,7 @@ class RaftView(Record, frozen=True):
 
     @property
     def followers(self) -> tuple[str, ...]:
-        """The running nodes other than the first Raft group's leader, in `leaders_last` order."""
+        """The running followers of the first Raft group. Leaders of other groups come last."""
         return tuple(n for n in self.leaders_last if n in self.up and n != self.leader)
 
     @property
@@ -75,10 +75,7 @@ class RaftView(Record, frozen=True):
         return self.leaders.get(self.groups[0]) if self.groups else None
 
     def variables(self) -> dict[str, Any]:
-        """Return the cluster state as the dictionary that playbook templates see as ``raft``.
-
-        Its key ``imagined`` is false. Only `--plan`, which predicts the state, sets it to true.
-        """
+        """Return the cluster state as the dictionary that playbook templates see as ``raft``."""
         return {
             "nodes": list(self.nodes),
             "groups": list(self.groups),
@@ -157,7 +154,7 @@ def in_words(wanted: str | Sequence[str]) -> str:
 
 
 def possible(view: RaftView, wanted: str | Sequence[str]) -> frozenset[str]:
-    """Return all nodes that `select` could currently choose for a ``node:`` argument.
+    """Return all nodes that a task's ``node:`` argument, such as ``any``, could currently select.
 
     The result can be empty. An unknown name raises `TaskError`.
     """
@@ -177,7 +174,7 @@ def possible(view: RaftView, wanted: str | Sequence[str]) -> frozenset[str]:
 
 
 def _selector(value: object) -> str:
-    """Return a name or selector as text; a template can produce a value of any type."""
+    """Convert the templated value of a task's ``node:`` argument to a string."""
     if value is None:
         raise TaskError(
             "a node's name is expected, but the value is none",

@@ -92,7 +92,7 @@ class Readiness(Record):
         )
 
     def _died(self, incarnation: Incarnation | None) -> NodeError:
-        """Record the exit; return the error with exit status, last output and port conflicts."""
+        """Record that a starting node exited; return an error with its status and last output."""
         process = latest_process(self.process.shell, wait=0.5)
         self.process.reconcile()
         if process is not None and not same_process(process.incarnation, incarnation):
@@ -128,9 +128,9 @@ def _shown(ports: Sequence[Port]) -> str:
 
 
 def _not_a_voter(cluster_state: ClusterState, node: str) -> tuple[str, tuple[str, ...]]:
-    """Check that the node is up and that every live node lists it as a voter.
+    """Return why a started node is not yet a working voter, or "" if it is.
 
-    Returns the reason and an empty tuple if not. Otherwise returns "" and the live nodes.
+    The second result lists the live nodes that confirm it as a voter, and is empty on failure.
     """
     live = cluster_state.live()
     if node not in live:
@@ -163,10 +163,10 @@ def _accepts_writes(cluster_state: ClusterState) -> bool:
 
 
 class Starter:
-    """Starts nodes one after another, and tracks the nodes that wait for a quorum.
+    """Starts nodes one after another, waiting for each to come up.
 
-    After a full shutdown, a node cannot come up until a majority of the voters is running. Such a
-    node is left pending, and the next start also waits for it.
+    After a full shutdown, a node cannot come up until a majority of the voters is running. The next
+    node is then started without waiting for it.
     """
 
     def __init__(
@@ -228,7 +228,7 @@ class Starter:
         self._pending.pop(name, None)
 
     def _await(self, timeout: float, stop: threading.Event | None) -> None:
-        """Wait until every started node is up, or until those that are not up need a quorum first."""
+        """Wait until each started node is either up or blocked because there is no quorum yet."""
         names = ", ".join(self._pending)
         deadline = Deadline.after(timeout, self._clock)
         quorum_deadline: Deadline | None = None
@@ -255,7 +255,7 @@ class Starter:
             wait.last_seen = ""
 
     def _wait_for_others(self) -> bool:
-        """Return whether all pending nodes are blocked until more nodes are started."""
+        """Return whether the started nodes that are not up yet all need more nodes for a quorum."""
         if self._bootstrap_node in self._pending:
             return False
         cluster_state = self._recorder.cluster_state

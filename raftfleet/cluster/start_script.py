@@ -51,10 +51,10 @@ def start_file(system: System, node: Node) -> str:
 
 
 class Deployed(Record, frozen=True):
-    """The settings of a node's last deployment.
+    """The settings with which a node was last deployed.
 
-    ``environment`` is that of the node's process. ``differences`` describe settings that differ
-    from the inventory, without secrets.
+    ``environment`` holds the node's environment variables. ``differences`` describes each setting
+    that differs from the inventory, with secrets hidden.
     """
 
     environment: Mapping[str, str]
@@ -132,7 +132,7 @@ def _assigned(start: str) -> dict[str, str]:
 
 
 def _settings(text: str) -> dict[str, str]:
-    """Parse an INI-style file into `section.key` settings. Other lines are ignored."""
+    """Parse an INI-style file into a dictionary whose keys have the form `section.key`."""
     settings, section = {}, ""
     for line in text.splitlines():
         if heading := _SECTION.match(line):

@@ -46,7 +46,7 @@ _SHELL_LAG = 0.05
 
 
 class Ending(enum.StrEnum):
-    """The result of stopping a node."""
+    """How an attempt to stop a node ended, for example whether the node exited or is alive."""
 
     EXITED = "exited"
     ALIVE = "alive"
@@ -57,9 +57,9 @@ class Ending(enum.StrEnum):
 class Stopped(Record, frozen=True):
     """The result of stopping a node, with its measurements.
 
-    ``latency`` is the seconds from signal to exit on the host's clock. For ``status``, see
-    `NodeExited`. ``led`` maps the Raft groups that the node led to their terms. ``dependents`` are
-    the systemd units that were active and depend on the node's unit.
+    ``latency`` is the seconds from signal to exit, and ``status`` is the exit status. ``led`` maps
+    the Raft groups that the node led to their terms. ``dependents`` are the active systemd units
+    that depend on the node's unit.
     """
 
     node: str
@@ -107,9 +107,10 @@ def stop(
 ) -> Stopped:
     """Send a signal to a node's process, wait for its exit and record the result.
 
-    ``incarnation`` holds the PID and start time of the process. If ``undo`` (the identity of this
-    run) is given and this run dies, the host restarts the node with the variables ``how_to_start``.
-    ``with_all`` also kills the rest of the Kubernetes control plane on the host.
+    ``incarnation`` holds the PID and start time of the process. If ``undo`` is given, the host
+    restarts the node by itself if raftfleet crashes. ``undo`` identifies this run, and
+    ``how_to_start`` holds the shell variables for that restart. ``with_all`` also kills the rest of
+    the Kubernetes control plane on the host.
     """
     name = signal.upper().removeprefix("SIG")
     led = recorder.cluster_state.leads(shell.node.name)
@@ -221,10 +222,7 @@ class _StopRecord(Record, frozen=True):
 
     @property
     def _gone(self) -> Interval:
-        """The bounds of the process's exit time on the host's clock.
-
-        They are narrowed by the exit time that the node's parent shell or systemd recorded.
-        """
+        """The earliest and latest possible exit time of the process, on the host's clock."""
         lo, hi = self.reply.pair("gone")
         if self._by_shell:
             lo, hi = max(lo - _SHELL_LAG, self._signalled.lo), hi + _SHELL_TICK
@@ -256,7 +254,7 @@ class _StopRecord(Record, frozen=True):
         return replace(stopped, ending=Ending.EXITED, latency=latency, status=status)
 
     def _ours(self, theirs: Interval) -> Interval:
-        """Convert a host time to the controller's clock, bounded by the request and the reply."""
+        """Convert a time that the host measured during the stop to the controller's clock."""
         while_asking = Interval(self.reply.sent, self.reply.received)
         return meet(self.clocks.ours(self.shell, theirs), while_asking)
 

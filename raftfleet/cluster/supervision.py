@@ -55,11 +55,11 @@ class Supervision(Record, frozen=True):
     hint: str = ""
 
     def stopped_by(self, signal: str) -> tuple[str, ...]:
-        """Return the units that stop when the node is ended with this signal."""
+        """Return the systemd units that would also stop if the node were ended with this signal."""
         return self.stopped_by_kill if signal_number(signal) == SIGKILL else self.stopped_by_stop
 
     def check_stop(self, node: str) -> None:
-        """Raise `TaskError` if a stop of the node could not be undone."""
+        """Raise `TaskError` if the node could not be restored after a stop."""
         if self.refusal:
             raise TaskError(f"{node} must not be stopped: {self.refusal}", hint=self.hint or None)
 

@@ -49,10 +49,9 @@ def why_undetectable(system: System, condition: str) -> str:
 
 
 class Trigger:
-    """Waits until a node is in the state, such as taking a snapshot, that a fault is timed for.
+    """Waits for the moment to inject a fault: when a node enters a state such as taking a snapshot.
 
-    Nodes are tracked from the creation of this object. If no node reaches the state, ``missed``
-    holds the explanation.
+    If no node enters that state in time, ``missed`` holds the explanation.
     """
 
     def __init__(self, triggers: Triggers, awaits: FaultAwaits, who: str | Sequence[str]) -> None:
@@ -64,9 +63,9 @@ class Trigger:
         self._condition = Condition(awaits.condition, self._recorder.cluster_state)
 
     def wait(self) -> str:
-        """Wait until a selected node is in the awaited state, and return its name.
+        """Wait until a target node is in the state that the fault waits for, and return its name.
 
-        Returns "" on timeout or cancellation.
+        An example of such a state is taking a snapshot. Returns "" on timeout or cancellation.
         """
         what = f"{self._awaits.who} to be {self._awaits.condition}"
         within = self._awaits.within
@@ -85,7 +84,7 @@ class Trigger:
         return node
 
     def _seen(self, cluster_state: ClusterState) -> tuple[str, Interval] | None:
-        """Return the first selected node that reached the awaited state and when, or None if none did."""
+        """Return the first node to enter the state that the fault waits for and when, or None."""
         if self._triggers.cancelled:
             return _NO_NODE
         holds = self._condition.came_to(cluster_state)
@@ -108,9 +107,9 @@ class Trigger:
 
 
 class Triggers:
-    """Manages one run's faults that wait for a node state, such as taking a snapshot.
+    """Manages a run's faults that are delayed until a node is in a state such as taking a snapshot.
 
-    ``look`` refreshes the cluster state.
+    ``look`` is a callback that refreshes the cluster state.
     """
 
     def __init__(self, cluster: Cluster, waits: Waits, look: Callable[[], object]) -> None:
@@ -129,11 +128,11 @@ class Triggers:
     def arm(
         self, fault: str, condition: str, who: str | Sequence[str], within: float | None
     ) -> Trigger:
-        """Start watching for the node state ``condition``, and return a `Trigger` that waits for it.
+        """Start watching for a node state, such as taking a snapshot, at which to inject a fault.
 
-        ``who`` selects nodes like a task's ``node:`` argument. ``within`` is the timeout in
-        seconds. Raises `TaskError` for an unknown node, or if the condition needs logs that cannot
-        be followed.
+        Returns a `Trigger` that waits up to ``within`` seconds for that state (``condition``).
+        ``who`` selects nodes like a task's ``node:`` argument. Raises `TaskError` for an unknown
+        node, or if the nodes' logs are needed and cannot be tailed.
         """
         self.cancelled = False
         if not self._in_drill:
@@ -178,7 +177,7 @@ class Triggers:
         return [future.result() for future in ended]
 
     def cancel(self) -> None:
-        """Cancel the faults that are still waiting, and wait for those already being injected."""
+        """Cancel background faults that have not started yet, and wait for those being injected."""
         self.cancelled = True
         self.cluster.recorder.wake()
         futures.wait(self._background)

@@ -53,9 +53,8 @@ class Upgrades:
     def foresee(self, names: Collection[str], *, one_way: bool, same_version: bool) -> None:
         """Check before an upgrade that it changes the version and can be rolled back.
 
-        Raises `TaskError` if a node already runs the new version, unless ``same_version`` is set.
-        Also raises it if all nodes are to be upgraded and the product could then not be rolled
-        back, unless ``one_way`` is set.
+        Raises `TaskError` otherwise. ``same_version`` skips the first check, and ``one_way`` skips
+        the second.
         """
         cluster = self._cluster
         new = cluster.system.version_to_deploy(cluster.nodes[0])
@@ -120,7 +119,7 @@ class Upgrades:
         self._cluster.process(name).deployed.clear()
 
     def _allow(self, version: str) -> None:
-        """Make the cluster accept nodes of an old version. Raise `NodeError` on timeout."""
+        """Before a rollback, make the cluster accept the old version, or raise `NodeError`."""
         timeout = self._cluster.settings.wait_timeout
         deadline = Deadline.after(timeout, self._cluster.clock)
         with self._cluster.recorder.waiting(f"nodes of {version} to be accepted", timeout) as wait:
@@ -145,10 +144,10 @@ class Upgrades:
                 yield f"{name}: {reason}"
 
     def end(self, name: str, *, back: bool) -> str:
-        """Finish a node's upgrade or rollback (``back``), and return the version that it reports.
+        """Finish a node's upgrade, or its rollback if ``back`` is set. Return the node's version.
 
-        It starts the node if necessary and waits until it has caught up with the leader. Raises
-        `NodeError` on timeout, and `TaskError` if that version would make a rollback impossible.
+        The node is started if necessary and has to catch up with the leader. Raises `NodeError` on
+        timeout, and `TaskError` if upgrading all nodes to this version would prevent a rollback.
         """
         self._cluster.process(name).record_external_start()
         self._cluster.start([name])

@@ -32,10 +32,9 @@ _FIRST_STATUS = 5.0
 class Failover(Record, frozen=True):
     """The progress of a failover after a fault on a node that was leader.
 
-    ``moved`` maps Raft groups to their newly elected leaders. ``back`` lists the groups that the
-    node still leads in its old term, because it returned before an election or kept its leader
-    lock. ``waiting`` maps all other groups to a description of their state. In a leaderless system,
-    a group is waiting until the other nodes accept writes without that node.
+    ``moved`` maps Raft groups to their newly elected leaders. ``back`` lists the Raft groups that
+    the node still leads in its old term, for example because it returned before an election.
+    ``waiting`` maps the remaining Raft groups to the reason why they have not failed over yet.
     """
 
     moved: Mapping[str, Leader]
@@ -83,9 +82,10 @@ def failover(
 
 
 def _blocked_groups(cluster_state: ClusterState, victim: str, now: float | None) -> dict[str, str]:
-    """Return the groups of a leaderless cluster that have not yet adapted to losing ``victim``.
+    """Return the replication groups of a leaderless cluster still blocked by the loss of a node.
 
-    Each maps to the reason: another node accepts no writes, or still lists ``victim`` as a member.
+    Each maps to the reason, for example that another node still lists the lost node (``victim``) as
+    a member.
     """
     staying = set(cluster_state.live(now)).difference(cluster_state.isolated, [victim])
     if victim in cluster_state.live(now) and victim not in cluster_state.isolated:
@@ -101,7 +101,7 @@ def _blocked_groups(cluster_state: ClusterState, victim: str, now: float | None)
 
 
 def _remains_leader(cluster_state: ClusterState, victim: str, now: float | None) -> bool:
-    """Return whether a partitioned leader is past the time by which a failover would have occurred.
+    """Return whether the partitioned node ``victim`` has stayed leader beyond the failover time.
 
     This applies only to faults during which the product allows a node to remain leader.
     """
@@ -157,9 +157,10 @@ class Waits:
     def converged(
         self, timeout: float | None = None, nodes: Sequence[str] | None = None
     ) -> str | None:
-        """Wait until these nodes (default: all running) have applied the leaders' current entries.
+        """Wait until these nodes (default: all running nodes) have caught up with the leader.
 
-        The target indices are taken at the first moment at which every Raft group has a leader.
+        They have to reach the log index that the leader has when the wait begins, or once it is
+        elected. Returns None on success, or a message on timeout.
         """
         marks: dict[str, int] = {}
 
@@ -218,10 +219,9 @@ class Waits:
         return f"{', '.join(waiting)} not up: waiting for a quorum" if waiting else None
 
     def disagreement(self) -> str | None:
-        """Describe missing nodes and disagreements between nodes, or return None if there are none.
+        """Describe which nodes are missing, lagging or in disagreement, or return None if none are.
 
-        A single observation cannot distinguish a write in progress from a stuck Raft group, so a
-        lagging node gets time to catch up.
+        A lagging node first gets time to catch up, because a write may be in progress.
         """
         names = self._cluster.names
         if lag(self._recorder.cluster_state, names):
@@ -279,7 +279,8 @@ class Waits:
     ) -> T | None:
         """Poll the nodes until ``look(cluster_state)`` returns a value other than None; return it.
 
-        Returns None on timeout. ``last_seen`` describes the cluster state for the journal.
+        Returns None on timeout. ``what`` names the wait in the journal, and ``last_seen`` provides
+        the journal's description of the final cluster state.
         """
         with self._cluster.observing() as check:
 
@@ -308,10 +309,9 @@ class Waits:
 
 
 def silent_nodes(cluster_state: ClusterState) -> list[str]:
-    """Return the running nodes without a recent status for every Raft group.
+    """Return the running nodes that have not recently reported a status for every Raft group.
 
-    An overloaded controller can briefly miss responses. Paused and partitioned nodes are not
-    expected to respond.
+    Paused and partitioned nodes are omitted, because they are not expected to respond.
     """
     down = cluster_state.nodes_in_state(ProcessState.DOWN)
     unknown = (

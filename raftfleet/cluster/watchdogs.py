@@ -39,11 +39,10 @@ class HostResetError(TaskError):
 
 
 class Watchdog(Record, frozen=True):
-    """A kernel watchdog device that a node uses.
+    """A kernel watchdog device that a node uses, and that can reboot the host if the node stalls.
 
-    ``evidence`` is a phrase such as "holds the watchdog device /dev/watchdog". ``allowed`` is the
-    node's `allow_host_reset` variable, which permits faults that can make the watchdog reset the
-    host.
+    ``evidence`` is a phrase for messages, such as "holds the watchdog device /dev/watchdog".
+    ``allowed`` is whether the user accepts such a reboot (`allow_host_reset`).
     """
 
     node: str

@@ -25,7 +25,7 @@ _REMOVERS = 6
 
 
 def write_timeout(kind: str) -> float:
-    """Return the timeout in seconds of a write of this kind, including all its requests."""
+    """Return the timeout in seconds of a write of this kind, including any redirects."""
     return 16.0 if kind == "create" else 5.0
 
 
@@ -84,11 +84,10 @@ class WriteClient:
     def remove_all(
         self, keys: Mapping[str, str], vias: Sequence[str], *, turn: int = 0
     ) -> list[str]:
-        """Delete keys concurrently and return the keys that were deleted.
+        """Delete keys concurrently through the nodes in ``vias``, and return the deleted keys.
 
-        ``keys`` maps each key to the kind of write that created it. The requests are spread over
-        the nodes in ``vias``. To retry each key through a different node, call this again with a
-        higher ``turn``.
+        ``keys`` maps each key to the kind of write that created it. ``turn`` shifts which node gets
+        which key, so that a retry can use a different node.
         """
 
         def remove_key(item: tuple[str, str]) -> str | None:
@@ -115,7 +114,7 @@ class WriteClient:
     def _follow(
         self, via: str, send: Callable[[Access, float], WriteOutcome | CasMismatch], timeout: float
     ) -> WriteResult:
-        """Send the write. After a rejection, which wrote nothing, retry at the reported leader."""
+        """Send a write to the node ``via``. If that node redirects it, retry at the leader."""
         legs: list[WriteRequest] = []
         first = self._clock.monotonic()
         until, node = first + timeout, via

@@ -37,8 +37,8 @@ The interval is one second per node, to keep the load low. The cap ensures timel
 class Clients:
     """Runs one client per node, all competing for the same key, lock and lease.
 
-    The key is used only if the system supports compare-and-swap, the lock and lease only if it has
-    locks.
+    The key is skipped if the system has no compare-and-swap. The lock and the lease are skipped if
+    it has no locks.
     """
 
     def __init__(

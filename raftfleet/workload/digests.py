@@ -33,7 +33,7 @@ __all__ = ["DigestReader"]
 class DigestReader:
     """Asks each node for a hash of its complete data, and records it in the journal.
 
-    Once ``stop`` is set, the remaining nodes are skipped.
+    Setting the event ``stop`` skips the nodes that have not been asked yet.
     """
 
     def __init__(
@@ -57,7 +57,8 @@ class DigestReader:
         """Record a hash of each node's data at the latest revision that all nodes have reached.
 
         If a hash cannot be read, the reason is recorded instead. Nothing is recorded for systems
-        that cannot hash their data. ``number`` counts how often the drill has read its data back.
+        that cannot hash their data. ``number`` is the sequence number of this comparison in the
+        drill.
         """
         digests = self._system.digests
         if digests is None or len(nodes) < 2:

@@ -22,7 +22,7 @@ _SLOW = 0.7
 
 
 class Pace(enum.Enum):
-    """The fraction of their configured rate at which writers run."""
+    """The fraction of the configured write rate at which the workload currently runs."""
 
     FULL = 1.0
     SLOW = 0.25
@@ -30,10 +30,10 @@ class Pace(enum.Enum):
 
 
 class EntryBudget:
-    """Counts the log entries that unavailable nodes have missed, and throttles the writers.
+    """Throttles writes so that an unavailable node can catch up later without a snapshot.
 
-    ``most`` is the limit, or None for no limit. After each `look`, ``behind`` is the node that has
-    missed the most entries of any Raft group, and ``used`` is that number of entries.
+    ``most`` is the number of log entries that a node is allowed to miss, or None for no limit.
+    ``behind`` is the node that has missed the most entries, and ``used`` is how many it missed.
     """
 
     def __init__(self, most: int | None) -> None:

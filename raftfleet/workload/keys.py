@@ -28,11 +28,11 @@ class Keys(Protocol):
     """Provides a writer's next key; safe for use by several threads."""
 
     def take(self) -> tuple[str, str] | None:
-        """Return a key and a value to write, or None while every key is in use."""
+        """Return the next key and value to write, or None if every key has a write in flight."""
         ...
 
     def give_back(self, key: str, outcome: str) -> None:
-        """Report the outcome of the write to a key that `take` returned."""
+        """Report the outcome of a finished write, so that its key can be reused or retired."""
         ...
 
 
@@ -56,7 +56,10 @@ class Registers:
 
     @classmethod
     def names(cls, prefix: str, replaced: int) -> list[str]:
-        """Return the name of every key that the pool can have used after replacing ``replaced`` keys."""
+        """Return the names of all overwritable keys (registers) that a writer can have used.
+
+        ``replaced`` is the number of keys that were retired after a write with an unknown outcome.
+        """
         return [f"{prefix}{number}" for number in range(1, cls.COUNT + replaced + 1)]
 
     def _new(self) -> str:
@@ -75,7 +78,7 @@ class Registers:
             return key, str(self._values[key])
 
     def give_back(self, key: str, outcome: str) -> None:
-        """Return a register to the pool, or replace it if the write's outcome is unknown."""
+        """Release a key for the next write, or retire it if this write's outcome is unknown."""
         with self._lock:
             self._idle.append(self._new() if outcome == "unknown" else key)
 
@@ -87,8 +90,8 @@ class Creates:
     def names(cls, prefix: str, known: Iterable[str]) -> list[str]:
         """Return the names of all write-once keys that an interrupted writer may have created.
 
-        These are the keys up to the highest number in ``known``, plus those that could have been in
-        flight.
+        The keys are numbered consecutively. The result goes beyond the highest number in ``known``,
+        to cover writes that were in flight.
         """
         last = {prefix: 0}
         for key in known:
@@ -114,7 +117,7 @@ class Creates:
         return key, key
 
     def give_back(self, key: str, outcome: str) -> None:
-        """Do nothing: each key is used only once."""
+        """Ignore the outcome of a write, because write-once keys are never reused."""
 
 
 _CREATE = "create"
@@ -148,13 +151,13 @@ class WrittenKeys:
             self._kinds.update(dict.fromkeys(keys, kind))
 
     def forget(self, keys: Iterable[str]) -> None:
-        """Mark keys as removed."""
+        """Note that these keys were deleted from the cluster."""
         with self._lock:
             self._removed.update(keys)
 
     @property
     def total(self) -> int:
-        """How many keys may have been written, including removed ones."""
+        """The number of keys that the workload may have written, including keys deleted since."""
         with self._lock:
             return len(self._kinds)
 
@@ -185,11 +188,10 @@ class WrittenKeys:
         )
 
     def newer(self, key: str, value: str | None) -> int:
-        """Return how many acknowledged writes to ``key`` came after the one that wrote ``value``.
+        """Return how many acknowledged writes to ``key`` a node is missing if it holds ``value``.
 
-        If a node holds ``value``, this is the number of writes that it is missing. None stands for
-        a missing key. An unacknowledged value gives 0, because a key is never written again after a
-        write with an unknown outcome.
+        ``value`` is None if the node does not have the key. A value whose write had an unknown
+        outcome gives 0, because such a write is always the last one to its key.
         """
         with self._lock:
             values = self._acknowledged.get(key, [])

@@ -35,7 +35,7 @@ class LockRequests:
         self._clock = clock
 
     def take(self, via: str, lock: str) -> int:
-        """Try to acquire a lock through a node. Return the new holder ID, or 0 on failure."""
+        """Try to acquire a lock through the node ``via``. Return the holder ID, or 0 on failure."""
         holder = random.getrandbits(62) + 1
         return holder if self._ask("take", via, lock, holder) == "ok" else 0
 
@@ -116,7 +116,7 @@ class LastingLease:
         self.keys = [name]
 
     def act(self, via: str, at: Access, turn: int) -> None:
-        """Acquire or renew the lease, unless another client already did so in this round."""
+        """Acquire or renew the drill's long-lived lease. Only one client does so in each round."""
         del at
         with self._lock:
             if turn == self._turn:
@@ -136,7 +136,7 @@ class LastingLease:
 
 
 def _outcome_of(response: WriteOutcome | CasMismatch) -> tuple[str, str]:
-    """Return the journal's outcome name for a response, and the reason for a failure."""
+    """Classify the response to a lock request for the journal; also return any failure reason."""
     match response:
         case Ack():
             return "ok", ""

@@ -176,10 +176,9 @@ class ReadBack:
         return values, problems[0] if problems else late
 
     def _timeout(self, deadline: Deadline) -> float:
-        """Return the timeout of one read request, within the ``deadline`` for reading all keys.
+        """Return the timeout of one read request, given the ``deadline`` for reading all keys.
 
-        The default deadline grows with the number of keys. A single request gets only a part of it,
-        so that a hung node is detected early.
+        Unless the user set `read_back_timeout`, the result is capped to detect a hung node early.
         """
         return deadline.left if self._settings.timeout else min(deadline.left, REQUEST_TIMEOUT)
 

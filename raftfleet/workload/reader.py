@@ -86,7 +86,7 @@ class Reader:
                 self._pool.submit(self._read_key, via, self._keys[0])
 
     def _next(self) -> str | None:
-        """Return the least recently read node, or None if all nodes are busy or were just read."""
+        """Return the node for the next read, or None if no node is ready for another read."""
         cluster_state = self._recorder.cluster_state
         free = [
             name

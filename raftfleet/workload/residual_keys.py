@@ -35,13 +35,11 @@ _LAST = 4096
 
 
 class ResidualKeys(Record, frozen=True):
-    """The keys of an earlier run that may still exist. All of them begin with ``prefix``.
+    """The keys that an earlier run wrote and may not have deleted. All begin with ``prefix``.
 
-    ``registers`` names the keys that were overwritten repeatedly. Keys that were written only once
-    are found by their ``prefixes``, or by the names in ``created`` if the system cannot list keys.
-
-    ``unclear`` means that the journal does not record whether the user wanted to keep the data.
-    Such keys are kept by default and can be deleted later.
+    ``registers`` names the keys that were overwritten repeatedly. ``prefixes`` identifies the
+    write-once keys, and ``created`` names them for systems that cannot list keys. ``unclear`` means
+    that the user may have wanted to keep these keys, so they are not deleted by default.
     """
 
     run: str
@@ -84,9 +82,9 @@ def find_residual_keys(
 
 
 def _may_have_residue(raw: bytes) -> bool:
-    """Return whether a raw journal can be relevant to finding undeleted keys.
+    """Return whether a journal is worth parsing in the search for undeleted workload keys.
 
-    This text search avoids parsing most journals, which takes about a second each.
+    This quick text search saves about a second for each journal that it rules out.
     """
     removed = b'"write.removed"' in raw
     if b'"write.writer_started"' not in raw:
@@ -136,10 +134,9 @@ def _residue_of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[
 
 
 def _left_behind(journal: Journal) -> Iterator[tuple[ev.WriterStarted, bool | None]]:
-    """Yield each writer in a journal whose keys were not all deleted, and whether to keep them.
+    """Yield each writer in a journal that left keys behind, with the drill's `keep_data` setting.
 
-    The flag is the drill's `keep_data`, or None if that was not recorded. It is False if the run
-    had begun to delete the keys.
+    The setting is None if it was not recorded, and False if the run had begun to delete the keys.
     """
     ended = bool(journal.of(ev.RunEnded))
     left = {event.prefix: event.left.count for event in journal.of(ev.WritesRemoved)}

@@ -28,10 +28,10 @@ _MAX_UNKNOWN: Final = 4
 
 
 class SharedKey:
-    """Performs random operations on a shared key for the linearizability check.
+    """Performs random reads, writes and swaps on a shared key for the linearizability check.
 
-    The key is replaced after too many writes of unknown outcome. If the system has no linearizable
-    reads, the first such write causes a replacement, because its outcome cannot be determined.
+    Writes with an unknown outcome make the key's history hard to check, so the clients move to a
+    new key after several of them. Without linearizable reads, they move after the first.
     """
 
     def __init__(
@@ -55,9 +55,10 @@ class SharedKey:
 
     @staticmethod
     def names(used: Iterable[str]) -> dict[str, list[str]]:
-        """Return the shared keys that an interrupted run may have created, grouped by key prefix.
+        """Return the keys of the linearizability workload that an interrupted run may have created.
 
-        These are the keys that its journal shows as ``used``, and the next key in their sequence.
+        The result is grouped by key prefix. It holds the keys in the run's journal (``used``) and
+        the key that the run would have used next.
         """
         last: dict[str, int] = {}
         for key in used:
@@ -69,7 +70,6 @@ class SharedKey:
         }
 
     def _next_key(self) -> None:
-        """Switch to a new key."""
         self._key = f"{self._prefix}{_NAME}{len(self.keys) + 1}"
         self._value: str | None = None
         self._unknown = 0
@@ -123,4 +123,4 @@ class SharedKey:
                 self._next_key()
 
     def end(self) -> None:
-        """Do nothing. Unlike the lock workloads, a shared key has nothing to release at the end."""
+        """Do nothing, because this workload holds no lock or lease that has to be released."""

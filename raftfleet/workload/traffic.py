@@ -50,11 +50,11 @@ _LONGEST_NAME = 60
 class Rates(Record, frozen=True):
     """The write rates of a drill.
 
-    ``total`` is the number of writes per second through all nodes together. Of these, ``creates``
-    create new keys and the rest overwrite existing keys, if the system supports both.
+    ``total`` is the number of writes per second through all nodes together. ``creates`` is how many
+    of these create new keys; the rest overwrite existing keys.
 
-    ``entries`` limits the Raft log entries appended while a node is down. None means half of the
-    entries that the system's log retains.
+    ``entries`` is the maximum number of Raft log entries to append while a node is down. None means
+    half of the entries that the log retains.
     """
 
     total: float = 10.0
@@ -76,7 +76,7 @@ class Rates(Record, frozen=True):
 class Traffic:
     """Runs a drill's writers, readers and lock clients, and deletes their keys afterwards.
 
-    Every key begins with ``prefix``. Setting ``stop`` ends waits and bursts of writes early.
+    Every key begins with ``prefix``. Setting the event ``stop`` interrupts long-running calls.
     """
 
     def __init__(
@@ -239,10 +239,10 @@ class Traffic:
         before: Mapping[str, int] = MappingProxyType({}),
         node: str | None = None,
     ) -> str | None:
-        """Wait until ``each`` writes are acknowledged through every live node, or only ``node``.
+        """Wait until every live node, or only ``node``, has acknowledged at least ``each`` writes.
 
-        ``before`` holds earlier counts per node, which are subtracted. Returns None on success.
-        Otherwise returns a message with the nodes that fell short and the latest error.
+        ``before`` holds each node's count of earlier writes, which are not counted. Returns None on
+        success. On timeout, returns a message that names the nodes with too few writes.
         """
         deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
         what = f"{each} writes through {node or 'every node'}"

@@ -29,11 +29,11 @@ _BOOLEANS: Final = {
 
 
 class Verification(Record, frozen=True):
-    """How a drill reads its writes back and compares the nodes' complete data.
+    """Settings for verifying the nodes' data at the end of a drill.
 
-    ``timeout`` is the time in seconds for reading one node's keys; None scales it with their
-    number. ``compare_data`` enables the comparison by digest. It is skipped if a node holds more
-    than ``max_size`` bytes, because hashing a large database delays other clients.
+    ``timeout`` is the seconds allowed for reading one node's keys; None scales it with the number
+    of keys. ``compare_data`` enables comparing hashes of the nodes' complete data. That comparison
+    is skipped if a node holds more than ``max_size`` bytes, because hashing delays other clients.
     """
 
     timeout: float | None = None

@@ -29,7 +29,10 @@ _REPORT_AFTER = 1.0
 
 
 class Missed(Record, frozen=True):
-    """Scheduled writes between ``intended`` and ``until`` that were not sent, with the reason."""
+    """A series of scheduled writes that were skipped, with the reason.
+
+    ``intended`` and ``until`` are the start and end of the affected time span.
+    """
 
     intended: float
     until: float
@@ -38,10 +41,10 @@ class Missed(Record, frozen=True):
 
 
 class Schedule:
-    """The send times (slots) of a writer: every ``period`` seconds from ``start``.
+    """Schedules a writer's requests: one every ``period`` seconds, beginning at ``start``.
 
-    Times are on the controller's monotonic clock. At most ``most`` writes are in flight. Call
-    `done` once for each slot that `take` returns.
+    Times are on the controller's monotonic clock. At most ``most`` writes are in flight, so the
+    caller has to report each finished write with `done`.
     """
 
     def __init__(self, start: float, period: float, most: int) -> None:
@@ -53,10 +56,10 @@ class Schedule:
         self._reason = ""
 
     def take(self, now: float, *, free: int | None = None) -> tuple[list[float], list[Missed]]:
-        """Return the send times that are due at ``now``, and the writes that had to be skipped.
+        """Return the scheduled times of the writes that are due at ``now``, and the skipped writes.
 
-        A write is skipped if too many are in flight. ``free`` is a further limit on the writes to
-        send now.
+        A write is skipped if too many are in flight. ``free`` is the most writes that the caller
+        can send now.
         """
         sent: list[float] = []
         missed: list[Missed] = []
@@ -83,7 +86,7 @@ class Schedule:
         return self._in_flight
 
     def end(self) -> list[Missed]:
-        """Return the skipped writes that `take` has not returned yet."""
+        """End the schedule, and return the skipped writes that have not been reported yet."""
         return self._report_missed()
 
     def _report_missed(self) -> list[Missed]:
@@ -95,10 +98,10 @@ class Schedule:
 
 
 class Writer:
-    """Sends writes through the node ``via`` between `begin` and `end`. It can be restarted.
+    """Sends writes through the node ``via`` at a fixed rate. It can be stopped and started again.
 
-    At most ``most`` writes are in flight. Each times out after ``timeout`` seconds, which also
-    bounds the duration of `end`. ``on_ended`` is called after every write.
+    At most ``most`` writes are in flight, and each times out after ``timeout`` seconds.
+    ``on_ended`` is called after every write.
     """
 
     def __init__(

@@ -37,9 +37,9 @@ __all__ = ["NodeAccess"]
 class NodeAccess:
     """A thread-safe client for a node's API ports.
 
-    Requests are sent over ``route``, by default a direct connection from the controller.
-    ``questions`` is a second client that runs on the node's own host. It runs all queries, and also
-    sends the HTTP requests for the ports named in ``on_host``.
+    By default, HTTP requests go directly from the controller to the node; ``route`` can add SSH or
+    TLS. ``questions`` is a client that sends queries from the node's own host. Requests to the
+    ports named in ``on_host`` are sent through that client.
     """
 
     def __init__(
@@ -111,9 +111,9 @@ class NodeAccess:
         return self._on_host.ask(question, timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Wait for the next responses to queries that the node's host runs in a loop.
+        """Return the next results of queries that the node's host repeats in a polling loop.
 
-        The first call with these queries starts the loop.
+        The call blocks until results arrive. The first call starts the loop.
         """
         return self._on_host.latest(questions, timeout=timeout)
 
@@ -129,7 +129,6 @@ class NodeAccess:
         return self._queries
 
     def _take(self, port: str) -> _Connection:
-        """Return an unused connection, or a new one."""
         if port not in self._ports:
             raise AccessError(f"{self.node.name} has no port named {port}")
         with self._lock:
@@ -210,7 +209,6 @@ class _Connection:
 
 
 def _reason(error: Exception) -> str:
-    """Return a short description of a connection error."""
     if isinstance(error, ConnectionRefusedError):
         return "connection refused"
     if isinstance(error, ConnectionError):

@@ -1,8 +1,8 @@
 """Queries a node through a helper process on its host (`on_host/ask_node.py`).
 
-The helper starts with the first query and ends when the dialogue is closed. Its responses carry
-timestamps of the host's boot clock. Every exchange narrows the bounds on the offset between that
-clock and the controller's, so network latency matters less the longer the dialogue lasts.
+The helper timestamps each response with the host's clock. The timestamps are converted to the
+controller's clock, so SSH latency hardly affects the measured times. The conversion becomes more
+precise with every round trip.
 """
 
 from __future__ import annotations
@@ -72,9 +72,10 @@ class _Clock:
         self._known: HostClock | None = None
 
     def learn(self, sample: HostClock) -> None:
-        """Refine the known offset between the host's clock and the controller's with a new sample.
+        """Refine the estimated offset between the host's and the controller's clock with a sample.
 
-        A sample that contradicts the known offset replaces it, because a machine was suspended.
+        If the sample contradicts the estimate, for example after a suspend, it replaces the
+        estimate.
         """
         both = [sample, self._known] if self._known else [sample]
         self._known = combined(both, sample.theirs) or sample
@@ -125,7 +126,7 @@ class Watch:
             self._add(answers, clock, received)
 
     def _add(self, times: Sequence[_Message], clock: _Clock, received: float) -> None:
-        """Queue the most recent responses for `next`, stamped with the start and end ``times``."""
+        """Queue the node's latest responses for the caller of `next`, with their query times."""
         self._put(
             [
                 Response(
@@ -145,7 +146,7 @@ class Watch:
         self._rounds.put(responses)
 
     def end(self, reason: str) -> None:
-        """End the subscription, so that `next` raises `AccessError` with this reason."""
+        """End this subscription to query results. Readers get an `AccessError` with ``reason``."""
         self.over = True
         self._put(reason)
 
@@ -240,7 +241,7 @@ class Dialogue:
         return watch
 
     def _ready(self, until: float) -> Stream:
-        """Wait until the helper process has started, and return its stream."""
+        """Wait until the helper process on the node's host has started; return its I/O stream."""
         if not self._begun.wait(max(0.0, until - time.monotonic())):
             raise UnsentError(
                 f"{self._transport.host} timed out while starting the helper process that queries the node"
@@ -270,7 +271,7 @@ class Dialogue:
             self._clock.learn(HostClock(sent=sent, received=back, theirs=times["began"]))
 
     def renew(self) -> None:
-        """Make the helper process on the host drop its connections and clients, such as `psql`."""
+        """Make the query helper on the host close its connections and end its client programs."""
         if self._stream is not None and not self.over:
             with suppress(UnsentError):
                 self._send(self._stream, {"renew": True}, time.monotonic() + _PING)
@@ -309,7 +310,7 @@ class Dialogue:
             watch.end(reason)
 
     def _listen(self, stream: Stream) -> str:
-        """Dispatch the helper's messages until it ends, and return the reason why it ended."""
+        """Process messages from the query helper on the host until it exits; return the cause."""
         due = 0.0
         while True:
             for line in stream.lines(timeout=_PING):
@@ -327,7 +328,7 @@ class Dialogue:
             self._ping(stream, time.monotonic())
 
     def _ping(self, stream: Stream, now: float) -> None:
-        """Send a keep-alive, whose reply also samples the host's clock."""
+        """Send a keep-alive to the query helper on the host. The reply gives the host's time."""
         number = next(self._numbers)
         self._pings = {number: now}
         with suppress(UnsentError):
@@ -350,7 +351,7 @@ class Dialogue:
             answers.put((message, received))
 
     def close(self) -> None:
-        """End the helper process and every program that it started."""
+        """End the query helper on the node's host, and every program that the helper started."""
         self._closed = True
         if self._stream is not None:
             with suppress(UnsentError):

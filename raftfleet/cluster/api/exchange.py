@@ -30,11 +30,11 @@ _INVALID_IN_HEADER: Final = re.compile(r"[\r\n\x00]")
 
 
 class AnswerError(Exception):
-    """The HTTP request was invalid, or the response was missing or malformed."""
+    """An HTTP request could not be serialized, or its response was missing or malformed."""
 
 
 def request(host: str, method: str, path: str, headers: Mapping[str, str], body: bytes) -> bytes:
-    """Serialize an HTTP request. Raise `AnswerError` if the path or a header would break it."""
+    """Serialize an HTTP request. Raise `AnswerError` if the path or a header is invalid."""
     if _INVALID_IN_PATH.search(path):
         raise AnswerError(
             f"invalid HTTP request: a path cannot have spaces or control characters: {path!r}"
@@ -62,9 +62,10 @@ class Exchanged(Record, frozen=True):
 
 
 def exchange(tunnel: Tunnel, sent: bytes, until: float, before: Exchanged | None) -> Exchanged:
-    """Send the serialized request ``sent``, and read the response by the deadline ``until``.
+    """Send the serialized HTTP request ``sent``, and return the response.
 
-    ``before`` is the previous response. It is returned without parsing if the same bytes arrive.
+    ``until`` is the deadline. ``before`` is the previous response, which is reused to save parsing
+    if the node sends the same bytes again.
     """
     tunnel.sendall(sent, timeout=left(until))
     data = first = tunnel.recv(_READ_SIZE, timeout=left(until))
@@ -122,7 +123,7 @@ class _PartialResponse:
         self.complete = True
 
     def ends(self) -> None:
-        """Handle a closed connection. Only a response of unspecified length may end this way."""
+        """Raise `AnswerError` if the connection was closed before the response was complete."""
         if not self._has_headers:
             raise AnswerError("the connection was closed without an answer")
         if self.length is not None or "transfer-encoding" in self.headers:

@@ -35,11 +35,10 @@ _CONTAINER = ExternalContainer.variable
 
 
 class HostQueries:
-    """A thread-safe client that queries one node through helper processes on its host.
+    """A thread-safe client that queries a node through helper processes on the node's host.
 
-    There is one helper for each user that runs client programs. HTTP and TCP queries use any
-    helper. ``tls`` maps port numbers to their TLS settings (see `ask_node.py`). The ports in
-    ``as_root`` require a client certificate that only root can read.
+    ``tls`` maps port numbers to their TLS settings. Queries to the ports in ``as_root`` run as
+    root, because only root can read their client certificate.
     """
 
     def __init__(
@@ -67,9 +66,9 @@ class HostQueries:
         return self._dialogue([question]).ask(self._message(question), timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Wait for the next responses to queries that the node's host runs in a loop.
+        """Return the next results of queries that the node's host repeats in a polling loop.
 
-        The first call with these queries starts the loop.
+        The call blocks until results arrive. The first call starts the loop.
         """
         until = time.monotonic() + timeout
         key = tuple(map(self._in_container, questions))
@@ -90,9 +89,9 @@ class HostQueries:
         return replace(question, program=program, user="")
 
     def _dialogue(self, questions: Sequence[Query]) -> Dialogue:
-        """Return the session with the helper process of the user that these queries must run as.
+        """Return the connection to the host's helper process for these queries; start it if needed.
 
-        The helper process is started on the host if it is not running.
+        Each operating system user that runs queries has a separate helper process.
         """
         users = {
             query.user if isinstance(query, ProgramQuery) else "root"

@@ -21,11 +21,11 @@ _LOOPBACK = "127.0.0.1"
 
 
 class Route(Protocol):
-    """How the ports of one node are reached."""
+    """The interface for opening connections to a node's ports, directly or through SSH."""
 
     @property
     def over_loopback(self) -> bool:
-        """Whether the node sees our connections as coming from a loopback address."""
+        """Whether the node sees the controller's connections as coming from a loopback address."""
         ...
 
     def address(self, port: Port) -> tuple[str, int]:
@@ -50,11 +50,11 @@ class DirectRoute:
 
     @property
     def over_loopback(self) -> bool:
-        """Whether the address is this machine's loopback."""
+        """Whether the node is reached at a loopback address of the controller's machine."""
         return is_loopback(self._address)
 
     def address(self, port: Port) -> tuple[str, int]:
-        """Return the address to connect to and the port number, after any override."""
+        """Return the address and TCP port number at which the controller reaches the named port."""
         return self._address, self._numbers.get(port.name, port.number)
 
     def authority(self, port: Port) -> tuple[str, int]:
@@ -101,14 +101,11 @@ class TlsRoute:
 
     @property
     def over_loopback(self) -> bool:
-        """Whether the route without TLS connects through a loopback address.
-
-        If a proxy terminates TLS, the node itself can still see a different client address.
-        """
+        """Whether the underlying TCP connection goes to a loopback address."""
         return self._inner.over_loopback
 
     def address(self, port: Port) -> tuple[str, int]:
-        """Return the address and port number of the underlying route."""
+        """Return the address and TCP port number at which the named port is reached."""
         return self._inner.address(port)
 
     def authority(self, port: Port) -> tuple[str, int]:

@@ -74,7 +74,7 @@ class ApiSettings(Record, frozen=True):
 
     @property
     def asks_on_host(self) -> bool:
-        """Whether API requests are sent from the node's host, where the client certificate is."""
+        """Whether API requests are sent from the node's host, which has the client certificate."""
         return bool(self.host_cert_file) and not self.cert_file
 
     def tls_ports(self, names: Collection[str]) -> frozenset[str]:
@@ -146,7 +146,7 @@ def access_to(node: Node, ports: Sequence[Port], transport: Transport) -> NodeAc
 
 
 def _tls_on_host(node: Node, settings: ApiSettings) -> dict[str, object]:
-    """Return the TLS settings for queries from the node's host. The files are already validated."""
+    """Return the TLS settings for API requests that are sent from the node's own host."""
 
     def text(*names: str) -> str:
         return "\n".join(Path(path).expanduser().read_text() for path in names if path)
@@ -173,7 +173,7 @@ def _certified_name(node: Node, settings: ApiSettings) -> str:
 
 
 def route_to(node: Node, ports: Collection[str], transport: Transport) -> Route:
-    """Create the route to a node's ports from its variables."""
+    """Return the object that connects to a node's ports as its `api_*` variables specify."""
     settings = api_settings_of(node, ports)
     route: Route
     # Requests through an unreachable transport fail immediately instead of timing out.
@@ -251,7 +251,7 @@ def _load_client_certificate(context: ssl.SSLContext, node: Node, settings: ApiS
 
 
 class _Reader:
-    """Reads one node's variables, and raises errors with their position."""
+    """Reads a node's `api_*` variables. Errors name the place where the invalid value is set."""
 
     def __init__(self, node: str, variables: Mapping[str, object], ports: Collection[str]) -> None:
         self._node = node

@@ -22,7 +22,7 @@ _TIMEOUT: Final = 2.0
 
 
 def uses_tls(node: Node, port: Port, transport: Transport) -> bool:
-    """Return whether a TLS handshake succeeds on a port that the inventory declares as plaintext."""
+    """Return whether a node's port accepts a TLS handshake, to detect a wrong `api_scheme`."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE

@@ -62,7 +62,7 @@ class UnsentError(Exception):
 
 
 class SilentError(Exception):
-    """The query may have reached the node, but there was no complete response."""
+    """The query may have reached the node, but no complete response arrived."""
 
 
 # --- connection types: each handles one query at a time --------------------------------------------
@@ -117,7 +117,7 @@ class Wire:
 
 
 def connected(places: Any, until: float) -> socket.socket:
-    """Connect to the first address that accepts, sharing the remaining time among them."""
+    """Connect to the first reachable address. Each attempt gets a share of the remaining time."""
     first, *others = places
     try:
         return socket.create_connection(tuple(first), left(until) / len(places))
@@ -141,10 +141,10 @@ def under_tls(
     *,
     verify: bool,
 ) -> Any:
-    """Perform the TLS handshake. ``ca`` and ``certificate`` (with its key) are PEM texts or empty.
+    """Perform the TLS handshake on a connected socket.
 
-    Alternatively, ``files`` names files on this host: `ca`, `certificate` and `key`, or
-    `kubeconfig`.
+    ``ca`` and ``certificate`` (with its key) are PEM texts or empty. ``files`` can instead give the
+    paths of such files on this host, or of a kubeconfig.
     """
     import ssl  # noqa: PLC0415 - slow to import and rarely needed
     import tempfile  # noqa: PLC0415
@@ -258,7 +258,7 @@ class Tcp:
                 raise
 
     def ask(self, question: Any, until: float) -> Any:
-        """Send a query and return the text received up to the end of the response."""
+        """Send a query over the TCP connection, and return the node's complete response."""
         wire = self.wire
         wire.send(question["send"], until)
         end = question["until"]
@@ -345,7 +345,7 @@ class Program:
         raise SilentError(f"{LATE}, only {text[-200:]!r}" if text else LATE)
 
     def send(self, data: bytes, until: float) -> None:
-        """Write to the program's input. If it has exited, the caller finds the reason in its output."""
+        """Write to the client program's standard input. Do nothing if the program has exited."""
         while data:
             if not select.select([], [self.input], [], max(0.0, until - now()))[1]:
                 raise SilentError(LATE)
@@ -360,10 +360,9 @@ class Program:
         return unread(self.out)[1]
 
     def close(self) -> None:
-        """End the program, first with SIGINT so that `psql` cancels its query on the server.
+        """End the client program, starting with SIGINT so that `psql` cancels its running query.
 
-        Otherwise, writes that wait for replicas would keep their connections until the server runs
-        out.
+        Otherwise, blocked queries would accumulate until the server has no free connections.
         """
         self.pipes[0].close()
         self.child.send_signal(signal.SIGINT)
@@ -448,10 +447,7 @@ class Node:
             connection.close()
 
     def keep(self, question: Any, connection: Any, generation: int) -> None:
-        """Return a connection to the pool, or close it if it is not reusable.
-
-        It is also closed if the pool was cleared (`renew`) while the connection was in use.
-        """
+        """Return a connection to the pool, or close it if it is unusable or the pool was reset."""
         with self.lock:
             kept = connection.reusable and generation == self.generation
             if kept:
@@ -515,7 +511,7 @@ def send_message(message: Any) -> None:
 
 
 def answer(node: Node, order: Any) -> None:
-    """Run a query once and send the response."""
+    """Run a query against the node once, and send the result to the controller."""
     send_message({"ask": order["ask"], "answers": [node.ask(order["question"], order["within"])]})
 
 

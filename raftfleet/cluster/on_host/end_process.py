@@ -62,9 +62,9 @@ def report(key: str, *values: object) -> None:
 
 
 def first_end(handles: list[int], seconds: float) -> tuple[int, tuple[float, float]] | None:
-    """Wait until one of these pidfds exits. Return it and the bounds of its exit time.
+    """Wait until one of these processes (pidfds) exits. Return its pidfd and exit time interval.
 
-    The lower bound allows for the time that this process then spent in the run queue.
+    The interval allows for the scheduling delay of this script.
     """
     poller = select.poll()
     for handle in handles:
@@ -82,7 +82,7 @@ def first_end(handles: list[int], seconds: float) -> tuple[int, tuple[float, flo
 
 
 def by_descriptor(handle: int, grace: float) -> tuple[float, float] | None:
-    """Wait for the exit using a pidfd, and return the bounds of its time."""
+    """Wait on a pidfd for a process to exit; return the earliest and latest possible exit time."""
     ended = first_end([handle], grace)
     return ended[1] if ended else None
 
@@ -100,7 +100,7 @@ def by_polling(pid: int, start: str, grace: float) -> tuple[float, float] | None
 
 
 def report_end(gone: tuple[float, float] | None, before: float) -> None:
-    """Print the exit time, which cannot be earlier than the signal."""
+    """Print the earliest and latest possible time at which the signalled process exited."""
     if gone is None:
         report("alive", "yes")
     else:
@@ -109,7 +109,7 @@ def report_end(gone: tuple[float, float] | None, before: float) -> None:
 
 
 def by_command(handle: int, line: str, grace: float, *, waits: bool) -> tuple[float, float] | None:
-    """Run a command that ends the process; the process may be gone before the command returns."""
+    """End a process with a shell command, such as `systemctl stop`, and time its exit."""
     before = now()
     child = os.spawnlp(os.P_NOWAIT, "sh", "sh", "-c", line)  # noqa: S606
     if waits:

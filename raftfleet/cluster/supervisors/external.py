@@ -90,10 +90,7 @@ class ExternalSupervisor:
 
     @cached_property
     def fault_commands(self) -> Mapping[str, str]:
-        """The commands that faults have to run as root, keyed by purpose, such as ``network``.
-
-        The commands that fill the disk are included only if the node's data directory is known.
-        """
+        """The commands that faults run as root on the host, by purpose, such as ``network``."""
         capabilities = {"network": "net_admin", "load": "sys_nice", "trace": "sys_ptrace"}
         if self._system.processes[1:]:
             capabilities["process"] = "kill"
@@ -115,5 +112,5 @@ class ExternalSupervisor:
         return self.root_commands.get(use, f"{use} {self}")
 
     def output_lines(self, printed: str) -> Iterator[OutputLine]:
-        """Parse the node's captured stdout and stderr, as the shell function ``print_output`` prints it."""
+        """Parse the node's stdout and stderr, as journald or a container runtime captured them."""
         raise NotImplementedError

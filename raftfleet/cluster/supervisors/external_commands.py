@@ -70,7 +70,7 @@ class ExternalCommands(ExternalSupervisor):
 
 
 def _read(node: str, variables: Mapping[str, object]) -> dict[str, str]:
-    """Return the commands; raise `UsageError` for a missing, unknown or empty one."""
+    """Return the node's validated `raft_commands`. Raise `UsageError` if they are invalid."""
     name = ExternalCommands.variable
     given = variables[name]
     if not isinstance(given, dict):

@@ -20,7 +20,7 @@ __all__ = ["ExternalUnitContainer"]
 
 
 class ExternalUnitContainer(ExternalUnit):
-    """A node's container and the unit that runs it."""
+    """Controls a node that runs in a container, which in turn is started by a systemd unit."""
 
     # The previous container's client can last until systemd's stop timeout of 90 s.
     starts_within = 120.0

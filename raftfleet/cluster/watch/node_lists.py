@@ -1,4 +1,4 @@
-"""Polls the list of cluster nodes that some products keep in addition to Raft membership."""
+"""Polls each node's list of known peers, which some products keep apart from Raft membership."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _JOIN = 20.0
 
 
 class NodeListWatcher:
-    """Polls each node for the peers that it lists, and records changes, from `start` to `stop`."""
+    """Polls each node's list of known peers in the background, and records any changes."""
 
     def __init__(
         self,

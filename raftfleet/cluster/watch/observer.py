@@ -44,10 +44,10 @@ _JOIN = 10.0
 
 
 class Observer:
-    """Polls all nodes between `start` and `stop`. It can be restarted.
+    """Polls every node's status in background threads. It can be stopped and started again.
 
-    ``names`` maps the system's node IDs to node names. ``reconcile(node)`` checks a node's process
-    on its host and records any change.
+    ``names`` maps the product's node IDs to node names. ``reconcile(node)`` is a callback that
+    checks on the host whether a node's process is running.
     """
 
     def __init__(
@@ -197,9 +197,9 @@ class Observer:
         return self._clock.boottime() - self._clock.monotonic()
 
     def sample(self) -> None:
-        """Record each node's polls, failed polls and longest time without a response.
+        """Record each node's counts of polls and failed polls, and its longest unresponsive time.
 
-        The figures cover the period since the previous call.
+        The values cover the time since the previous call.
         """
         now = self._clock.monotonic()
         sampled = {name: poller.tally.sample(now) for name, poller in self._pollers.items()}
@@ -221,10 +221,10 @@ class Observer:
                 self._wakeup.notify_all()
 
     def _reconcile_suspects(self) -> None:
-        """Keep checking on their hosts the processes of nodes that seem to have died or started.
+        """Keep checking on the hosts whether nodes have crashed or started unexpectedly.
 
-        Such a node is silent although it should be running, or responds although it should be down.
-        A node is checked at most twice per second, and less often if polling is slow.
+        A node is checked if it should be running but does not respond, or should be down but
+        responds. Each node is checked at most twice per second.
         """
         while (name := self._next_suspect()) is not None:
             try:
@@ -245,7 +245,7 @@ class Observer:
         return None
 
     def _postpone(self, name: str) -> None:
-        """Schedule another check of a node's process if its responses still contradict its state."""
+        """Schedule another process check for a node that is unexpectedly silent or responsive."""
         with self._wakeup:
             if self._pollers[name].suspicious:
                 self._suspects[name] = self._clock.monotonic() + self._recheck_after
@@ -254,10 +254,9 @@ class Observer:
 
 
 def _pin_to_one_cpu() -> None:
-    """Pin this thread to the same CPU as the other pollers.
+    """Pin this polling thread to the CPU of the other polling threads, to save CPU time.
 
-    Python runs one thread at a time. Waking threads on different CPUs accounts for a quarter of the
-    observer's CPU time.
+    Python runs one thread at a time anyway, and wake-ups across CPUs cost a quarter of the total.
     """
     allowed = sorted(os.sched_getaffinity(0))
     with suppress(OSError):  # some containers forbid it

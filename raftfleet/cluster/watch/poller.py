@@ -133,7 +133,7 @@ class Poller:
         return self._missing_since is not None
 
     def answered_since(self, t: float) -> bool:
-        """Whether a request sent after this time has been answered."""
+        """Whether the node has responded to a status poll that was sent after the time ``t``."""
         return self._last_request > t
 
     @property
@@ -150,7 +150,7 @@ class Poller:
         self.tally = Tally(self._due)
 
     def poll(self) -> float:
-        """Poll once; return the time of the next poll on our monotonic clock."""
+        """Poll the node's status once, and return the monotonic time of the next poll."""
         began = self._clock.monotonic()
         self._renew(began)
         try:
@@ -170,9 +170,9 @@ class Poller:
         return self._next(began)
 
     def _renew(self, now: float) -> None:
-        """After a node restarts, keep restarting the client that polls it until it reports a role.
+        """After a node restarts, keep restarting its polling client until the node reports a role.
 
-        Some command-line clients keep running after losing their connection and never reconnect.
+        Some clients keep running after losing their connection and never reconnect.
         """
         process = self._recorder.cluster_state.node(self.name).incarnation
         changed = process is not None and self._process not in {None, process}
@@ -183,7 +183,7 @@ class Poller:
                 self._access.renew()
 
     def _ask(self, began: float) -> SeenStatus:
-        """Return the node's next status, from its host's polling loop or else from a direct request."""
+        """Return the node's next status, polled either by its host or by the controller."""
         if self._period <= _HOST_REPORT_PERIOD:
             reported = self._system.latest_status(self._access, timeout=self._timeout)
             if reported is not None:
@@ -209,11 +209,7 @@ class Poller:
         self.tally.count(seen.answered, answered=True)
 
     def _since(self, began: float) -> float:
-        """Return the earliest time at which a status change that is seen now can have happened.
-
-        That is the time of the last answered poll, or the exit of the node's previous process if
-        that is later.
-        """
+        """Return the earliest possible time of a status change that this poll revealed."""
         gone = self._recorder.cluster_state.node(self.name).gone
         return (
             gone if gone is not None and self._last_request < gone <= began else self._last_request
@@ -226,14 +222,14 @@ class Poller:
         self.tally.count(now, answered=False)
 
     def interrupted(self, reason: str) -> None:
-        """Record that the node was not polled because of the controller, such as during a suspend."""
+        """Record a gap in polling that the controller caused, for example by being suspended."""
         self._status_recorder.missed(self.name, self._last_answer, self._clock.monotonic(), reason)
 
     def _next(self, began: float) -> float:
-        """Return the time of the next poll. Scheduled times that have already passed are skipped.
+        """Return the time of the next status poll, skipping scheduled times that have passed.
 
-        If the node's host does the polling, the result is the current time, because the next call
-        blocks until the host reports.
+        If the node's host does the polling, the host sets the pace, and the current time is
+        returned.
         """
         interval = self._interval()
         now = self._clock.monotonic()

@@ -53,8 +53,8 @@ class ClusterWatch:
     def observing(self) -> Iterator[Callable[[], None]]:
         """Poll every node's status during the `with` block. Such blocks can be nested.
 
-        If a polling thread fails, its error is raised at the end, unless the block itself raises.
-        The block receives a function that raises such an error earlier.
+        An error in a polling thread is raised when the block ends. To check for such an error
+        earlier, call the function that the `with` statement yields.
         """
         with self._lock:
             self._watchers += 1
@@ -72,7 +72,7 @@ class ClusterWatch:
                     self.close()
 
     def follow_logs(self) -> None:
-        """Follow the nodes' logs until the outermost `observing` block ends."""
+        """Start tailing the nodes' logs. Tailing ends when status polling ends."""
         self._activities.start()
 
     @contextmanager
