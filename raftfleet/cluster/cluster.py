@@ -488,7 +488,11 @@ class Cluster:
         if stopped.ending is not Ending.NOT_RUNNING:
             self.led[name] = stopped.led
         if stopped.ending is Ending.UNKNOWN:
-            raise UnreachableError(f"{name}: the connection broke while it was being stopped")
+            raise UnreachableError(
+                f"{name}: the connection broke while it was being stopped, "
+                "so it is unknown whether the node is still running",
+                hint="check the node with `raftfleet status`",
+            )
         return stopped
 
     def remember_led(self, names: Sequence[str]) -> None:

@@ -49,7 +49,8 @@ class ContainerSetup(Record, frozen=True):
         if not published:
             shown = ", ".join(f"{port.number} ({port.name})" for port in ports)
             raise UsageError(
-                f"{node}: its container publishes none of the ports {shown}",
+                f"{node}: its container publishes none of the ports {shown}, "
+                "so raftfleet cannot reach the node's API",
                 hint="set api_address to the container's address, and api_via: ssh if only its host can "
                 "reach that address. The address must not change when the container restarts",
             )

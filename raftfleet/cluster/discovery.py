@@ -131,7 +131,8 @@ def _process(
     program = reply.last("program")
     if program and program not in discovery.programs:
         raise UsageError(
-            f"{source} runs {plain(program)}, not {discovery.programs[0]}",
+            f"{source} runs {plain(program)}, not {discovery.programs[0]}, "
+            "so it does not appear to be the node",
             hint="set raft_service, raft_container or raft_commands to the unit, container or commands of the node itself. "
             "If a unit runs a container, set both raft_service and raft_container",
         )

@@ -36,14 +36,17 @@ def bootstrap_node(system: System, accesses: Mapping[str, Access], wanted: Seque
             position = system.may_begin(at, timeout=_TIMEOUT)
         except AccessError as error:
             raise NodeError(
-                f"cannot determine whether {name} has to start first: {error}"
+                f"cannot determine whether {name} has to start first: {error}",
+                hint="a stopped cluster must start from the node with the latest data. "
+                f"Make {name} reachable and try again",
             ) from None
         if position is not None:
             positions[name] = position
     first = max(positions, key=positions.__getitem__, default="")
     if first and first not in wanted:
         raise NodeError(
-            f"{first} has to start first: no node runs, and it has the latest data",
+            f"{first} has to start first: no node runs, and it has the latest data, "
+            "so it must bootstrap the cluster",
             hint=f"start it too: --limit {','.join([first, *wanted])}",
         )
     return first

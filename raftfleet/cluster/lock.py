@@ -160,7 +160,11 @@ class ClusterLock:
         self._epoch = 1 + max(status.epoch for status in statuses.values())
         refusal = self._take(statuses, dead)
         if refusal is None and self._renew() < self._hosts.majority:
-            refusal = LockHeldError("the cluster lock was lost while it was being taken")
+            refusal = LockHeldError(
+                "the cluster lock was lost while it was being taken: "
+                "fewer than a majority of the hosts confirmed it",
+                hint="check that the hosts are reachable, then try again",
+            )
         if refusal is not None:
             self._release_hosts()
             return refusal
@@ -209,7 +213,10 @@ class ClusterLock:
                 f"cannot acquire the cluster lock yet: hosts were rebooted less than {self._ttl:g} s ago",
                 hint="a lock that another run took before the reboot may not have expired yet; try again in a moment",
             )
-        return LockHeldError("another controller is taking the cluster lock right now")
+        return LockHeldError(
+            "another controller is taking the cluster lock right now",
+            hint="only one run at a time can change a cluster. Try again when that run has ended",
+        )
 
     def _take_variables(self, seen: LockStatus | None, dead: set[str]) -> Mapping[str, str | float]:
         over = seen.token if seen and seen.token in dead else ""

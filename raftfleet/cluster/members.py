@@ -80,7 +80,11 @@ class Members:
                 self._rejoin_empty(name, state)
                 waits.answers([name])
             if state is not MemberState.VOTER and waits.converged(None, [name]):
-                raise NodeError(f"{name} is a learner and does not catch up with its leader")
+                raise NodeError(
+                    f"{name} is a learner and does not catch up with its leader, "
+                    "so it cannot be promoted to voter",
+                    hint="check the node's log, then run `raftfleet heal`",
+                )
             cluster.change_member(name, MemberState.VOTER)
             cluster.start([name])
 
@@ -88,7 +92,11 @@ class Members:
         """Wipe a node, add it as a learner and start it."""
         cluster = self._cluster
         if cluster.stop(name, "TERM", _GRACE).ending is Ending.ALIVE:
-            raise NodeError(f"{name} was removed from its cluster and is still alive after SIGTERM")
+            raise NodeError(
+                f"{name} was removed from its cluster and is still alive after SIGTERM, "
+                "so it cannot be wiped and added back",
+                hint="stop the node on its host, then run `raftfleet heal`",
+            )
         if state is not MemberState.ABSENT:
             cluster.change_member(name, MemberState.ABSENT, heals=True)
         cluster.wipe([name])

@@ -332,8 +332,8 @@ class NodeProcess:
         if program and wanted is not None and program.digest != wanted:
             raise NodeError(
                 f"{self.name} does not run what was deployed: {program} has the digest "
-                f"{program.digest[:12]}, deployed was {wanted[:12]}",
-                hint="stop it, deploy, and start it again",
+                f"{program.digest[:12]}, but the digest last deployed was {wanted[:12]}",
+                hint="stop the node, deploy, and start it again",
             )
 
     # --- output ----------------------------------------------------------------------------

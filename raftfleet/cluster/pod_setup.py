@@ -79,7 +79,8 @@ class PodSetup(Record, frozen=True):
         if self.spec.get("hostNetwork"):
             return {}
         raise UsageError(
-            f"{node}: its pod does not use the host network",
+            f"{node}: its pod does not use the host network, "
+            "so the node's API is not reachable at the host's address",
             hint="set api_address to the pod's address, and api_via: ssh if only its host can reach "
             "that address",
         )

@@ -51,7 +51,10 @@ def running_nodes(transport: Transport, programs: Iterable[str]) -> tuple[Runnin
     script = "\n".join([names, IN_MANIFEST, UNIT_OF_CONTAINER, host_script("running.sh")])
     outcome = transport.run(Command(script, label="running.sh"), timeout=_TIMEOUT)
     if not isinstance(outcome, Exited):
-        raise UnreachableError(f"{transport.host}: could not list the running processes")
+        raise UnreachableError(
+            f"{transport.host}: could not list the running processes: the command did not finish",
+            hint="check the SSH connection to the host, and try again",
+        )
     reply = Reply.of(outcome)
     nodes: dict[str, RunningNode] = {}
     for line in reply.all("process"):

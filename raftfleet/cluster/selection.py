@@ -204,5 +204,7 @@ def _leader(view: RaftView, word: str) -> str:
     group = _group(view, word)
     leader = view.leaders.get(group)
     if leader is None:
-        raise TaskError(f"the Raft group {group} has no leader right now")
+        raise TaskError(
+            f"the Raft group {group} has no leader right now, so the task cannot select its leader"
+        )
     return leader

@@ -129,7 +129,8 @@ class Upgrades:
                     return
                 self._waits.raise_if_interrupted()
             raise NodeError(
-                f"cannot roll back: the cluster does not accept nodes of {version}: {reasons}"
+                f"cannot roll back: the cluster does not accept nodes of version {version}: "
+                f"{reasons}"
             )
 
     def _refusals(self, version: str) -> Iterator[str]:
@@ -152,7 +153,10 @@ class Upgrades:
         self._cluster.process(name).record_external_start()
         self._cluster.start([name])
         if missing := self._waits.converged(None, [name]) or self._waits.agreement():
-            raise NodeError(f"{name} is up, but has not converged: {missing}")
+            raise NodeError(
+                f"{name} is up, but has not converged with the cluster after its version change: "
+                f"{missing}"
+            )
         version = self._cluster.read_versions([name]).get(name, "")
         self._files(name, "end")
         self._under_way = [node for node in self._under_way if node != name]

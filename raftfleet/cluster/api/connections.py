@@ -125,12 +125,17 @@ class NodeAccess:
     @property
     def _on_host(self) -> HostQueries:
         if self._queries is None:
-            raise UnsentError(f"queries cannot be run on the host of {self.node.name}")
+            raise UnsentError(
+                f"queries cannot be run on the host of {self.node.name}: "
+                "this API client was created without a connection to that host"
+            )
         return self._queries
 
     def _take(self, port: str) -> _Connection:
         if port not in self._ports:
-            raise AccessError(f"{self.node.name} has no port named {port}")
+            raise AccessError(
+                f"{self.node.name} has no port named {port} (its ports: {', '.join(self._ports)})"
+            )
         with self._lock:
             idle = self._idle.get(port)
             taken = idle.pop() if idle else _Connection(self._route, self._ports[port])

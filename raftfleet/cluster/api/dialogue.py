@@ -261,7 +261,9 @@ class Dialogue:
         try:
             stream.send(line, timeout=max(0.0, until - time.monotonic()))
         except OSError as error:
-            raise UnsentError(f"the connection to its host broke: {error}") from None
+            raise UnsentError(
+                f"the node was not queried, because the connection to its host broke: {error}"
+            ) from None
 
     def _learn(self, sent: float, times: _Message, received: float) -> None:
         """Refine the offset between the host's clock and the controller's from one round trip."""

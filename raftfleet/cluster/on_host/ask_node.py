@@ -79,7 +79,7 @@ class Wire:
             greeting = question.get("greeting")
             while greeting and not ends_with(greeting, self.buffer.decode("utf-8", "replace")):
                 if not self.receive(until):
-                    raise UnsentError("the connection was closed before TLS began")
+                    raise UnsentError("the node closed the connection before the TLS handshake")
             self.buffer = b""
             self.socket = under_tls(self.socket, **question["tls"])
 
@@ -175,7 +175,7 @@ def from_kubeconfig(config: str, name: str) -> str:
     """Return a PEM text from a kubeconfig, whether it is inline or in a referenced file."""
     match = re.search(f'{name}(-data)?: *"?([^\\s"]+)', config)
     if not match:
-        raise UnsentError(f"the kubeconfig has no {name}")
+        raise UnsentError(f"the kubeconfig has no {name} entry, which the TLS connection needs")
     if match.group(1):
         return base64.b64decode(match.group(2)).decode()
     with open(match.group(2)) as file:  # noqa: PTH123

@@ -73,7 +73,10 @@ class ActivityWatcher:
                 self._clock.wait(self._wakeup, deadline.left)
             for node in self._logs.keys() - self._streams.keys():
                 why = self._problems.get(node, "its host does not answer")
-                raise TaskError(f"the log of {node} cannot be followed: {why}")
+                raise TaskError(
+                    f"the log of {node} cannot be followed: {why}",
+                    hint="a fault waits for an event in this log, so the log must be readable",
+                )
 
     def _begin(self) -> None:
         self._stopping = False
