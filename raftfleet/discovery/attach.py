@@ -45,10 +45,10 @@ class Attached(Record, frozen=True):
     """The result of `raftfleet init`: the discovered cluster and the inventory generated for it.
 
     Attributes:
-        text: The new inventory, or empty if the existing inventory is complete.
+        text: The YAML of the new inventory. It is empty if the existing inventory is complete.
         options: The command-line options with which later commands can use the inventory.
-        missing: The privileges that the login user is missing.
-        refused: Errors, such as a failed login, that would block a drill's API requests.
+        missing: The privileges that drills need but the SSH user does not have.
+        refused: The errors, such as a rejected password, from a test request to each node's API.
         store: The external service that elects the leader, such as Redis Sentinel, if any.
     """
 
@@ -63,11 +63,11 @@ class Attached(Record, frozen=True):
 def attach(
     options: RunOptions, names: Sequence[str], output: Path, given: Mapping[str, Any]
 ) -> Attached:
-    """Discover the cluster on the given hosts, and generate an inventory for the file ``output``.
+    """Discover a running cluster for `raftfleet init`, and generate the text of its inventory.
 
-    ``names`` are SSH destinations, or host patterns if the user passed an inventory. ``given``
-    holds the connection variables from the command line. They are added to the new inventory, as
-    are the `-e` variables.
+    ``names`` are SSH destinations, or host patterns if the user passed `-i`. ``output`` is the path
+    where the caller will save the inventory. The inventory includes the `-e` variables and the SSH
+    settings from the command line (``given``).
 
     Raises `UnreachableError` if a node's host is unreachable, and `TaskError` unless the hosts run
     exactly one cluster.
@@ -118,11 +118,7 @@ def _inventory_options(inventories: Sequence[Path]) -> str:
 
 @contextmanager
 def _inventories(options: RunOptions, names: Sequence[str]) -> Iterator[Sequence[Path]]:
-    """Yield the inventory paths to use during discovery.
-
-    These are the paths given with `-i`. Without `-i`, a temporary inventory is created from the SSH
-    destinations in ``names``.
-    """
+    """Yield the inventories given with `-i`, or else a temporary one that lists the hosts ``names``."""
     if options.inventories:
         yield options.inventories
         return
@@ -145,8 +141,8 @@ def _with_variables(
 ) -> FoundCluster:
     """Return the cluster with command-line variables added to each node's inventory entry.
 
-    ``extra`` holds the `-e` variables, of which secrets are left out. ``given`` holds connection
-    variables, which are added only if the host does not set them already.
+    ``extra`` holds the `-e` variables. Secrets among them are not added. ``given`` holds SSH
+    settings, which never override a setting that the host already has.
     """
     public = {
         name: _absolute_if_file(name, value)
@@ -177,7 +173,7 @@ def _free_group(inventory: Inventory, options: RunOptions) -> str:
 
 
 def _check(options: RunOptions, cluster: FoundCluster, group: str, text: str) -> None:
-    """Validate the generated inventory ``text`` by loading it. Raises `UsageError` if it is invalid."""
+    """Load the generated inventory ``text`` as a test, and raise `UsageError` if it is invalid."""
     setups = {member.name: member.setup for member in cluster.nodes}
 
     def known(_: Fleet, variables: Variables) -> Variables:

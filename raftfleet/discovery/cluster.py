@@ -47,8 +47,8 @@ class FoundNode(Record, frozen=True):
 
     Attributes:
         added: The variables to write to the new inventory.
-        setup: The settings read from the host, which every run reads again.
-        runs: A description of the node's supervisor, such as its systemd unit.
+        setup: The node's settings as read from the host. The inventory does not need to set them.
+        runs: A description of how the node is started, such as the name of its systemd unit.
         voters: The ids of the voters that the node reports. Empty if it did not respond.
         version: The product version, or empty if the node does not report it.
         silence: The error message if the node did not respond.
@@ -96,12 +96,12 @@ def find_cluster(
 ) -> FoundCluster:
     """Discover the cluster that runs on ``hosts``, without changing anything.
 
-    Templates in the hosts' variables must already be evaluated. ``group`` becomes the cluster's
-    name. ``named`` is appended to each node's name, to distinguish it from another cluster's node
-    on the same host.
+    ``group`` is the inventory group name to use for the cluster. ``named`` is a suffix for the node
+    names, which keeps them unique if two clusters share a host. Templates in the hosts' variables
+    must already be evaluated.
 
-    Raises `TaskError` unless the hosts run exactly one cluster. An unreachable host raises
-    `UnreachableError`, unless all members were found on the other hosts.
+    Raises `TaskError` unless the hosts run exactly one cluster. Raises `UnreachableError` if a host
+    is unreachable and the other hosts do not run all members of the cluster.
     """
     configured = filter(None, (host.variables.get("raft_system") for host in hosts))
     programs = _programs(session.fleet, next(configured, None))
@@ -144,8 +144,9 @@ def find_cluster(
 def _named(host: Host, processes: Sequence[RunningNode]) -> list[tuple[str, RunningNode]]:
     """Choose an inventory name for each node process on a host.
 
-    A single node is named after its host, and several nodes are named HOST-NAME. If the inventory
-    already specifies how the host's node is started, only the first process is used.
+    If the host runs one node, the node gets the host's name. If it runs several, each is named
+    HOST-NODE. If the inventory already specifies how to start a node on this host, the host is
+    assumed to run only one.
     """
     if len(processes) == 1 or (processes and is_externally_managed(host.variables)):
         return [(host.name, processes[0])]
@@ -199,10 +200,10 @@ def _raise_if_unreachable(result: Found | UnreachableError) -> Found:
 
 
 def _only_system(running: Collection[System]) -> System:
-    """Return the adapter of the product to drill, out of those that were found on the hosts.
+    """Return the adapter of the one product to test, given all products found on the hosts.
 
-    A product that only elects another product's leader, such as Redis Sentinel, is ignored.
-    Raises `TaskError` if several products remain.
+    A product that only elects another product's leader, such as Redis Sentinel, is ignored. Raises
+    `TaskError` if more than one product is left to choose from.
     """
     systems = {system.name: system for system in running}
     beside = {name for system in systems.values() for name in system.choosers}
@@ -261,7 +262,7 @@ def found_node(
 
 
 def query_node(system: System, member: FoundNode) -> FoundNode:
-    """Query a node for its voters, version and settings, and return a copy that includes them."""
+    """Query a node for its voters, version and settings, and return ``member`` with them added."""
     access = access_to(member.node, system.ports(member.node), member.transport)
     try:
         views = system.status(access, timeout=_STATUS_TIMEOUT).values()
@@ -275,8 +276,9 @@ def query_node(system: System, member: FoundNode) -> FoundNode:
 def _with_settings(system: System, member: FoundNode) -> FoundNode:
     """Query a running node for its settings, and return a copy of ``member`` that includes them.
 
-    Variables that are already set take precedence. If the query fails, ``unsure`` is true in the
-    copy. The query can succeed even if the node refuses status requests.
+    Variables that the node already has are not overwritten. If the query fails, the copy has
+    ``unsure`` set. Settings have their own query, which can succeed even if the node refuses status
+    requests.
     """
     node = member.node
     access = access_to(node, system.ports(node), member.transport)

@@ -81,9 +81,9 @@ def find_coordinator(session: Session, cluster: FoundCluster) -> FoundCoordinato
 
 
 def _chosen_on(cluster: FoundCluster) -> tuple[str, tuple[str, ...]]:
-    """Return the product name and addresses of the external service that elects the leader.
+    """Ask the nodes which external service elects their leader, and return its name and addresses.
 
-    The nodes are queried until one reports this information. The result is ``("", ())`` otherwise.
+    Returns ``("", ())`` if no node reports such a service.
     """
     for access, _ in cluster.accesses().values():
         reported: Mapping[str, Sequence[str]] = {}
@@ -112,10 +112,10 @@ def _host(session: Session, cluster: FoundCluster, address: str, system: str) ->
 
 
 def _with_connections(session: Session, store: FoundCluster, like: Host) -> FoundCluster:
-    """Add connection variables to the nodes of the external service that elects the leader.
+    """Return the discovered cluster ``store`` with the variables needed to connect to its nodes.
 
-    Every node gets `raft_system`. A host that is not in the inventory yet also gets a copy of the
-    SSH settings of the host ``like``.
+    Every node gets `raft_system`. A host that is not in the inventory yet also gets the SSH
+    settings of the host ``like``.
     """
     configured = session.inventory.hosts[like.name].variables
     how = {
@@ -134,7 +134,8 @@ def _with_connections(session: Session, store: FoundCluster, like: Host) -> Foun
 def with_watchers(cluster: FoundCluster, store: FoundCluster) -> FoundCluster:
     """Return the cluster with the addresses of its Redis Sentinels added to each node's variables.
 
-    ``store`` holds the Sentinels. Nothing is added if every node has a Sentinel on its own host.
+    ``store`` holds the Sentinels. If every node has a Sentinel on the same host, no addresses are
+    needed and the cluster is returned unchanged.
     """
     variable = cluster.system.watchers_in
     hosts = [member.node.identity.address for member in store.nodes]

@@ -44,9 +44,9 @@ def inventory_text(
 ) -> str:
     """Return the text of a YAML inventory for a discovered cluster.
 
-    The file starts with an example command that includes ``options``. Set ``with_hosts`` to include
-    each host's SSH settings. ``store`` is the external service that elects the leader (such as
-    Redis Sentinel), if there is one.
+    A comment at the top shows an example drill command with the command-line options ``options``.
+    If ``with_hosts`` is true, each host's SSH settings are included. ``store`` is the external
+    service that elects the leader (such as Redis Sentinel), if there is one.
     """
     versions = sorted({member.version for member in cluster.nodes if member.version})
     system = " ".join([cluster.system.name, " and ".join(versions)]).rstrip()
@@ -124,7 +124,7 @@ def _timing_comment(cluster: FoundCluster) -> str:
 
 
 def _yaml(variables: Mapping[str, Any], indent: int, comment: str = "") -> str:
-    """Render variables as YAML. Every line gets the ``comment`` prefix, even in multi-line values."""
+    """Render variables as indented YAML, with the prefix ``comment`` (such as "# ") on every line."""
     if not variables:
         return ""
     text = yaml.safe_dump(plain(dict(variables)), width=float("inf"), sort_keys=False)

@@ -1,4 +1,4 @@
-"""Parse and validate a play's `drill:` mapping, and resolve its variables and limits."""
+"""Parses and validates the settings under a play's `drill:` keyword."""
 
 from __future__ import annotations
 
@@ -45,9 +45,9 @@ _CHECKS_OF_WRITES = frozenset(
 class Declaration(Record, frozen=True):
     """The settings of one drill, parsed from a play's `drill:` keyword.
 
-    They include the checks to evaluate, the time limits and the write workload. ``evidence`` is the
-    minimum that a run must record (such as 10 acknowledged writes) for its verdict to be
-    conclusive.
+    They include the checks to evaluate, the time limits and the write workload. ``evidence`` holds
+    minimum counts, such as 10 acknowledged writes. A run that does not reach these counts is
+    inconclusive.
     """
 
     id: str
@@ -170,11 +170,11 @@ def resolved(
 ) -> Declaration:
     """Return the drill's settings, completed with values from the play's variables.
 
-    Templates in the `evidence:` section are evaluated, and entries that evaluate to 0 are dropped.
-    The write workload is configured by the variables ``write_rate``, ``create_rate``,
-    ``write_budget`` and ``keep_data``.
+    The minimum counts under `evidence:` can be templates. They are evaluated with ``template``, and
+    a count of 0 is dropped. The write workload is configured from the variables ``write_rate``,
+    ``create_rate``, ``write_budget`` and ``keep_data``.
 
-    Raises `SourceError` for an invalid `evidence:` entry and `UsageError` for an invalid variable.
+    Raises `SourceError` for an invalid count and `UsageError` for an invalid variable.
     """
     counts = {}
     for key, raw in declaration.evidence.items():
@@ -204,7 +204,6 @@ def resolved(
 
 
 def _number(variables: Mapping[str, Any], name: str, default: float) -> float:
-    """Return the write rate in the variable ``name``, which must be a positive number."""
     given = variables.get(name, default)
     try:
         number = float(given)
@@ -262,9 +261,9 @@ def with_limits(
 ) -> Declaration:
     """Return the drill's settings with its limits on failover time and write outage filled in.
 
-    In descending precedence, a limit comes from the command line (``commanded``), the drill's
-    `budget:` section, the inventory (``variables``) or raftfleet.toml (``project``). The three
-    arguments are keyed by variable name, such as ``max_outage``.
+    Each limit is taken from the first of these places that sets it: the command line
+    (``commanded``), the drill's `budget:` section, the inventory (``variables``), and
+    raftfleet.toml (``project``).
     """
     budget = dict(declaration.budget)
     stated = {key: f"budget {seconds:g} s" for key, seconds in budget.items()}

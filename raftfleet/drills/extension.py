@@ -24,9 +24,13 @@ class DrillExtension:
     """The playbook extension that runs a play with a `drill:` keyword as a drill.
 
     ``control`` is a function that connects to the cluster. It is called only when a drill starts,
-    so a playbook can be validated offline. ``commanded`` and ``project`` hold the failover and
-    outage limits from the command line and from raftfleet.toml. ``foresee`` is called with the
-    cluster state before each drill, and raises an error if the drill cannot run.
+    so a playbook can be validated offline.
+
+    ``commanded`` holds the time limits (`max_failover`, `max_outage`) from the command line, and
+    ``project`` holds the limits from raftfleet.toml.
+
+    ``foresee`` is called with the cluster state before each drill. It can raise an error to prevent
+    the drill.
     """
 
     forbids: tuple[str, ...] = ("serial", "max_fail_percentage")
@@ -62,7 +66,6 @@ class DrillExtension:
         run_drill(declaration, self._control(), proceed, self._foresee)
 
     def _completed(self, parsed: Declaration, play: PlayInfo) -> Declaration:
-        """Return the drill's settings with templates evaluated and time limits filled in."""
         if not play.everyone:
             raise UsageError(
                 f"the drill {parsed.id} has no nodes: no host matches {play.pattern!r}",

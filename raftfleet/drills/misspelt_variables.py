@@ -1,11 +1,10 @@
-"""Detect misspelt variables, which a drill would otherwise ignore silently.
+"""Detects misspelt variable names, which a drill would otherwise ignore silently.
 
-A typo in `-e victim=...`, for example, would make the drill stop the wrong node.
+For example, `-e victm=leader` would make the drill stop its default node instead of the leader.
 
-Playbooks can use arbitrary variables. A variable is therefore rejected only if it resembles a known
-drill variable and its name occurs in no file that the drill could read. Built-in drills declare all
-their variables in `vars:`, so a variable that belongs to a different built-in drill produces a
-warning.
+Playbooks are free to use any variable name. A name is therefore rejected only if it resembles a
+known drill variable and occurs in no file that the drill could read. Passing a variable of one
+built-in drill to another built-in drill only produces a warning.
 """
 
 from __future__ import annotations
@@ -94,11 +93,13 @@ def refuse_misspelt(
 ) -> Iterator[str]:
     """Raise `UsageError` if the name of a `-e` variable looks like a typo of a drill variable.
 
-    A name is not treated as a typo if the drill may read it. To find out, the name is searched for
-    in the directories of the user's playbooks, in ``folders``, and in the strings ``others``.
+    A name is accepted if a text search finds it, because the drill may then use the variable. The
+    search covers the directories of the user's playbooks, the directories ``folders``, and the
+    strings ``others``.
 
-    Only a warning is yielded for a variable of another built-in drill, and for a variable from `-e
-    @FILE`, because such a file can be shared between drills.
+    Two cases yield a warning instead of raising an error. The first is a variable that belongs to
+    another built-in drill. The second is a variable from `-e @FILE`, because several drills can
+    share such a file.
     """
     books = list(playbooks)
     defined = {name for book in books for play in book.plays for name in play.settings.variables}
@@ -135,12 +136,14 @@ def check_settings(
     playbooks: Iterable[Playbook],
     folders: Iterable[Path],
 ) -> Iterator[str]:
-    """Detect misspelt raftfleet variables in the inventory and in the `-e` variables ``given``.
+    """Yield a warning for each misspelt raftfleet variable in the inventory or in `-e` (``given``).
 
-    A misspelling of a time limit such as `max_outage` raises `UsageError`, because the drill would
-    pass without checking the limit. A misspelt `raft_*` variable on the command line also raises
-    it. Other suspected typos only yield warnings, because the variable may belong to another tool.
-    Names that the user's playbooks, roles or templates mention are accepted.
+    Two kinds of typo raise `UsageError` instead. The first is a misspelt time limit such as
+    `max_outage`, because the drill would pass without checking the limit. The second is a misspelt
+    `raft_*` variable on the command line. Other names only get a warning, because they may belong
+    to another tool.
+
+    A name that the user's playbooks, roles or templates use is not considered a typo.
     """
     known = (*_COMMON, *_CLUSTER)
     extra = {name: value for name, value in given.items() if name.startswith("raft_")}

@@ -31,12 +31,13 @@ def run_drill(
 
     The drill first undoes faults left by interrupted runs, and waits until the cluster is healthy
     and accepts writes. If that wait times out, no task runs and the verdict is inconclusive. An
-    error is raised if a node rejects the credentials. ``foresee`` is called with the cluster state,
-    and can raise an error to prevent the drill.
+    error is raised if a node rejects the API credentials. ``foresee`` is called with the cluster
+    state before the tasks run, and can raise an error to prevent the drill.
 
     Cleanup runs even if a task fails. Stopped nodes are restarted (unless the drill declares
-    ``leaves: down``), logs are collected, and the drill's keys are deleted (unless ``keep_data`` is
-    set). `InterruptedRun` is re-raised after the cleanup.
+    ``leaves: down``), logs are collected, and the keys that the workload wrote are deleted (unless
+    ``keep_data`` is set). If the user interrupts the run, `InterruptedRun` is raised after the
+    cleanup.
     """
     control.system.check(control.nodes)
     check_access(control, writes=declaration.writes)
@@ -92,10 +93,10 @@ def _run_and_heal(
 def _write_and_run(
     declaration: Declaration, control: Control, run_tasks: Callable[[], None]
 ) -> str:
-    """Start the workload and run the tasks. Return why the drill was aborted, or "".
+    """Start the write workload and run the drill's tasks.
 
-    The tasks start only after every node has acknowledged a write. A task can abort the drill if
-    one of its prerequisites is missing.
+    The tasks start only after every node has acknowledged a write. Returns "" normally. If the
+    drill was aborted, for example because a host is missing a required tool, returns the reason.
     """
     if declaration.writes and control.system.writes:
         error = control.writes.begin(declaration.rates, declaration.verification)
@@ -147,10 +148,10 @@ def _heal(declaration: Declaration, control: Control, before: Collection[tuple[s
 
 
 def _read_back(control: Control, *, at_rest: bool) -> str:
-    """Stop the write workload and, if ``at_rest`` is true, read the written keys from every node.
+    """Stop the write workload, and read its keys back from every node to detect lost writes.
 
-    Returns an error message, or "" on success. The keys are read even if some nodes do not catch up
-    with the leader in time.
+    The keys are read only if ``at_rest`` is true. A node that is still lagging does not prevent
+    this. Returns an error message, or "" on success.
     """
     try:
         control.writes.end()

@@ -24,11 +24,11 @@ __all__ = ["see_short_outages"]
 def see_short_outages(
     drill: Declaration, system: System, nodes: int, variables: Mapping[str, Any]
 ) -> Declaration:
-    """Return the drill's settings, with the write rate raised if `max_outage` requires it.
+    """Return the drill's settings with a write rate high enough to check the `max_outage` limit.
 
     An outage is detected as a gap between acknowledged writes, so a short limit needs frequent
-    writes. Raises `UsageError` if the limit is too short to measure at any rate, or if the user's
-    ``write_rate`` is too low for the limit.
+    writes. Raises `UsageError` if the limit is too short to measure at any rate, or if the user has
+    set a ``write_rate`` that is too low.
     """
     limit = drill.budget.get("outage")
     if limit is None or system.writes is None:

@@ -31,10 +31,12 @@ def exploration_limits(
 ) -> tuple[Limits, list[str]]:
     """Determine which faults can be injected into this cluster, and into how many nodes at once.
 
-    Returns these limits and a list of warnings. A fault kind in ``kinds`` is skipped, with a
-    warning, if any node does not support it. ``beyond_quorum`` allows faults that break the quorum.
+    Returns the `Limits` for generating fault sequences, and a list of warnings. ``kinds`` lists the
+    requested fault kinds. A kind is skipped with a warning unless every node supports it.
+    ``beyond_quorum`` allows faults that break the quorum.
 
-    Raises `UsageError` if the cluster is too large or no fault can be injected.
+    Raises `UsageError` if the cluster has more than `MAX_NODES` nodes, or if no fault can be
+    injected.
     """
     view = control.look()
     nodes = len(view.nodes)
@@ -104,7 +106,7 @@ def _is_this_machine(control: Control, node: str) -> bool:
 def describe_settings(control: Control) -> str:
     """Return the cluster's node count and product settings as one line, without secrets.
 
-    Call `exploration_limits` first, because it reads the settings from the first node's host.
+    Call `exploration_limits` first. That function loads the settings from the hosts.
     """
     variables = control.cluster.settings.nodes[0].variables
     names = [name for name in sorted(variables) if name.startswith(f"{control.system.name}_")]

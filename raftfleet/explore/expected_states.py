@@ -1,11 +1,13 @@
-"""Predicts the cluster states that a fault sequence will reach, and their probabilities.
+"""Predicts which situations a fault sequence will put a cluster in, and how probable each is.
 
-The exploration uses the prediction to prefer sequences that reach new states. A state combines an
-event on a node with the history of that node and of its leader. History matters because a leader
-that was down earlier received some entries by catching up, and a returning follower may be missing
-exactly those entries.
+`raftfleet explore` uses the prediction to prefer sequences that test something new. Each situation
+is called a state, and is a short text such as "a follower that needs a snapshot is restarted".
 
-It is not known in advance which node wins an election or how soon, so the sequence is simulated
+A state includes the history of the node and of the leader, because some bugs depend on it. For
+example, a leader that was down earlier received some entries by catching up. It may later have to
+send exactly those entries to a follower.
+
+The winner and the duration of an election are not known in advance, so the sequence is simulated
 once for each possibility.
 """
 
@@ -44,8 +46,8 @@ def expected_states(sequence: Sequence[Step], nodes: int) -> dict[str, float]:
 class _Cluster:
     """A model of a cluster that tracks its leader, its active faults and each node's history.
 
-    ``successor`` decides elections: the winner is the available node at that index. If ``is_quick``
-    is true, a failed leader is replaced immediately. Otherwise the election is delayed until a
+    Every election is won by the node at index ``successor`` in the list of available nodes. If
+    ``is_quick`` is true, a failed leader is replaced immediately. Otherwise it is replaced when a
     later step of the fault sequence waits or needs a leader.
     """
 
@@ -143,10 +145,10 @@ class _Cluster:
         self._past_leaders.add(node)
 
     def _record_states(self, node: str, happens: str) -> None:
-        """Record an event on a node as one or more states, such as "the old leader goes down".
+        """Add descriptions of an event, such as "the old leader goes down", to the states reached.
 
-        ``happens`` is the event, such as "goes down". It is combined with each fact about the node,
-        for example that the node was leader before or needs a snapshot.
+        ``happens`` is the event, such as "goes down". One description is added for each fact about
+        ``node``, for example that it was leader before or needs a snapshot.
         """
         if node == self._leader:
             self._states.add(f"{self._leader_history} {happens}")

@@ -1,7 +1,9 @@
-"""The search loop: runs random fault sequences until one fails, then shrinks it.
+"""The search loop of `raftfleet explore`, which runs random fault sequences until one fails.
 
-The next sequence depends only on the seed and on the results of the earlier trials. That is what
-allows `--continue` to rebuild the state of the search from the stored results.
+The failing sequence is then reduced to the steps that are needed to reproduce the failure.
+
+The choice of each sequence depends only on the random seed and on the results of earlier runs.
+`--continue` can therefore rebuild the state of the search from the stored results.
 """
 
 from __future__ import annotations
@@ -54,8 +56,8 @@ class Exploration:
     def exit_code(self) -> ExitCode:
         """The exit code of `raftfleet explore`.
 
-        It signals failure if any fault sequence violated a check. Otherwise it is PASSED if at
-        least one run passed, and INCONCLUSIVE if none did.
+        It is DRILL_FAILED if any fault sequence violated a check. Otherwise it is PASSED if at
+        least one run passed, and INCONCLUSIVE if no run passed.
         """
         if self.failures:
             return ExitCode.DRILL_FAILED
@@ -96,9 +98,9 @@ class Exploration:
 def _best_candidate(rng: Random, limits: Limits, expected: Mapping[str, float]) -> tuple[Step, ...]:
     """Generate random fault sequences, and return the one most likely to reach new cluster states.
 
-    Candidates are scored per second of estimated run time. ``expected`` estimates how often each
-    state was reached before, and rarely reached states score higher. The search uses hill climbing:
-    each candidate is a prefix of the best sequence so far, with a new random ending.
+    ``expected`` estimates how often earlier runs reached each state. A sequence scores higher if it
+    reaches rare states and takes little time to run. Each new candidate keeps the first steps of
+    the best sequence so far and gets a new random ending (hill climbing).
     """
 
     def score(sequence: tuple[Step, ...]) -> float:

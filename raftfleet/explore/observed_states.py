@@ -1,9 +1,11 @@
 """Extracts from a journal the distinct states that the cluster was in during a drill.
 
-A state is a short text such as ``down, follows, leads``. It omits node names, so two states are
-equal if the same number of nodes have each role, lag and fault. The state is sampled at the start
-of each task, which is when faults are injected, and at the end of the drill. These texts are stored
-in `tried.jsonl`, so changing them makes a resumed exploration count known states as new.
+A state is a short text with one entry per node, such as ``down, follows, leads``. An entry gives
+the node's role, lag and faults, but not its name. The state is sampled at the start of each task,
+which is when faults are injected, and at the end of the drill.
+
+`raftfleet explore` stores these texts in `tried.jsonl`. If their wording changes, a search that is
+resumed from an older file counts known states as new.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""Fault sequences: which are valid, how they are generated, and how they are shrunk.
+"""Generates, validates and shortens the fault sequences that `raftfleet explore` runs.
 
-A sequence is plain data. It refers to nodes by letter, and A is the leader at the start, so it has
-the same effect whichever node is leader. The winner of an election is not known in advance, so a
-step can also target `LEADER`, the node that is leader when the step runs.
+A sequence is a tuple of `Step` objects. Steps refer to nodes by letter, and A is the node that is
+leader when the sequence starts. A sequence can therefore be repeated after the leader has changed.
+A step can also target `LEADER`, which means the node that is leader when that step runs.
 """
 
 from __future__ import annotations
@@ -100,9 +100,9 @@ class Limits(Record, frozen=True):
         away: How many nodes may be unavailable at the same time.
         faults: The fault kinds to choose from.
         writes: How many writes it takes until a stopped node needs a snapshot to catch up. It is 0
-            if the number is unknown or too large.
-        failover: How many seconds to wait for a failover. Some leaders are never replaced, for
-            example if only their disk hangs.
+            if the number is unknown, or if that many writes would take minutes.
+        failover: The timeout in seconds for a failover. A timeout is needed because some faults,
+            such as a hanging disk, do not always cause an election.
     """
 
     nodes: int
@@ -243,10 +243,11 @@ def shrink(
     limits: Limits,
     fails: Callable[[tuple[Step, ...]], bool],
 ) -> Iterator[tuple[Step, ...]]:
-    """Simplify a failing fault sequence step by step, and yield each version that still fails.
+    """Simplify a failing fault sequence repeatedly, and yield each version that still fails.
 
-    ``fails`` tests a candidate. Removing a fault also removes the step that undoes it. Shrinking
-    ends when no further step can be removed.
+    ``fails`` runs a candidate sequence and returns whether it violates a check. When a fault is
+    removed, the step that undoes it is removed too. The iteration ends when every remaining step is
+    needed for the failure.
     """
     kept = tuple(sequence)
     for candidates in (_simpler_kinds, parts, _without_a_node, _without_a_step):
@@ -277,7 +278,8 @@ def _simpler_kinds(sequence: Sequence[Step], limits: Limits) -> Iterator[Sequenc
 def parts(sequence: Sequence[Step], _: Limits) -> Iterator[Sequence[Step]]:
     """Yield shorter versions of a fault sequence, each with a half or a quarter cut from one end.
 
-    If a removed step injected a fault that was still active at the cut, that fault is kept.
+    When the beginning is cut, faults that it left active are kept, because the remaining steps
+    depend on them.
     """
     for cut in (len(sequence) // 2, len(sequence) // 4):
         if cut > 1:

@@ -35,12 +35,13 @@ class Counterexample(Record, frozen=True):
 
     Attributes:
         check: The name of the violated check.
-        message: The check's finding in the most recent failing run.
-        sequence: The steps.
+        message: The check's error message from the most recent failing run.
+        sequence: The steps of the fault sequence.
         file: The playbook that reproduces the violation.
         failed: How many runs of the sequence violated the check.
         runs: How many times the sequence was run.
-        persistent: Whether the check now fails even without faults, which prevents shrinking.
+        persistent: Whether the check now fails even without faults, so that shorter sequences
+            cannot be tested.
     """
 
     check: str
@@ -98,8 +99,9 @@ class Shrinker:
     def _begin(self) -> None:
         """Choose which violated check to reproduce, and the fault sequence to start shrinking from.
 
-        The chosen check must pass in a run without faults. If the failure cannot be reproduced, the
-        previously run sequence is prepended, because it may have contributed to the failure.
+        A check is chosen only if it passes in a run without faults. The failing sequence may not
+        fail again by itself, because the sequence that ran before it may have contributed. In that
+        case the two sequences are tried together.
         """
         *before, first = (trial.sequence for trial in self._trials.tried[-2:])
         self.persistent_checks = self._trials.run(()).violated
@@ -132,9 +134,9 @@ class Shrinker:
         return self.shortest
 
     def _fails_within(self, sequence: tuple[Step, ...], tries: int = 1) -> bool:
-        """Run a fault sequence up to ``tries`` times, and return whether any run failed.
+        """Return whether a fault sequence violates the check in any of up to ``tries`` runs.
 
-        Earlier runs of the same sequence count too.
+        An earlier run of the sequence counts as a try if it directly followed a run without faults.
         """
         in_turn = pairwise(self._trials.tried)
         runs = [run for before, run in in_turn if run.sequence == sequence and not before.sequence]
@@ -180,10 +182,10 @@ class Shrinker:
 
 
 def _evidence(sequence: Sequence[Step], failed: Sequence[Trial]) -> dict[str, int]:
-    """Return the minimum event counts (`evidence:`) for the playbook that reproduces a failure.
+    """Return the `evidence:` section for the playbook that reproduces a failure.
 
-    A run of that playbook is inconclusive unless it has 10 acknowledged writes and injects every
-    fault. It must also have the failovers that occurred in every failing run.
+    The section sets minimum counts, below which a run is inconclusive. It requires 10 acknowledged
+    writes, all faults of the sequence, and as many of its failovers as every failing run had.
     """
     waited_for = sum(step.what == "failover" for step in sequence)
     counts = {
@@ -203,9 +205,9 @@ def _most_severe_first(check: str) -> tuple[bool, bool]:
 
 
 def _tries_needed(failure: Counterexample) -> int:
-    """Return how often a shortened sequence must pass before it is considered not to fail.
+    """Return how many times to run a shortened fault sequence before concluding that it passes.
 
-    The number is higher if ``failure`` is only reproduced intermittently.
+    The less often the original ``failure`` was reproduced, the more runs are needed.
     """
     if failure.failed == failure.runs:
         return 1

@@ -1,9 +1,10 @@
 """Runs the fault sequences of `raftfleet explore` as drills, and stores their results.
 
-The results directory has the same layout as that of `drill --repeat`, with one run per drill.
-`exploration.json` holds the search's parameters, and `tried.jsonl` has one line per sequence.
-`--continue` replays the search from the start, and takes results from `tried.jsonl` until no stored
-line is left.
+The results directory has one subdirectory per run, as it does for `drill --repeat`.
+`exploration.json` holds the search's parameters, and `tried.jsonl` has one line per run.
+
+`--continue` restarts the search from the beginning, but reads results from `tried.jsonl` instead of
+running those sequences again.
 """
 
 from __future__ import annotations
@@ -54,9 +55,9 @@ class Plan(msgspec.Struct, frozen=True):
 
 
 class Trial(msgspec.Struct, frozen=True):
-    """The result of running one sequence, as stored in a line of `tried.jsonl`.
+    """The result of running one fault sequence, as stored in a line of `tried.jsonl`.
 
-    ``violated`` maps each violated check to the message of its first violation.
+    ``violated`` maps the name of each failed check to its first error message.
     """
 
     sequence: tuple[Step, ...]
@@ -106,10 +107,10 @@ class Runs:
         self._snapshot_after = snapshot_after
 
     def __call__(self, playbook: Path) -> tuple[SeriesRun, frozenset[str]]:
-        """Run a playbook, and return the evaluated run and the cluster states that it reached.
+        """Run a playbook, and return the run with its verdict, and the cluster states it reached.
 
-        The run is retried once if the cluster is not healthy. Raises `TaskError` if the cluster is
-        still unhealthy.
+        If the cluster is not healthy enough for the drill, the playbook is run once more. Raises
+        `TaskError` if the cluster is still unhealthy.
         """
         results: list[RunResult] = []
 
@@ -118,7 +119,7 @@ class Runs:
             return results[-1]
 
         def latest() -> SeriesRun:
-            """Return the latest run with all its check results, not only a summary."""
+            """Return the latest run with its full check results. The series keeps only a summary."""
             return replace(self.series.runs[-1], judgement=results[-1].judgement)
 
         for _ in range(_ATTEMPTS):
@@ -177,12 +178,12 @@ class Trials:
 
     @property
     def is_new(self) -> bool:
-        """Whether the latest result is from a new run, and not replayed by `--continue`."""
+        """Whether the latest result comes from a real run, rather than from `tried.jsonl`."""
         return len(self.tried) > len(self._known)
 
     @property
     def next_known(self) -> Trial | None:
-        """The next stored result of a resumed search (`--continue`), or None if none is left."""
+        """The next result that `--continue` will reuse from `tried.jsonl`, or None if all are used."""
         return self._known[len(self.tried)] if len(self.tried) < len(self._known) else None
 
     def run(self, sequence: tuple[Step, ...]) -> Trial:
@@ -220,7 +221,7 @@ class Trials:
         return _trial_result(sequence, *self._run(file))
 
     def of(self, sequence: tuple[Step, ...]) -> list[Trial]:
-        """Return the results of all runs of a sequence so far."""
+        """Return the results of all runs of this fault sequence so far."""
         return [trial for trial in self.tried if trial.sequence == sequence]
 
 

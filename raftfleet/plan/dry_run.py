@@ -105,11 +105,12 @@ class DryRun(Record, frozen=True):
     Attributes:
         failures: The messages of the tasks that would fail.
         skipped: The reason for each task that would be skipped as unsupported, by task name.
-        refused: The error for the first fault that would break the quorum or reset a host.
+        refused: The error for the first fault that would break the quorum or reboot a host.
         one_way: The reason why an upgrade could not be rolled back.
         given_up: The reasons why the drill would be inconclusive.
-        side_effects: What the nodes' supervisors, such as systemd, would do in response.
-        hashing: Whether and how the nodes' data would be hashed. Empty if the product cannot do it.
+        side_effects: What the nodes' supervisors, such as systemd, would do in response to faults.
+        hashing: A description of how the replicas' data would be compared by hash. Empty if the
+            product does not support hashing.
     """
 
     step: Step
@@ -155,9 +156,10 @@ def inspect_cluster(
 
 
 def query_timing(session: Session) -> str:
-    """Query the nodes for their election timeouts, unless the inventory specifies them.
+    """Read the election timeouts from the nodes, unless the inventory already specifies them.
 
-    Returns "" if the timeouts are now known. Otherwise returns a hint on how to specify them.
+    The timeouts are stored in the session. Returns "" on success, or else a hint that tells the
+    user how to specify them.
     """
     if not missing_timing_hint(session.fleet.system, session.fleet.nodes[0]):
         return ""
@@ -177,11 +179,12 @@ def dry_run(
 ) -> Iterator[DryRun]:
     """Simulate playbooks without changing any host, and yield the predicted outcome of each.
 
-    ``view`` is the initial cluster state. By default all nodes are up and the first node is leader.
-    ``seen`` is the status that the real nodes reported, if available. ``lacks`` maps (fault kind,
-    node) to the reason why that fault cannot be injected.
+    ``view`` gives the leaders and down nodes at the start. By default all nodes are up and the
+    first node is leader. ``seen`` holds the detailed status of the real nodes, if they were
+    queried. ``lacks`` maps (fault kind, node) to the reason why that fault cannot be injected.
 
-    Hosts are contacted only if ``supervised`` is true, to read their systemd or container settings.
+    If ``supervised`` is true, the nodes' systemd or container settings are read from the hosts.
+    Otherwise no host is contacted.
     """
     system, nodes = session.fleet.system, session.nodes_as_started
     view = view or fresh_view(system, nodes)

@@ -79,7 +79,7 @@ _REQUESTS = {
 
 
 class PlanStep(Record, frozen=True):
-    """One step of a plan. All durations are in seconds.
+    """One action that a dry run (`--plan`) predicts. All durations are in seconds.
 
     Attributes:
         host: The affected host, or "all".
@@ -90,7 +90,7 @@ class PlanStep(Record, frozen=True):
         usual: The typical duration.
         harm: A short name for the fault that the step injects, or empty if there is none.
         outage: How long clients may have to wait for a new leader.
-        restores: Whether the step restores the node.
+        restores: Whether the step ends a fault, for example by restarting the node.
     """
 
     host: str
@@ -278,12 +278,15 @@ class DryRunCluster:
     # --- actions -----------------------------------------------------------------------------
 
     def nodes_of_other_users(self, user: str) -> dict[str, str]:
-        """Return no nodes, because a dry run assumes that this user manages every node."""
+        """Return an empty mapping, because a dry run assumes that no node belongs to another user."""
         del user
         return {}
 
     def check_quorum(self, nodes: Sequence[str]) -> None:
-        """Raise `TaskError` if losing these nodes would break the quorum and that is forbidden."""
+        """Raise `TaskError` if losing these nodes would break the quorum during a drill.
+
+        The check is skipped if the drill sets `allow_quorum_loss`.
+        """
         if self.guarded:
             with self._noting_refusal():
                 self.require_quorum(nodes)
@@ -313,7 +316,7 @@ class DryRunCluster:
             raise
 
     def acquire_lock(self) -> None:
-        """Do nothing: a dry run assumes that the cluster lock is free."""
+        """Do nothing, because a dry run does not need to lock the cluster against other runs."""
 
     def stop(
         self, name: str, signal: str, grace: float, *, heals: bool, with_all: bool = False
@@ -358,15 +361,19 @@ class DryRunCluster:
         return ()
 
     def keep_down(self, names: Collection[str]) -> bool:
-        """Return False, because a dry run has no automatic restart of these nodes to cancel."""
+        """Do nothing and return False.
+
+        On a real cluster, this method cancels the pending restart of stopped nodes. A dry run
+        schedules no restarts.
+        """
         del names
         return False
 
     def take_away(self, name: str) -> float:
         """Mark a node as unavailable, and return the predicted write outage in seconds.
 
-        The outage is the duration of an election. It is 0 if the node is a follower and the quorum
-        survives.
+        The outage is 0 if the node is a follower and the quorum survives. Otherwise it is the
+        expected duration of an election.
         """
         led = self.view.led_by(name)
         self._led |= dict.fromkeys(led, name)
@@ -376,7 +383,7 @@ class DryRunCluster:
         return self.reaction if led or self.margin < 0 else 0.0
 
     def missing_prerequisites(self, plan: FaultPlan) -> str:
-        """Return why the fault cannot be injected on its hosts, or "" if no reason is known."""
+        """Return why the hosts cannot run this fault, such as a missing tool, or "" if they can."""
         reasons = [self.unsupported.get((plan.kind, node), "") for node in plan.targets]
         return "; ".join(filter(None, reasons))
 
@@ -455,7 +462,10 @@ class DryRunCluster:
         return f"cd {command.cwd} && {command.line}" if command.cwd else command.line
 
     def _external_command(self, name: str, use: str) -> str:
-        """Return the start, stop or kill command of an externally managed node, or "" for other nodes."""
+        """Return the command that the node's supervisor (such as systemd) would be sent.
+
+        ``use`` is "start", "stop" or "kill". Returns "" for a node that raftfleet deployed itself.
+        """
         supervisor = external_supervisor(self.system, self.node(name), "")
         if supervisor is None:
             return ""
@@ -532,7 +542,7 @@ class DryRunCluster:
         self.waits.until(f"{node} has recovered", timeout)
 
     def await_writes_without(self, victim: str, timeout: float | None) -> None:
-        """Return at once, because a dry run assumes that writes continue without ``victim``."""
+        """Do nothing: a dry run assumes that writes still succeed while node ``victim`` is down."""
 
     def burst(self, kind: str, count: int, names: Sequence[str]) -> int:
         """Simulate sending ``count`` writes to the nodes ``names``, and return how many succeed.
@@ -561,11 +571,11 @@ class DryRunCluster:
         return dict.fromkeys(self.view.up, 0), None
 
     def without_quorum(self) -> list[str]:
-        """Return the running nodes if the cluster has lost its quorum, and an empty list otherwise."""
+        """Return the nodes that are running without a quorum, which is none if the quorum holds."""
         return list(self.view.up) if self.margin < 0 else []
 
     def give_up(self, reason: str) -> bool:
-        """Record a reason why the drill would be inconclusive."""
+        """Record a reason why the drill's verdict would be inconclusive, and return True."""
         what, skipped, _ = reason.partition(phrases.SKIPPED)
         self.given_up.append(reason)
         self.note("all", f"skip the {what}" if skipped else f"inconclusive: {reason}")
@@ -581,7 +591,8 @@ _COMPUTING = frozenset(
 def is_predictable(modules: Collection[str]) -> bool:
     """Return whether a dry run can reliably predict a playbook that uses these modules.
 
-    The result is False for modules such as `shell`, because later tasks may depend on their output.
+    The result is False for modules such as `shell`. A dry run does not execute them, and later
+    tasks may depend on their output.
     """
     return all(
         name.startswith("raft_") or name in {*_COMPUTING, "pause", "wait_for"} for name in modules

@@ -1,4 +1,4 @@
-"""Summarises a plan's impact: its duration, the affected nodes and the worst outage."""
+"""Summarises what a drill would do to a cluster: its duration, faults and longest outage."""
 
 from __future__ import annotations
 

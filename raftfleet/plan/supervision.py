@@ -52,10 +52,10 @@ class DryRunSupervision:
         self._stopped_with: dict[str, list[tuple[_Cluster, str]]] = {}
 
     def before_stop(self, name: str, signal: str, *, heals: bool) -> tuple[str, ...]:
-        """Return the systemd units that would stop along with a node.
+        """Simulate systemd's reaction to stopping a node, and return the other units it would stop.
 
-        Nodes that run in those units are marked as down. Raises `TaskError` if a real drill would
-        refuse to stop the node, for example because too few nodes would be left for a quorum.
+        Any cluster nodes that run in those units are marked as down. Raises `TaskError` if a real
+        drill would refuse to stop the node, for example because the quorum would be lost.
         """
         units = self.note_stop(name, signal, heals=heals)
         if units:
@@ -63,9 +63,9 @@ class DryRunSupervision:
         return units
 
     def note_stop(self, name: str, signal: str, *, heals: bool) -> tuple[str, ...]:
-        """Return the systemd units that would stop along with a node. No node is marked down.
+        """Return the other systemd units that would stop with a node, and note them for `--plan`.
 
-        The units are also recorded as a side effect, which `--plan` shows to the user.
+        The simulated cluster state is not changed.
         """
         if name not in self.nodes:
             return ()
@@ -127,9 +127,9 @@ class DryRunSupervision:
             cluster.bring_up(dependent)
 
     def before_fault(self, names: Sequence[str]) -> None:
-        """Record a warning that these nodes' supervisor may kill them if a fault makes them hang.
+        """Note for `--plan` that a supervisor's health check could kill these nodes during a fault.
 
-        This applies only if the supervisor has a health check, such as a systemd watchdog.
+        Nodes without a health check, such as a systemd watchdog, are skipped.
         """
         for name in names:
             if (node := self.nodes.get(name)) and node.killer:

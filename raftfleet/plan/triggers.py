@@ -50,7 +50,7 @@ class _Trigger:
         return node
 
     def record_outcome(self, nodes: Collection[str], reason: str = "") -> None:
-        """Forget this fault's `while:` condition, so that it is not shown for later faults."""
+        """End the simulated fault, so that later dry-run steps do not show its `while:` condition."""
         del nodes, reason
         self._cluster.moment = None
 

@@ -50,10 +50,10 @@ class DryRunUpgrades:
         self.one_way = ""
 
     def foresee(self, names: Collection[str], *, one_way: bool, same_version: bool) -> None:
-        """Store a warning in ``self.one_way`` if upgrading these nodes could not be rolled back.
+        """Store a warning in ``self.one_way`` if upgrading these nodes would be irreversible.
 
-        The dry run continues either way. The argument ``one_way`` is true if the user has accepted
-        an irreversible upgrade.
+        If the argument ``one_way`` is false, the warning also tells the user to pass `-e
+        one_way=true`.
         """
         del same_version
         nodes = self._cluster.nodes

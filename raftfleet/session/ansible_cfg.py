@@ -112,9 +112,9 @@ def _connection(value: _Value) -> str:
 class _Setting(Record, frozen=True):
     """The definition of one Ansible setting: where to look for its value and how to parse it.
 
-    ``keys`` are its names in ansible.cfg, written as `section key`. ``variables`` are its
-    environment variables, which take precedence over the file. Within each of these lists, later
-    names take precedence.
+    ``keys`` are the setting's names in ansible.cfg, written as `section key`. ``variables`` are its
+    environment variables, which override the file. If several keys or several variables are set,
+    the last one in the tuple is used.
     """
 
     keys: tuple[str, ...]
@@ -308,9 +308,9 @@ class AnsibleSettings(Record, frozen=True, kw_only=True):
     notices: tuple[str, ...] = ()
 
     def complete(self, given: Options) -> Options:
-        """Return the `raftfleet play` options ``given``, with defaults from these settings.
+        """Return the `raftfleet play` options ``given``, with defaults from ansible.cfg filled in.
 
-        Tags are the exception: those from the command line and from the settings are concatenated.
+        Tags from ansible.cfg are added to the tags from the command line.
         """
         configured = Options.named(self.play)
         return replace(
@@ -417,7 +417,7 @@ class _Source:
     def notices(self) -> Iterator[str]:
         """Yield warnings about unsupported settings and about inline `#` comments in ansible.cfg.
 
-        Ansible treats such a comment as part of the setting's value.
+        An inline comment gets a warning because Ansible treats it as part of the setting's value.
         """
         for setting, variable, usual, instead in _NOT_FOLLOWED:
             value = self._find((setting,), (variable,))

@@ -30,11 +30,11 @@ __all__ = ["check_system"]
 
 
 def check_system(session: Session, name: str) -> Iterator[TrialResult]:
-    """Test each section of `systems/NAME.yml` on the running cluster, and yield the results.
+    """Test a product's YAML description on the running cluster, and yield a result per section.
 
-    That file describes how raftfleet operates a product. Keys that the test writes are deleted
-    again. Raises `UsageError` unless the inventory's `raft_system` is ``name`` and is defined by
-    such a file.
+    The description, `systems/NAME.yml`, tells raftfleet how to query and write to the product. Keys
+    that the test writes are deleted afterwards. Raises `UsageError` if the inventory selects a
+    product other than ``name``, or if the product has a Python adapter instead of a description.
     """
     control = session.control()
     system = control.system

@@ -118,13 +118,14 @@ class Connections:
     def connect_all(
         self, hosts: Sequence[Host], silent_timeout: float | None = None
     ) -> dict[str, Transport]:
-        """Connect to hosts in parallel, and return a transport for every host, even if unreachable.
+        """Connect to hosts in parallel, and return a transport (connection object) for each host.
 
-        A failed connection is recorded in the run's journal, and is retried when the transport is
-        next used.
+        An unreachable host gets a transport too. By default, that transport tries to connect again
+        when it is next used. The failure is recorded in the run's journal.
 
-        Setting ``silent_timeout`` disables that retry. It also limits the wait: once one host has
-        connected, the others are given at least that many seconds before they count as unreachable.
+        If ``silent_timeout`` is set, failed connections are not retried. In addition, once the
+        first host has connected, the call waits at least that many seconds and then treats the
+        remaining hosts as unreachable.
         """
         named = {host.name: host for host in hosts}
         transports = {name: self._get(host)[0] for name, host in named.items()}
@@ -145,7 +146,7 @@ class Connections:
         return transports
 
     def unconnected(self, host: Host) -> Transport:
-        """Return the transport of a host without connecting it."""
+        """Return a host's transport (connection object), without opening the connection."""
         return self._get(host)[0]
 
     def jump_hosts(self, host: Host) -> tuple[str, ...]:
@@ -192,7 +193,7 @@ class Connections:
             )
 
     def close(self) -> None:
-        """Close all connections in parallel. Attempts in progress are left to end by themselves."""
+        """Close all connections in parallel, except those that are still being opened."""
         connecting = {host for host, attempts in self._attempts.items() if attempts.lock.locked()}
         transports = [
             transport for transport in self._open.values() if transport.host not in connecting

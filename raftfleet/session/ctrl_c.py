@@ -40,9 +40,11 @@ def signals_as_ctrl_c() -> Iterator[None]:
 class SignalHandler:
     """Stops a run cleanly on SIGINT, SIGTERM or SIGHUP by setting the ``stop`` event.
 
-    To handle fewer signals, set ``handled`` before calling `arm`. If ``immediately`` is true, the
-    first signal raises `KeyboardInterrupt`, which is safe only for read-only runs. Handlers can be
-    installed only from the main thread, so `arm` does nothing on other threads.
+    If ``immediately`` is true, the first signal raises `KeyboardInterrupt`. That skips the cleanup,
+    so use it only for runs that do not change the cluster.
+
+    The `arm` method installs the handlers for the signals in the attribute ``handled``. It does
+    nothing outside the main thread, where Python does not allow signal handlers to be installed.
     """
 
     def __init__(self, recorder: Recorder, *, immediately: bool = False) -> None:

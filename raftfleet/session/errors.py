@@ -9,7 +9,7 @@ __all__ = ["all_errors", "as_event"]
 
 
 def all_errors(error: RaftfleetError) -> tuple[RaftfleetError, ...]:
-    """Return the error, followed by the further validation errors that are attached to it."""
+    """Return ``error`` and any further validation errors that were raised together with it."""
     return (error, *error.more) if isinstance(error, SourceError) else (error,)
 
 

@@ -64,10 +64,11 @@ class Exports:
             self._listener = MetricsServer(options.metrics_port, self._now)
 
     def watch(self, recorder: Recorder, clock: Clock) -> None:
-        """Subscribe to a run's events, and serve live metrics if `--metrics-port` is set.
+        """Start following a run's events, and serve live metrics if `--metrics-port` is set.
 
-        When a drill starts, its counters are exported with the value 0, so that Prometheus sees
-        their first increase. This is skipped for runs that are not saved to disk.
+        From then on, each drill's counters are exported when the drill starts, with the value 0 if
+        they are new. Prometheus needs that sample to detect the first increase. Counters are not
+        exported for a run that is not saved to disk.
         """
         if recorder.folder is not None:
             recorder.subscribe(lambda event: self._on_event(event, recorder))
@@ -78,7 +79,7 @@ class Exports:
             say(f"metrics: {self._listener.start().url}")
 
     def _on_event(self, event: Event, recorder: Recorder) -> None:
-        """Initialise a drill's counters in a thread, so that a slow Pushgateway cannot delay the drill."""
+        """Export a starting drill's counters from a thread, so that a slow export cannot delay it."""
         from raftfleet.journal.events import DrillStarted  # noqa: PLC0415
 
         if isinstance(event, DrillStarted) and (described := recorder.cluster_state.cluster):

@@ -35,7 +35,10 @@ __all__ = ["Fleet", "check_connection", "no_nodes", "variable_warnings"]
 
 
 def no_nodes(group: str, known: Iterable[str] = ()) -> UsageError:
-    """Return the error for an empty inventory group. ``known`` lists the existing groups."""
+    """Return the error to raise when the cluster's inventory group has no hosts.
+
+    The error suggests a similar group name from ``known``, if there is one.
+    """
     close = nearest(group, set(known) - {group})
     return UsageError(
         f"the inventory has no hosts in group {group!r}, so there is no cluster",
@@ -86,8 +89,9 @@ class Fleet:
     def group(self) -> str:
         """The name of the inventory group that contains the cluster's nodes.
 
-        This is the value of `-e raft_group`, or ``raft`` by default. If neither exists, the group
-        that consists of all hosts with a ``raft_system`` variable is used.
+        It is set with `-e raft_group` and defaults to ``raft``. If the option is not given and no
+        group is named ``raft``, a group that contains exactly the hosts with a ``raft_system``
+        variable is used.
         """
         given, groups = self._options.extra_vars.get("raft_group"), self.inventory.groups
         if given is not None or "raft" in groups:
@@ -164,7 +168,10 @@ class Fleet:
 
     @property
     def set_up_by_role(self) -> bool:
-        """Whether any externally managed node has an Ansible setup role (`raft_role`)."""
+        """Whether the inventory names an Ansible role (`raft_role`) that installs an external node.
+
+        An external node is one that systemd or another supervisor runs, rather than raftfleet.
+        """
         from raftfleet.cluster import is_externally_managed  # noqa: PLC0415 - as above
 
         every = [self.variables(host) for host in self.hosts.values()]
@@ -174,7 +181,7 @@ class Fleet:
         """Return a host's variables from the inventory and from `-e`, with templates evaluated.
 
         Connection options from the command line are added unless the host sets the equivalent
-        variable. Values remember the file and line that define them, for use in error messages.
+        variable. Each value carries the file and line of its definition, for use in error messages.
         """
         scope = self._scope(host)
         values = {

@@ -30,8 +30,9 @@ __all__ = ["heal"]
 def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
     """Clean up after killed runs, for `raftfleet heal`, and return the exit code.
 
-    This releases the cluster lock, undoes injected faults and deletes the test keys that the runs
-    wrote. ``report`` is called with a line of text for each action.
+    The function undoes the faults that those runs injected and deletes the test keys that they
+    wrote. It also releases the lock with which a run keeps other runs off the cluster. ``report``
+    is called with a line of text for each action.
     """
     control = session.control()
     control.cluster.describe()
@@ -70,7 +71,8 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
 def _remove_keys(control: Control, run: ResidualKeys, report: Callable[[str], None]) -> ExitCode:
     """Delete the test keys that a killed run wrote to the cluster, and return an exit code.
 
-    As a precaution, nothing is deleted if it is unknown whether that run had set `keep_data`.
+    Nothing is deleted if the run's journal does not record whether the user wanted to keep the keys
+    (`keep_data`).
     """
     if run.unclear:
         report(

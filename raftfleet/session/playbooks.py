@@ -60,9 +60,9 @@ def libraries(
 ) -> Libraries:
     """Return the loader for Ansible modules in the project's `library/` directories.
 
-    ``known`` lists the modules that are already available. A module in `library/` can override a
-    standard module such as `copy`. It cannot override a `raft_*` module or a module from
-    raftfleet.toml. ``connection`` holds the default connection variables.
+    ``known`` lists the names of the modules that are already loaded. A module in `library/` can
+    override a standard module such as `copy`, but not a `raft_*` module or a custom module
+    configured in raftfleet.toml. ``connection`` holds the default connection variables.
     """
     return Libraries(
         ansible_connection(PROJECT / "known_hosts", connection),
@@ -73,7 +73,7 @@ def libraries(
 
 
 def other_modules(connection: Mapping[str, object], plugins: PluginFolders) -> OtherModules:
-    """Return the fallback that runs a module through Ansible if raftfleet does not implement it."""
+    """Return the loader for modules that raftfleet does not implement and runs through Ansible."""
     return OtherModules(ansible_connection(PROJECT / "known_hosts", connection), plugins)
 
 
@@ -90,8 +90,8 @@ def project_modules() -> dict[str, Module]:
 def role_folders(playbook: Path, named: Sequence[Path]) -> list[Path]:
     """Return the directories to search for a playbook's roles, in order.
 
-    ``named`` lists the user's role directories. They come before raftfleet's built-in roles, except
-    when the playbook itself is built in.
+    For a user's playbook, the user's role directories (``named``) come before raftfleet's built-in
+    roles. For a built-in playbook, the built-in roles come first.
     """
     ships = playbook.resolve().is_relative_to(shipped("playbooks").resolve())
     return [shipped("roles"), *named] if ships else [*named, shipped("roles")]

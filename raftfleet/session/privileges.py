@@ -105,9 +105,9 @@ def unsupported_faults(
 
 
 def find_watchdogs(control: Control) -> dict[str, Watchdog]:
-    """Return each node's watchdog device (such as /dev/watchdog), keyed by node name.
+    """Return the watchdog device (such as /dev/watchdog) of each node, keyed by node name.
 
-    Nodes without a watchdog and unreachable hosts are omitted.
+    A node is omitted if it has no watchdog or if its host is unreachable.
     """
 
     def query(node: Node) -> Watchdog | None:
@@ -128,9 +128,10 @@ def by_reason(unsupported: Mapping[tuple[str, str], str]) -> list[str]:
 
 
 def _wipes_nodes(playbook: Playbook) -> bool:
-    """Return whether a playbook that is not a drill stops nodes and wipes their data.
+    """Return whether a playbook stops nodes and wipes their data, as `--clean` does.
 
-    Drills always give False, because their variables decide at run time whether they wipe data.
+    The result is always False for a drill, because whether a drill wipes data depends on its
+    variables and is known only at run time.
     """
     drills = any(play.extensions for play in playbook.plays)
     return not drills and {"raft_stop", "raft_wipe"} <= playbook.modules

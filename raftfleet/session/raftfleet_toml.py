@@ -94,7 +94,10 @@ def project_settings(folder: Path) -> Settings:
 
 
 def _refuse_writable_by_others(path: Path) -> None:
-    """Reject a file if it or its directory is world-writable or belongs to another non-root user."""
+    """Raise `UsageError` if a user other than root or the current user could modify this file.
+
+    The owner and the world-writable bit of both the file and its directory are checked.
+    """
     for checked in (path, path.absolute().parent):
         status = checked.stat()
         writable = status.st_mode & stat.S_IWOTH and not status.st_mode & stat.S_ISVTX

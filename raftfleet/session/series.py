@@ -82,13 +82,14 @@ def begin_series(runs: Path, request: Request, clock: Clock) -> Path:
 
 
 def continue_series(runs: Path, request: Request, begin: str = "--repeat 50") -> Path:
-    """Find the latest series of the requested drills for `--continue`, and return its directory.
+    """Find the latest series of repeated runs of these drills, and return its directory.
 
-    The number of runs and the percentile limits in ``request`` replace the stored values. If the
-    number of runs is 0, the stored number is kept.
+    This implements `--continue`. The number of runs and the percentile limits in ``request``
+    replace the values stored in the series. If ``request.times`` is 0, the stored number of runs is
+    kept.
 
-    Raises `UsageError` if the series was started with different options, or if there is no such
-    series. In the latter case, the error suggests the command-line option ``begin``.
+    Raises `UsageError` if the series was started with different options or does not exist.
+    ``begin`` is the command-line option that the error suggests for starting a new series.
     """
     for folder in reversed(list_runs(runs)):
         before = _request(folder) if is_series(folder) else None
@@ -116,9 +117,9 @@ def _request(folder: Path) -> Request:
 
 
 def read_series(folder: Path, *, brief: bool = False) -> Series:
-    """Load a series of repeated runs from its directory, evaluating each run's journal.
+    """Load a series of repeated runs from its directory, and compute the verdict of each run.
 
-    If ``brief`` is true, the series keeps only a summary of each run, to save memory.
+    If ``brief`` is true, only a summary of each run is kept, to save memory.
     """
     request = _request(folder)
     runs = list_runs(folder)
@@ -130,10 +131,10 @@ def read_series(folder: Path, *, brief: bool = False) -> Series:
 
 
 def make_runs(folder: Path, series: Series, run: Callable[[Series], RunResult]) -> Iterator[Series]:
-    """Repeat a drill by calling ``run`` until the series is complete, yielding it after each run.
+    """Call ``run`` until the series has the requested number of runs.
 
-    The series ends early if a run is interrupted. It also ends if a run fails before injecting any
-    fault, because the next run would fail too.
+    The updated series is yielded after each run. The loop ends early if a run is interrupted. It
+    also ends if a run fails before injecting any fault, because the next run would fail too.
     """
     _write(series, folder)
     while len(series.runs) < series.wanted:
@@ -169,7 +170,7 @@ def _write(series: Series, folder: Path) -> None:
 def _pack_previous_run(series: Series, folder: Path) -> None:
     """Compress the files of the second-to-last run of a series to save disk space.
 
-    The first few runs that did not pass stay uncompressed, so that they are easy to inspect.
+    The first 20 failed or inconclusive runs stay uncompressed, so that they are easy to inspect.
     """
     earlier = [run.judgement for run in series.runs[:-1]]
     not_passed = sum(judgement.verdict is not Verdict.PASS for judgement in earlier)

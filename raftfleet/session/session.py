@@ -199,17 +199,18 @@ class Session:
     # --- running playbooks and drills ----------------------------------------------------------
 
     def drill(self, *names: str, rounds: int | None = None, clean: bool = False) -> RunResult:
-        """Run drills by name, as `raftfleet drill` does, and return the evaluated result."""
+        """Run drills by name, as `raftfleet drill` does, and return their verdicts and exit code."""
         steps = steps_of(names, rounds, clean=clean, given=self.options.extra_vars)
         return self.run(self.prepare(steps))
 
     def prepare(
         self, steps: Sequence[Step], *, installs: bool = False
     ) -> list[tuple[Step, Playbook]]:
-        """Load and validate all playbooks up front, and return (step, playbook) pairs for `run`.
+        """Load and validate the playbooks of all steps before any of them runs.
 
-        If a playbook acts on the cluster, the nodes' settings are validated too. The product's
-        binary is validated if ``installs`` is true or the `upgrade` drill is among the steps.
+        Returns (step, playbook) pairs to pass to `Session.run`. If a playbook acts on the cluster,
+        the nodes' settings are validated too. The product binary that is to be installed is also
+        checked if ``installs`` is true or if a step is the `upgrade` drill.
         """
         playbooks = self.load_all([step.path for step in steps])
         raise_together([error for playbook in playbooks for error in playbook.blocking_errors])
@@ -227,9 +228,10 @@ class Session:
     def run(
         self, prepared: Sequence[tuple[Step, Playbook]], *, remember: bool = False
     ) -> RunResult:
-        """Run prepared playbooks in sequence until one fails, and return the evaluated result.
+        """Run playbooks in order until one fails, and return the exit code and the drills' verdicts.
 
-        With ``remember``, facts and hosts from `add_host` carry over from one playbook to the next.
+        ``prepared`` is the list of loaded playbooks that `Session.prepare` returns. If ``remember``
+        is true, each playbook sees the facts and the `add_host` hosts of the earlier playbooks.
         """
         if self._codes:
             raise UsageError(
@@ -270,7 +272,10 @@ class Session:
         return []
 
     def unsupported_faults(self, playbooks: Sequence[Playbook]) -> Mapping[tuple[str, str], str]:
-        """Return why the playbooks' faults cannot be injected, keyed by (fault kind, node)."""
+        """Return a mapping from (fault kind, node) to the reason why that fault cannot be injected.
+
+        Only the faults that these playbooks use are checked.
+        """
         return unsupported_faults(self.control, playbooks)
 
     def check_watchdogs(self, playbooks: Sequence[Playbook]) -> list[str]:
@@ -292,10 +297,11 @@ class Session:
         ]
 
     def check_failover(self, playbooks: Sequence[Playbook]) -> ClusterState | None:
-        """Raise `TaskError` before a drill if the cluster reports that it cannot fail over.
+        """Raise `TaskError` if a drill would inject faults into a cluster that cannot fail over.
 
-        Otherwise return the observed cluster state. The check is skipped, and None is returned, if
-        the playbooks inject no faults or the product cannot report its readiness for failover.
+        The nodes are queried for their readiness, and the observed cluster state is returned.
+        Nothing is checked, and None is returned, if the playbooks inject no faults or the product
+        does not report its readiness for failover.
         """
         drills = list(filter(_is_drill, playbooks))
         if not (drills and self.fleet.system.says_when_stuck):
@@ -311,7 +317,7 @@ class Session:
         return self.recorder.cluster_state
 
     def refusals(self) -> list[RaftfleetError]:
-        """Test access to the nodes' APIs, and return errors such as rejected credentials."""
+        """Send a test request to each node's API, and return errors such as rejected credentials."""
         from raftfleet.cluster import refusals  # noqa: PLC0415 - only for a cluster
 
         control = self.control()
@@ -362,7 +368,6 @@ class Session:
         return code
 
     def _keywords(self) -> dict[str, Any]:
-        """Return the default play keywords, for plays that do not set them."""
         names = {"connection": "ansible_connection", "remote_user": "ansible_user"}
         connection = self.options.connection
         keywords = {key: connection[name] for key, name in names.items() if name in connection}
@@ -459,7 +464,7 @@ class Session:
             self.recorder.record(VerdictGiven(drill=drill.drill, verdict=str(drill.verdict)))
 
     def export(self, judgement: Judgement) -> None:
-        """Export the metrics of a stored run. A failure only causes a warning."""
+        """Export the run's metrics, unless the run is not saved to disk. Failures only warn."""
         if self.folder is not None:
             self.exports.deliver(judgement, self.recorder.journal(), self.folder)
 
@@ -475,9 +480,10 @@ class Session:
 
     @property
     def nodes_as_started(self) -> tuple[Node, ...]:
-        """The cluster's nodes, with the settings that their running processes actually use.
+        """The cluster's nodes, with the settings that their running processes use.
 
-        Settings that have not been read from the hosts come from the inventory.
+        These can differ from the inventory. Until the hosts have been queried, the inventory's
+        settings are returned.
         """
         asked = "_control" in self.__dict__
         return self._control.cluster.settings.nodes if asked else self.fleet.nodes
@@ -586,10 +592,10 @@ class Session:
             return dict(zip(variables, pool.map(ask, variables), strict=True))
 
     def silent_host_timeout(self, hosts: Sequence[Host]) -> float | None:
-        """Return how many seconds to wait for other hosts once the first has connected.
+        """Return how many seconds to wait for slow hosts after the first host has connected.
 
-        The result is finite only for read-only commands. Otherwise it is infinity, or None if
-        failed connections are to be retried.
+        Only read-only commands give up on slow hosts. For other commands the result is None if
+        failed connections are retried later (`RunOptions.retry`), and infinity if they are not.
         """
         if not self.options.read_only:
             return None if self.options.retry else math.inf
@@ -678,10 +684,11 @@ class Session:
         return {"drill": DrillExtension(self.control, *self.limits, self._fail_early)}
 
     def _fail_early(self, view: RaftView) -> None:
-        """Simulate a drill just before it starts, to detect problems before it changes the cluster.
+        """Do a dry run of the drill that is about to start, to find problems before any fault.
 
-        If a safety check would refuse one of the drill's faults, that error is raised now. If the
-        hosts support none of its faults, the drill is marked as inconclusive.
+        If a safety check (such as the quorum check) would refuse one of the drill's faults, its
+        error is raised now. If the hosts support none of the faults, the drill is marked as
+        inconclusive.
         """
         from raftfleet.cluster.watchdogs import HostResetError  # noqa: PLC0415 - only for drills
         from raftfleet.plan.dry_run import dry_run  # noqa: PLC0415 - as above

@@ -47,9 +47,9 @@ def _summary(playbook: str) -> str:
 
 
 def playbook_of(name: str) -> Path:
-    """Return the playbook for a drill name or a YAML path.
+    """Return the playbook path for the name of a built-in drill, or for the name of a YAML file.
 
-    Raises `UsageError` with the closest name if there is no such drill.
+    Raises `UsageError` if there is no such drill. The error suggests a similar name.
     """
     path = Path(name)
     if path.suffix in {".yml", ".yaml"}:
@@ -68,9 +68,9 @@ def playbook_of(name: str) -> Path:
 def full_run(rounds: int | None = None) -> list[Step]:
     """Return the playbooks that `raftfleet drill full` runs, in order.
 
-    These are a-remove (for a follower, then for the leader), b-rejoin, d-rolling, e-stress,
-    c-shutdown and f-state-machine. c-shutdown leaves the cluster down, so the nodes are started
-    again before the last drill.
+    The drills are `a-remove` (for a follower, then for the leader), `b-rejoin`, `d-rolling`,
+    `e-stress`, `c-shutdown` and `f-state-machine`. An extra playbook starts the nodes again after
+    `c-shutdown`, which leaves the cluster down.
     """
     more = {} if rounds is None else {"rounds": rounds}
     return [

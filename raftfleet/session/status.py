@@ -1,6 +1,7 @@
 """Collects the information that `raftfleet status` shows.
 
-This is each node's state, the holder of the cluster lock, and faults that killed runs left behind.
+This includes each node's state, the run that currently has the cluster locked, and the faults that
+killed runs left behind.
 """
 
 from __future__ import annotations
@@ -29,11 +30,11 @@ __all__ = ["ClusterStatus", "advice_for_stuck_nodes", "look_at_cluster"]
 
 
 class ClusterStatus(Record, frozen=True):
-    """The result of querying a cluster once.
+    """The result of querying a cluster for `raftfleet status`.
 
     ``cluster_state`` is None if no node responded. ``errors`` explains why nodes could not be
-    queried. ``notes`` contains lines about the cluster lock, killed runs and nodes that need
-    attention.
+    queried. ``notes`` holds further lines for the user, for example about another run that is in
+    progress or a replica that is stuck.
     """
 
     cluster_state: ClusterState | None
@@ -92,7 +93,7 @@ def _command(name: str, options: RunOptions, *more: str) -> str:
 
 
 def _lock_and_residue(control: Control) -> Iterator[str]:
-    """Yield status lines about the cluster lock and changes that killed runs left behind."""
+    """Yield status lines that show which run has the cluster locked and what killed runs left."""
     lock = control.cluster.lock
     seen = lock.look().values() if lock else ()
     holders = {
