@@ -1,3 +1,6 @@
-"""Facts derived from a journal, such as failovers, outages and lost writes. Checks judge them."""
+"""Derive facts such as failovers, outages and lost writes from a run's journal.
+
+The `checks` package then decides whether these facts violate a requirement.
+"""
 
 from __future__ import annotations

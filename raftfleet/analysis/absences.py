@@ -83,11 +83,11 @@ class Absence(Record, frozen=True):
 
     Attributes:
         hi: When the node had certainly returned, or infinity if it never did.
-        kind: The kind of the fault, or one of stop, kill, crash, gone (an unobserved exit), removal
-            (an exit after its removal from the cluster), host loss (a reboot) and start (the node
-            had not run before).
-        back: The earliest time at which the node could affect other nodes again.
-        peers: The nodes from which it was partitioned. Empty means all nodes.
+        kind: The cause. It is the kind of the injected fault, "stop", "kill", "crash", "gone"
+            (an unobserved exit), "removal" (an exit after leaving the cluster), "host loss"
+            (a reboot) or "start" (the node had not run before).
+        back: The earliest time at which the node could have communicated with its peers again.
+        peers: For a partition, the nodes that it could not reach. Empty means all nodes.
     """
 
     node: str
@@ -111,7 +111,7 @@ class Absence(Record, frozen=True):
         return self.lo > -math.inf
 
     def concerns(self, other: str) -> bool:
-        """Return whether the node ``other`` lost contact with the node that was unavailable."""
+        """Return whether this downtime, pause or partition made the node unreachable for ``other``."""
         return other != self.node and (not self.peers or other in self.peers)
 
 
@@ -169,7 +169,6 @@ def _down(node: str, processes: Sequence[NodeProcess]) -> Iterator[Absence]:
 
 
 def _end(process: NodeProcess) -> tuple[float, str] | None:
-    """Return when a process began to exit and why (such as "kill"), or None if it still runs."""
     if process.exited is not None:
         signalled = process.ending_signal
         if signalled is None:
@@ -194,7 +193,6 @@ def cause_of_loss(process: NodeProcess) -> str:
 
 
 def _time_of_return(processes: Sequence[NodeProcess]) -> float:
-    """Return when the first of a node's later processes became ready, or infinity if none did."""
     for process in processes:
         if process.ready is not None:
             return process.ready.t

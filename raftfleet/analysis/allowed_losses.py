@@ -70,14 +70,15 @@ class AllowedLosses:
         return None
 
     def until(self, takeover: Takeover) -> float:
-        """Return until when the configuration allows a deposed leader to keep acknowledging writes.
+        """Return the latest time at which a deposed leader is allowed to acknowledge a write.
 
-        Such writes are lost when it rejoins.
+        The system's configuration sets this deadline. Writes that a leader acknowledges after it
+        was replaced are lost when it rejoins the cluster.
         """
         return max(takeover.lost.hi, takeover.alone) + self._after
 
     def _earliest(self, takeover: Takeover) -> float:
-        """Return the time of the oldest write that the new leader may be missing."""
+        # This is the time of the oldest write that the new leader may be missing.
         allowed, seen = takeover.lost.lo - self.limit, takeover.level - _UNDER_WAY
         if math.isinf(takeover.ahead):  # the new leader was never observed to lag
             return allowed if self.configured else max(allowed, seen)

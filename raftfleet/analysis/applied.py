@@ -34,10 +34,10 @@ class _TimeSeries:
 
 
 class AppliedEntries:
-    """The last applied index of every node and Raft group over time.
+    """The history of the applied index that each node reported for each Raft group.
 
-    In systems that discard applied entries to follow a new leader, a deposed leader may report a
-    higher index than its successor. For them, positions are compared by term first.
+    Some systems roll back applied entries after a failover, so a deposed leader can report a higher
+    index than its successor. In those systems, terms are compared before indices.
     """
 
     def __init__(self, window: Window) -> None:
@@ -51,9 +51,10 @@ class AppliedEntries:
             most.add(view.t, max(position, most.at(view.t)))
 
     def has(self, node: str, by: float, at: float) -> bool:
-        """Return whether, at time ``at``, a node had applied all entries that existed at ``by``.
+        """Return whether a node had, at time ``at``, caught up with the cluster's state at ``by``.
 
-        An entry counts as existing once any node has reported it as applied.
+        The node has to reach, in every Raft group, the highest applied index that any node had
+        reported by time ``by``.
         """
         return bool(self._most) and all(
             self._own[node, group].at(at) >= most.at(by) for group, most in self._most.items()

@@ -17,9 +17,10 @@ __all__ = ["describe_cpu_wait"]
 def describe_cpu_wait(
     window: Window, nodes: Iterable[str], since: float, until: float, *, least: float
 ) -> str:
-    """Return a phrase that names the node whose threads waited longest for a CPU in a period.
+    """Return a message that names the node that waited longest for a CPU, and for how long.
 
-    Return an empty string if it waited for less than ``least`` seconds.
+    Only the time from ``since`` to ``until`` counts. The message is empty if every node waited for
+    less than ``least`` seconds.
     """
     waited = dict.fromkeys(nodes, 0.0)
     for sample in window.of(ev.NodeBusy):

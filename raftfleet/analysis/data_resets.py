@@ -30,7 +30,10 @@ __all__ = [
 
 
 class Emptied(Record, frozen=True):
-    """A node that had no data at time ``t``, because raftfleet wiped it or for another reason."""
+    """A record that a node's data was empty at time ``t``.
+
+    ``by_raftfleet`` is true if raftfleet itself had deleted the data.
+    """
 
     node: str
     t: float
@@ -68,7 +71,7 @@ def emptied(window: Window) -> Iterator[Emptied]:
 
 
 def _any_sign(window: Window) -> bool:
-    """Return whether any node may have lost its data. If not, the slower search can be skipped."""
+    # This quick test lets the caller skip its slow search if no node can have lost its data.
     shown = (event.groups.values() for event in window.of(ev.StatusSeen))
     return (
         bool(window.of(ev.NodeWiped))
@@ -101,10 +104,11 @@ class _Empty(Record, frozen=True):
 def unrecorded_generations(
     window: Window, emptied: Sequence[Emptied]
 ) -> list[ev.ClusterGeneration]:
-    """Return a `ClusterGeneration` event for each time that all nodes' data was deleted.
+    """Return the `ClusterGeneration` events that are missing from a drill's journal.
 
-    The event tells checks that terms and indices start over. It is created only if the journal does
-    not contain it already, and is dated at the first node start after the deletion.
+    Such an event records that the data of all nodes was deleted, so that checks expect terms and
+    indices to start again from zero. Each returned event has the time at which the first node
+    started after the deletion.
     """
     empty = [_empty(window, wipe) for wipe in emptied]
     reported = [event.t for event in window.of(ev.ClusterGeneration)]

@@ -45,7 +45,7 @@ class Departure(Record):
     unseen: bool = False
     leads: dict[str, int] = field(default_factory=dict)
     restart_unseen: bool = False
-    """Its next process was not started by raftfleet, so ``back`` is only a lower bound."""
+    """Whether something other than raftfleet restarted the node, possibly later than ``back``."""
 
     def is_back(self, event: ev.StatusSeen) -> bool:
         """Return whether a status response arrived after this node was restarted or reconnected."""
@@ -107,7 +107,6 @@ def _ended(process: NodeProcess, following: list[NodeProcess]) -> Departure:
 
 
 def _vanished(process: NodeProcess, found_gone: float, following: list[NodeProcess]) -> Departure:
-    """Build the record of a node whose process disappeared without raftfleet seeing it exit."""
     opens = (
         process.last_seen
         if process.stop_intent is None

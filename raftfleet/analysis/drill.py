@@ -1,4 +1,7 @@
-"""The facts of one drill, on which checks are based. Each is computed on first use."""
+"""The facts that checks need about one drill, such as its failovers and outages.
+
+Each fact is computed from the journal on first use.
+"""
 
 from __future__ import annotations
 
@@ -59,10 +62,11 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
         return tuple(failsafe_outages(self, self.observation_gaps))
 
     def excluded_from_limits(self, lo: float, hi: float) -> Interval:
-        """Return the seconds from ``lo`` to ``hi`` in which the drill's own faults left no quorum.
+        """Return how many seconds between ``lo`` and ``hi`` do not count against time limits.
 
-        That time does not count against the limits on outages and failovers. The result is a range
-        if a node may have returned earlier than could be observed.
+        These are the seconds in which injected faults left the cluster without a quorum, so that it
+        could neither elect a leader nor accept writes. The result is a range, because a node may
+        have returned before raftfleet could observe it.
         """
         tolerated = [outage.fault for outage in self.failsafe_outages]
         late = [span for spans in self.observation_gaps.late_returns.values() for span in spans]
@@ -88,7 +92,10 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
     @cached_property
     def caught_up(self) -> Mapping[int, Interval]:
-        """When each restarted process had caught up with the leaders, keyed by `NodeProcess.index`."""
+        """The time at which each restarted process had caught up with the leaders' logs.
+
+        The key is the `NodeProcess.index` of the process.
+        """
         return catch_ups(self)
 
     @cached_property
@@ -98,12 +105,15 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
     @cached_property
     def read_rounds(self) -> list[ReadRound]:
-        """The data that was read back from the nodes, in rounds of at most one read per node."""
+        """The results of reading the test data back from the nodes.
+
+        The reads are grouped into rounds, and each round reads a node at most once.
+        """
         return rounds(self)
 
     @cached_property
     def log_lines(self) -> Sequence[LogLines]:
-        """The nodes' log lines, grouped by node and kind."""
+        """The nodes' log lines, with similar lines of the same node grouped together."""
         return tuple(log_lines(self))
 
     @cached_property
@@ -128,10 +138,11 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
 
 def drills_of(run: Run, first: int = 0, until: int | None = None) -> Iterator[DrillFacts]:
-    """Yield the facts of the drills numbered ``first`` up to ``until``, in order.
+    """Yield the facts (failovers, outages and so on) of each drill in a run, in order.
 
-    Finish judging each drill before requesting the next, because advancing the iterator adds the
-    next drill's writes to the shared `Run.writes`.
+    ``first`` and ``until`` select drills by position, as in a slice. Finish checking each drill
+    before requesting the next, because advancing the iterator adds the next drill's writes to
+    `Run.writes`, which all drills share.
     """
     events, cluster_state, position = run.journal.events, ClusterState(), 0
     for number, span in enumerate(run.journal.spans[:until]):

@@ -1,11 +1,11 @@
 """Classify the exits of processes as graceful, slow, forced, killed or crashed.
 
-Exit status 0 normally proves a graceful shutdown. However, some systems force their own exit with
-status 0 when their shutdown hangs. For those, the time to exit and the log decide. The result is
-`unknown` if their log is missing or contains only warnings.
+Exit status 0 normally proves a graceful shutdown. However, some systems abort a hung shutdown and
+still exit with status 0. Their exits are classified by the shutdown's duration and by the node's
+log. The class is `unknown` if that log is missing or contains only warnings.
 
-Some programs exit with a nonzero status when asked to stop. That status is accepted as proof if the
-program has no known shutdown log lines.
+Other systems exit with a nonzero status after a graceful shutdown. Their usual status counts as
+proof if raftfleet knows no log line that would confirm the shutdown.
 """
 
 from __future__ import annotations
@@ -171,7 +171,6 @@ def _ended(
 
 
 def _came_early(process: NodeProcess, signalled: ev.NodeSignalled) -> bool:
-    """Return whether the signal arrived while the node was still starting."""
     return process.started is not None and not process.ready_before(signalled)
 
 
@@ -230,7 +229,6 @@ class _Case(Record, frozen=True):
         return self._without_lines(status, status_text, gap)
 
     def _without_lines(self, status: int | None, status_text: str, gap: LogGap | None) -> _Class:
-        """Classify an exit for which the log does not show a complete shutdown."""
         silent = self.logs.silent(self.process.node)
         contradicts = bool(self._wanted) and not (gap or silent)
         if self._proves(status, contradicts=contradicts):
@@ -306,7 +304,7 @@ class _Case(Record, frozen=True):
 
     @property
     def _wanted(self) -> list[str]:
-        """The names of the log lines that this product writes during a graceful shutdown, if any."""
+        """The names of the log lines that the system under test writes in a graceful shutdown."""
         return [name for name in _SHUTDOWN_LINES if self.cluster and name in self.cluster.markers]
 
     def _in_time(self) -> _Class:

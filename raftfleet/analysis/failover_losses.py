@@ -87,9 +87,11 @@ def discarded_and_overwritten(
 ) -> list[ev.WriteEnded]:
     """Return the writes that a failover lost, but whose keys were overwritten afterwards.
 
-    This is used for systems that must not lose writes. The result is empty unless the end of the
-    old leader's log was provably discarded. The proof is that one of its writes is missing from
-    every node (``gone``) and that none of its later writes survived.
+    Reading the data back cannot reveal these losses, so they are inferred. If a write of the old
+    leader is missing from every node (it is in ``gone``) and none of its later writes survived,
+    then the end of its log was discarded. Without that proof, the result is empty.
+
+    This function is used for systems that must not lose any write.
     """
 
     def by_old_leader(write: ev.WriteEnded) -> bool:
@@ -112,7 +114,7 @@ def discarded_and_overwritten(
 def _kept(
     window: Window, gone: Collection[ev.WriteEnded], recovered: Collection[ev.WriteEnded]
 ) -> list[ev.WriteEnded]:
-    """Return the last acknowledged write of each key, omitting those not known to have survived."""
+    # Take the last acknowledged write of each key, if that write is known to have survived.
     last = {write.key: write for write in window.of(ev.WriteEnded) if write.outcome == "ok"}
     missing = {_identity(write) for write in gone}
     replaced = {write.key for write in recovered}
@@ -126,7 +128,7 @@ def _kept(
 def _overwritten(
     takeover: Takeover, history: WriteHistory, recovered: Collection[ev.WriteEnded]
 ) -> Iterator[ev.WriteEnded]:
-    """Yield the writes that the old leader acknowledged, and whose keys the new leader wrote again."""
+    # Find the old leader's acknowledged writes whose keys the new leader wrote again.
     late = {_identity(write) for write in recovered if write.sent > takeover.t}
     for writes in history.registers():
         earlier: list[ev.WriteEnded] = []

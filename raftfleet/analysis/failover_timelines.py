@@ -165,11 +165,12 @@ class _Acknowledged:
         }
 
     def around(self, gone: Interval) -> tuple[Interval | None, dict[str, Interval | None]]:
-        """Return the acknowledged writes just before and after a leader's failure.
+        """Return the last acknowledged write before a leader failed, and the first ones after.
 
-        The first result is the last write before it. The second holds the first write that each
-        node accepted after it. Only a write that was sent after the failure counts, because it was
-        certainly handled by the new leader.
+        ``gone`` is the time of the failure. The second result maps each node to the first write
+        that was sent to it after the failure and was acknowledged. Writes that were already in
+        flight do not count, because the old leader may have handled them. Each write is given as
+        the interval from its request to its response.
         """
         before = bisect_left(self._sent, gone.hi)
         last = _interval(self._latest[before - 1]) if before else None

@@ -48,7 +48,7 @@ LOST = "loss of contact"
 """The cause of a failover in which the old leader was unresponsive for an unknown reason."""
 
 PROCESS_KILL = "kill-process"
-"""The fault, and cause of a failover, that kills only one of a node's processes."""
+"""The name of the fault that kills only one of a node's processes."""
 
 CAUSES = (
     "stop",
@@ -99,16 +99,16 @@ class Failover(Record, frozen=True):
     new_leader: str | None = None
     new_term: int | None = None
     predicted: Interval | None = None
-    """The expected range for this number of elections, or None if the timeouts are unknown."""
+    """The duration that the election timeouts predict for this failover, or None if unknown."""
     t: float | None = None
     counts_from: str = "exit"
     """The event at which the failover began: "exit" or "last contact"."""
     unseen: bool = False
-    """The old leader's departure was not observed, so the duration cannot violate a limit."""
+    """Whether raftfleet missed the old leader's failure. The duration then cannot fail a check."""
     elections: int = 0
     """The number of elections. More than one indicates split votes."""
     unobserved: bool = False
-    """An observation gap widened ``elected``, or hid whether another node was elected at all."""
+    """Whether missed status polls made ``elected`` less precise, or may have hidden an election."""
 
     @property
     def versus_expected(self) -> str:
@@ -163,11 +163,10 @@ class Deposed(Record, frozen=True):
 
 
 class NodeLeft(Record, frozen=True):
-    """A node that exited, was paused or was partitioned, with the Raft groups that it was leading.
+    """A node that exited, was paused or was partitioned, and the Raft groups that it led.
 
-    ``isolated`` is true for a pause or partition, in which its process kept running.
-
-    In a leaderless system, every node counts as leader of all groups.
+    ``isolated`` is true for a pause or a partition. If the system has no leaders, ``groups`` lists
+    all groups.
     """
 
     node: str
@@ -176,9 +175,10 @@ class NodeLeft(Record, frozen=True):
 
 
 class RetainedLeader(Record, frozen=True):
-    """A partitioned leader that stayed leader, as the system's design allows.
+    """A leader that kept its role during a network partition, in a system that allows this.
 
-    The partition separated it from its peers or from the DCS (the store of the leader lock).
+    The partition separated the leader from its peers, or from the DCS (the external store that
+    holds the leader lock).
     """
 
     node: str
@@ -216,7 +216,7 @@ class LeadershipChanges(Record):
 
 _NO_VOTE = (-1, 0, "")
 _POLL_GAP = 1.0
-"""An election counts as unobserved if the status responses around it are further apart."""
+"""An election's time is imprecise if the polls before and after it are more seconds apart."""
 
 
 class _PendingFailover(Record):
@@ -235,9 +235,10 @@ class _PendingFailover(Record):
         return len(set(self.logs.values()) - {None}) > 1
 
     def note(self, node: str, status: GroupStatus | None) -> None:
-        """Record whether the old leader has stepped down, or how long a follower's log is.
+        """Record from a node's status the facts that are needed to evaluate this failover.
 
-        Log lengths are recorded only in the old term, before entries of the new leader can arrive.
+        For the old leader, record whether it has stepped down. For a follower, record its last log
+        index, but only in the old term, before entries of the new leader can arrive.
         """
         if status is None:
             return
@@ -344,17 +345,17 @@ class _Tracker:
         self._leaders[group] = (event.node, term)
 
     def _is_departing(self, event: ev.StatusSeen, group: str) -> bool:
-        """Return whether this status comes from a failed leader that has no known successor yet."""
+        # True while a failover away from the reporting node is still in progress.
         return any(
             pending.group == group and pending.departure.node == event.node
             for pending in self._pending
         )
 
     def _outvoted(self, event: ev.StatusSeen, group: str, term: int) -> bool:
-        """Update a failover's new leader if another node replaced that leader within the same term.
+        """Correct a recorded failover if a second node became leader in the same term.
 
-        Some Raft implementations allow a node with a higher ID to do that, until a majority has
-        agreed on the leader. Return whether a failover was updated.
+        Some Raft implementations let a node with a higher ID replace a new leader until a majority
+        has agreed on that leader. Return whether a failover was corrected.
         """
         for position in self._agreeing:
             failover = self._changes.failovers[position]
@@ -403,10 +404,8 @@ class _Tracker:
         return True
 
     def _already_replaced(self, pending: _PendingFailover, event: ev.StatusSeen) -> bool:
-        """Return whether another node may have been elected before the old leader sent this status.
-
-        A successor that did not respond to polls is observed much later than it was elected.
-        """
+        # A successor that did not respond to polls is observed long after its election, so
+        # later statuses can show that the old leader had been replaced before this event.
         return any(
             view.group == pending.group
             and view.node != event.node
@@ -419,7 +418,6 @@ class _Tracker:
     def _earliest_election(
         self, pending: _PendingFailover, event: ev.StatusSeen, term: int
     ) -> float:
-        """Return the earliest time at which the failed leader may have had a successor."""
         gaps = self._holes
         if term > pending.term + 1:
             nodes = self._observation_gaps.nodes
@@ -452,7 +450,6 @@ class _Tracker:
         return True
 
     def _returned(self, pending: _PendingFailover, event: ev.StatusSeen, term: int) -> Failover:
-        """Return the failover record for an old leader that came back before a successor was seen."""
         departure, gone = pending.departure, pending.departure.gone
         predicted = self._predicted(term - pending.term, pending, event.t)
         away = (event.since if departure.back is None else departure.back) - gone.hi
@@ -474,7 +471,7 @@ class _Tracker:
     def _may_have_moved_unseen(
         self, pending: _PendingFailover, event: ev.StatusSeen, term: int
     ) -> bool:
-        """Return whether missed status polls may hide an intermediate leader or an earlier election."""
+        # Missed status polls may hide an intermediate leader or an earlier election.
         gone = pending.departure.gone
         unseen = overlapping(self._observation_gaps.nodes, gone.lo, event.t)
         if term > pending.term + 1 and {*unseen} - {event.node, pending.departure.node}:
@@ -586,7 +583,6 @@ class _Tracker:
             pending.out_of_quorum = pending.out_of_quorum or not _can_elect(after, pending)
 
     def _last_seen_leaderless(self, departure: Departure) -> float:
-        """Return the last time at which a failed leader certainly had no successor yet."""
         node, unseen = departure.node, self._observation_gaps
         started = [e.t for e in self._window.of(ev.NodeStartIntent) if e.node == node]
         back = [t for t in started if t >= departure.gone.lo and unseen.at_end(node)]
@@ -594,7 +590,6 @@ class _Tracker:
         return min([unseen.last_full_view(but=node), *back, *holes])
 
     def _close(self, pending: _PendingFailover, end: float) -> None:
-        """Record a failover that was still incomplete when the survivors were last observed."""
         gone = pending.departure.gone
         outcome = Outcome.NO_QUORUM if pending.out_of_quorum else Outcome.CENSORED
         elections = (

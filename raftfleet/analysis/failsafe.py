@@ -1,8 +1,8 @@
-"""Find the DCS outages that a leader in failsafe mode must survive, and whether it did.
+"""Find the DCS outages during a drill, and whether a leader in failsafe mode survived them.
 
-The DCS is the configuration store that holds the leader lock. In failsafe mode, a
-leader that cannot reach the DCS keeps accepting writes as long as it reaches all other nodes. It is
-allowed to step down as soon as one of them is unreachable.
+The DCS is the external store that holds the leader lock. In failsafe mode, a leader that cannot
+reach the DCS keeps accepting writes as long as it reaches all other nodes. It is allowed to step
+down as soon as any other node is unreachable.
 """
 
 from __future__ import annotations
@@ -40,9 +40,12 @@ class FailsafeOutage(Record, frozen=True):
     demoted: Interval | None
     """When the leader stepped down; None if it did not."""
     silent: tuple[str, ...]
-    """Other nodes that gave no status response shortly before, so the leader may have lost them too."""
+    """The nodes that missed status polls just before the leader stepped down.
+
+    The leader may have been unable to reach them too, which would justify stepping down.
+    """
     inferred: bool
-    """The journal does not record the setting, but a leader survived an earlier DCS outage."""
+    """Whether failsafe mode is only assumed, because a leader survived an earlier DCS outage."""
 
 
 def failsafe_outages(window: Window, gaps: ObservationGaps) -> Iterator[FailsafeOutage]:
@@ -65,7 +68,6 @@ def failsafe_outages(window: Window, gaps: ObservationGaps) -> Iterator[Failsafe
 
 
 def _leaders_without_dcs(window: Window) -> Iterator[tuple[FaultSpan, str]]:
-    """Yield (fault, leader) whenever a leader lost its DCS (lock store) while all nodes were up."""
     faults = {
         fault.fault: fault for fault in window.faults if fault.kind == _LOSE_DCS and fault.confirmed
     }
@@ -90,14 +92,12 @@ def _demotion(window: Window, fault: FaultSpan, leader: str) -> Interval | None:
 
 
 def _other_fault(window: Window, lo: float, hi: float) -> bool:
-    """Return whether any node was down or faulty from ``lo`` to ``hi``, ignoring DCS partitions."""
     spans = [(absence.lo, absence.hi) for absence in window.absences if absence.kind != _LOSE_DCS]
     spans += [(fault.lo, fault.hi) for fault in window.strains]
     return any(start <= hi and end > lo for start, end in spans)
 
 
 def _wrote_after(window: Window, fault: FaultSpan, seconds: float) -> bool:
-    """Return whether a write was acknowledged during a fault, more than ``seconds`` after its start."""
     if fault.confirmed is None or fault.undone is None:
         return False
     lo, hi = fault.confirmed.hi + seconds, fault.undone.lo

@@ -26,7 +26,7 @@ _IRRELEVANT: Final = frozenset(
 """Kinds of events on which no violation and no measurement depends."""
 _NEIGHBOURS: Final = 3
 _MARGIN: Final = 0.25
-"""Events are written slightly out of order, so a hole is dated from several neighbours and a margin."""
+"""Seconds added to both ends of a gap in the journal, as events are written slightly out of order."""
 
 
 class Hole(Record, frozen=True):

@@ -1,7 +1,7 @@
 """Measure how long `kubectl apply` failed through each Kubernetes API server.
 
-The outcome of a request is dated at the time when it was sent. A period of failures therefore
-lies between the sending of two successful requests.
+A failure period is measured between the times at which the successful requests before and after it
+were sent.
 """
 
 from __future__ import annotations
@@ -41,7 +41,10 @@ class AppliedChanges(Record, frozen=True):
 
 
 def applied_changes(window: Window) -> Iterator[AppliedChanges]:
-    """Yield the `kubectl apply` results of each API server, the cluster-wide address first."""
+    """Yield the failure duration and latency of `kubectl apply` for each Kubernetes API server.
+
+    The result for the cluster's shared API address comes before those for individual nodes.
+    """
     servers: dict[str, list[ev.ChangeApplied]] = {}
     for event in window.of(ev.ChangeApplied):
         servers.setdefault(event.server, []).append(event)

@@ -150,7 +150,7 @@ def _possible(answered: Sequence[Operation], state: _State) -> list[int]:
 def _next(
     answered: Sequence[Operation], lost: Sequence[Operation], state: _State, possible: list[int]
 ) -> Iterator[_State]:
-    """Yield the search states that linearize one more operation, the most promising one last."""
+    # The caller explores the last yielded state first, so the most promising one comes last.
     fitting = []
     for place in possible:
         fits, value = answered[place].after(state.value)
@@ -172,7 +172,6 @@ def _next(
 
 
 def _with(state: _State, place: int, value: str | None) -> _State:
-    """Return the search state after linearizing the completed operation at index ``place``."""
     first, later = state.first, state.later | 1 << (place - state.first)
     while later & 1:
         first, later = first + 1, later >> 1

@@ -71,9 +71,10 @@ class LogEvidence:
         self._seqs = [event.seq for event in self._collected]
 
     def markers(self, process: NodeProcess, following: list[NodeProcess]) -> set[str]:
-        """Return the names of the known log lines, such as "terminating", that a process logged.
+        """Return the names of the lifecycle messages, such as "terminating", in a process's log.
 
-        ``following`` holds the node's later processes, whose lines are excluded.
+        ``following`` lists the later processes of the same node. It is needed to exclude their
+        lines, because they write to the same log.
         """
         end = float("inf") if process.ended is None else process.ended.hi + _AFTERWARDS
         if following:
@@ -82,9 +83,10 @@ class LogEvidence:
         return {line.marker for line in lines.within(process.began, end)} if lines else set()
 
     def silent(self, node: str) -> bool:
-        """Return whether a node seems to log only warnings and errors, because it has no INFO line.
+        """Return whether a node's log level seems to be above INFO, as its log has no INFO line.
 
-        The result is false if all nodes' logs are empty, because the log path may then be wrong.
+        The result is false if the logs of all nodes are empty, because a wrong log path could be
+        the cause.
         """
         tallies, lines = self._journal.of(ev.LogTally), self._journal.of(ev.LogLine)
         written = {(tally.node, tally.level) for tally in tallies}
@@ -92,9 +94,9 @@ class LogEvidence:
         return bool(written) and (node, "INFO") not in written
 
     def recovered(self, node: str, last: float, t: float) -> bool:
-        """Return whether a node logged that it recovered its data at its start near time ``t``.
+        """Return whether a node logged that it was recovering existing data from disk.
 
-        The search begins at time ``last`` and ends a few seconds after ``t``.
+        Only lines between time ``last`` and a few seconds after time ``t`` count.
         """
         return any(
             line.marker == "recovering" and line.at.hi >= last and line.at.lo <= t + _LOGGED
@@ -113,11 +115,14 @@ class LogEvidence:
         return max(errors, default=(0.0, ""))[1]
 
     def gap(self, node: str, since: int, reach: float) -> LogGap | None:
-        """Return why a node's log is unusable after journal position ``since``, or None.
+        """Return why a node's log cannot be used as evidence about an event, or None if it can.
 
-        A log is unusable if a file is missing, or if its timestamps cannot be mapped to the
-        controller's clock. It also has to extend to the time ``reach``, unless the node logs only
-        warnings and errors.
+        The event has the journal index ``since`` and happened at time ``reach``. The log is
+        unusable in these cases:
+
+        - It was not collected after the event, or one of its files is missing.
+        - Its timestamps cannot be converted to the controller's clock.
+        - It ends before the event, although the node logs at INFO level.
         """
         if node in self._unplaced:
             text = f"the timestamps in the log of {node} cannot be used: the clock offset of its host is unknown"

@@ -1,4 +1,4 @@
-"""Group the log lines of a drill by kind, and decide whether faults explain them."""
+"""Group a drill's similar log lines, and decide whether an injected fault explains them."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ __all__ = ["LogLines", "fault_periods", "log_lines"]
 _SEVERE = {"ERROR", "WARN"}
 _DISK_FULL = "no space left on device"
 _BEFORE, _AFTER = 2.0, 60.0
-"""Seconds before and after a fault in which it explains log lines. Connections recover late."""
+"""A fault explains errors that are logged up to this many seconds before and after it."""
 _OF_ANY_NODE = {LogWindow.FAULT, LogWindow.ELECTION}
 _OF_PEERS = {LogWindow.PEER_AWAY, LogWindow.PEER_START}
 
@@ -135,7 +135,7 @@ def _outside(bursts: Iterable[LineBurst], spans: Sequence[TimeSpan]) -> list[Lin
 
 
 def _concerned(rule: LogRule, tally: ev.LogTally) -> set[str]:
-    """Return the nodes whose downtime or fault would explain these log lines. Empty means any node."""
+    # Collect the nodes whose failure would explain these lines. An empty set means any node.
     words = {*rule.during}
     if words & _OF_ANY_NODE or (words & _OF_PEERS and tally.peer in {"", tally.node}):
         return set()

@@ -155,7 +155,6 @@ def _overwritten_defect(takeover: Takeover, count: int) -> StoreDefect:
 
 
 def _digests_skipped(read: list[ReadRound]) -> str:
-    """Return why the nodes' data checksums were not compared at the end, or "" if they were."""
     skipped = read[-1].digests_skipped() if read else {}
     compared = bool(read and read[-1].digests)
     return "; ".join(
@@ -191,7 +190,6 @@ def _missing_everywhere(
 def _missing(
     store: ev.StoreRead, history: WriteHistory, last_read: dict[str, int]
 ) -> dict[str, list[ev.WriteEnded]]:
-    """Return the writes that are missing from one node's data, by key."""
     missing = {key: list(history.acknowledged(key, -1, store.sent)) for key in store.lacks.examples}
     for key, value in store.values.items():
         position = history.position(key, value)

@@ -21,7 +21,7 @@ __all__ = ["MemberChange", "Replacement", "member_changes", "replacements"]
 
 
 class MemberChange(Record, frozen=True):
-    """The period from the start of a change to a node's membership until it was a voter again."""
+    """The period in which a drill changed a node's membership, until the node was a voter again."""
 
     node: str
     lo: float
@@ -29,10 +29,10 @@ class MemberChange(Record, frozen=True):
 
 
 class Replacement(Record):
-    """The stages of replacing a member: removed, added as learner, caught up and promoted.
+    """The times at which a replaced member was removed, added as learner, caught up and promoted.
 
-    The learner has caught up when it reaches the indices that the leaders had applied at its first
-    status response. A stage is None if it was not observed.
+    A time is None if the stage was not observed. The learner counts as caught up when it has
+    applied all entries that the leaders had applied when it first responded to a status poll.
     """
 
     node: str

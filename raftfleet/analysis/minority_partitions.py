@@ -50,7 +50,7 @@ def times_without_majority(window: Window) -> Mapping[str, list[TimeSpan]]:
 
 
 def _down(window: Window, node: str) -> list[TimeSpan]:
-    """Return the periods in which a node had no process but still counted as a voter."""
+    # Some systems drop a gracefully stopped node from their voters. Such stops do not count.
     processes = window.processes.get(node, [])
     leave = window.after.votes.stopped_leave
     ends = [*(process.began for process in processes[1:]), window.end]

@@ -34,14 +34,14 @@ __all__ = ["TICKS_LATE", "ObservationGaps"]
 _Spans = dict[str, list[TimeSpan]]
 
 TICKS_LATE = 3.0
-"""The controller counts as stalled if the observer records no tick for this many seconds."""
+"""The controller counts as stalled if its polling loop records nothing for this many seconds."""
 _SAMPLES_LATE = 1.5
-"""A host counts as silent if its process samples, due every second, are further apart."""
+"""A host counts as unresponsive if two samples of its node's process are more seconds apart."""
 _WRITE_LATE = 0.1
-"""Seconds by which a write has to miss its slot to indicate that the controller was stalled."""
+"""A write that is sent this many seconds behind schedule indicates a stalled controller."""
 _SUSPENDED = re.compile(rf"{phrases.SUSPENDED_FOR} ([\d.]+) s")
 _NOTICED_WITHIN = 1.25
-"""Seconds within which the observer's next tick notices that the controller was suspended."""
+"""The maximum number of seconds that the polling loop needs to notice a controller suspension."""
 
 
 class ObservationGaps:
@@ -80,7 +80,7 @@ class ObservationGaps:
 
     @cached_property
     def late_returns(self) -> Mapping[str, list[TimeSpan]]:
-        """The periods in which a restarted node may have been ready but could not be observed."""
+        """For each restarted node, the periods in which raftfleet could not see whether it was ready."""
         window, late = self._window, dict[str, list[TimeSpan]]()
         lost = window.of(ev.HostLost)
         for absence in window.returns if lost or self.late_ticks else ():
@@ -123,9 +123,10 @@ class ObservationGaps:
 
     @cached_property
     def suspensions(self) -> Mapping[TimeSpan, float]:
-        """The times at which the controller machine was suspended, each with its duration in seconds.
+        """The suspensions (system sleep) of the controller machine, and how many seconds each lasted.
 
-        The controller's clock stops during a suspension, so the journal's times do not include it.
+        The controller's clock stops during a suspension, so journal timestamps do not include those
+        seconds. Each key is the short span of journal time in which the suspension happened.
         """
         seconds: dict[TimeSpan, float] = {}
         for miss in self._window.of(ev.StatusMissed):
@@ -135,7 +136,10 @@ class ObservationGaps:
         return seconds
 
     def stalls(self, least: float) -> list[TimeSpan]:
-        """Return the periods, longer than ``least`` seconds, in which a stalled controller sent no write."""
+        """Return the periods in which the controller was stalled and sent no test writes.
+
+        Only periods longer than ``least`` seconds are returned.
+        """
         writes = self._window.of(ev.WriteEnded)
         late = [
             (write.intended - least / 2, write.sent)  # the stall began some time before the slot
@@ -186,7 +190,7 @@ class ObservationGaps:
         )
 
     def at_end(self, node: str) -> bool:
-        """Return whether a node's status was unknown when the drill ended, for whatever reason."""
+        """Return whether a node's status was unknown when the drill ended."""
         cluster_state = self._window.after
         if _silent_since(cluster_state.node(node)) is not None:
             return True
@@ -205,10 +209,11 @@ class ObservationGaps:
         return max((hi for _, hi in without(whole, others)), default=self._window.start)
 
     def unsent(self, via: str = "") -> list[TimeSpan]:
-        """Return the periods in which the controller's writes may not have reached the node ``via``.
+        """Return the periods in which failed test writes may be due to the controller's own network.
 
-        Without ``via``, return the periods in which the controller reached too few nodes to tell
-        whether the cluster accepted writes.
+        With ``via``, these are the periods in which writes may not have reached that node. Without
+        it, they are the periods in which the controller reached too few nodes to determine whether
+        the cluster accepted writes.
         """
         if via:
             return self._unsent(via)
@@ -236,11 +241,8 @@ class ObservationGaps:
         return unsent
 
     def _unsent(self, via: str) -> list[TimeSpan]:
-        """Return the periods in which writes to the node ``via`` failed on an unreachable host.
-
-        That is the host of ``via``, or the host of the leader to which ``via`` redirected the
-        write.
-        """
+        # A write can fail on the host of `via`, or on the host of the leader to which `via`
+        # redirected it.
         periods = []
         for name, spans in self.hosts.items():
             for lo, hi in spans:
@@ -266,7 +268,6 @@ class ObservationGaps:
 
 
 def _silences(window: Window) -> _Spans:
-    """Return the periods in which each node did not respond to polls, unless it was known to be down."""
     silences: _Spans = {name: [] for name in window.after.nodes}
     since: dict[str, float] = {}
     ticked = window.start

@@ -46,9 +46,10 @@ __all__ = [
 ]
 
 PERIODS_SEEN = 2
-"""A cluster-wide outage is detectable if it lasts this many write periods.
+"""A cluster-wide outage is detectable if it lasts this many intervals between test writes.
 
-One period is not enough: with one node left, writes are one period apart, and some take longer.
+A single interval is not enough, because a slow write can cause a pause of that length when only one
+node is left.
 """
 SHORTEST_SEEN = 0.25
 """The shortest detectable outage in seconds. Any write may be this late on a busy machine."""
@@ -58,7 +59,7 @@ _LONG = 1.0
 """Without a failed write, a node's outage must last longer than this many seconds to count."""
 _SHORTEST = 0.1
 _PERIODS = 4
-"""It must also last this many write periods, or usual acknowledgement intervals if longer."""
+"""A node's outage without a failed write must also last this many usual write intervals."""
 
 
 class Outage(Record, frozen=True):
@@ -85,11 +86,11 @@ class Outage(Record, frozen=True):
     ended: bool = True
     dcs_leaderless: float = 0.0
     gaps: tuple[TimeSpan, ...] = ()
-    """The observation gaps in it, during which the cluster may or may not have accepted writes."""
+    """The parts of the outage in which raftfleet could not observe whether writes were accepted."""
     fragments: tuple[TimeSpan, ...] = ()
-    """If it has ``gaps``: the parts between them in which writes were seen to fail."""
+    """The parts of the outage in which writes were seen to fail. Set only if there are ``gaps``."""
     hidden: float = 0.0
-    """By how many seconds it may exceed ``seconds``, because the controller was late or suspended."""
+    """The extra seconds that the outage may have lasted while the controller was stalled or asleep."""
 
     @property
     def seconds(self) -> float:
@@ -119,7 +120,11 @@ class Outage(Record, frozen=True):
 
     @property
     def dcs_remark(self) -> str:
-        """A phrase on how long the DCS (lock store) had no leader, or "" if that was brief."""
+        """A remark for messages on how long the DCS had no leader during this outage.
+
+        The DCS is the external store that holds the leader lock. The remark is empty if that time
+        was under half a second.
+        """
         if self.dcs_leaderless < _DCS_LEADERLESS_MINIMUM:
             return ""
         return f"the DCS itself had no leader for {self.dcs_leaderless:.1f} s of that time"
@@ -142,7 +147,10 @@ class Writing(Record, frozen=True):
 
 
 def outages(window: Window, observation_gaps: ObservationGaps) -> list[Outage]:
-    """Return the outages of a drill: first those through each node, then the cluster-wide ones."""
+    """Return the periods of a drill in which no write was acknowledged.
+
+    The outages of individual nodes come first, followed by the outages of the whole cluster.
+    """
     vias = {event.via for event in window.of(ev.WriteSkipped)}
     writers = {event.via for event in window.run.journal.of(ev.WriterStarted)}
     writes = window.writes_via
@@ -177,21 +185,24 @@ def outages(window: Window, observation_gaps: ObservationGaps) -> list[Outage]:
 
 
 def longest_bounds(outages: Iterable[Outage]) -> Interval | None:
-    """Return the range in which the duration of the longest outage lies; None without outages."""
+    """Return the lower and upper bound of the longest outage's duration, or None if none occurred."""
     return longest_of(outage.bounds for outage in outages)
 
 
 def shortest_seen(window: Window) -> float:
-    """Return the shortest detectable cluster-wide outage in seconds, or 0 if no writer ran."""
+    """Return the duration of the shortest cluster-wide outage that the test writes could detect.
+
+    The result is in seconds, and is 0 if no test client wrote.
+    """
     periods = [span.period for span in writing(window) if span.period]
     return max(SHORTEST_SEEN, PERIODS_SEEN * min(periods)) if periods else 0.0
 
 
 def seen_throughout(window: Window) -> float:
-    """Return the shortest outage, in seconds, that was detectable at every point of the drill.
+    """Return how many seconds an outage had to last to be detected anywhere in the drill.
 
-    This depends on the lowest write rate. Test clients slow down, for example, when a node has been
-    down for long.
+    This depends on the lowest write rate during the drill. Test clients slow down, for example,
+    when a node has been down for a long time.
     """
     each = _written(window)
     periods = [_period(each, (span.lo + span.hi) / 2) for span in each if span.period]
@@ -226,7 +237,7 @@ def _written(window: Window, via: str = "") -> list[Writing]:
 
 
 def _without_recorded_start(window: Window, via: str) -> list[Writing]:
-    """Return when test clients were writing, for those whose start a damaged journal has lost."""
+    # A damaged journal may have lost a client's start event, so infer it from the writes.
     started = {event.writer for event in window.run.journal.of(ev.WriterStarted)}
     first_sent: dict[str, float] = {}
     for write in window.of(ev.WriteEnded):
@@ -250,7 +261,6 @@ def _joined(spans: list[Writing]) -> list[Writing]:
 def _through(
     window: Window, via: str, tried: _Attempts, seen: Sequence[Writing]
 ) -> Iterator[Outage]:
-    """Yield the outages of the node ``via``, or of the cluster, in the observed periods."""
     skipped = [e for e in window.of(ev.WriteSkipped) if via in {"", e.via}]
     each = [] if via else _written(window)
     for span in seen:
@@ -282,7 +292,7 @@ def _through(
 
 
 def _allow_late_start(outage: Outage, stalls: Sequence[TimeSpan]) -> Outage:
-    """Raise an outage's maximum duration if a brief controller stall may have hidden its start."""
+    # A brief stall of the controller may have hidden the true start of the outage.
     if outage.ended and within(stalls, outage.start - _SHORTEST, outage.start):
         return replace(outage, hidden=outage.lasted.hi - outage.seconds)
     return outage
@@ -296,7 +306,7 @@ def _widened(
     gaps: Sequence[TimeSpan],
     observation_gaps: ObservationGaps,
 ) -> list[Outage]:
-    """Extend outages into unobserved periods, and add outages that such periods could hide."""
+    # Extend outages into unobserved periods, and add outages that those periods could hide.
     each, widened = _written(window, via), list[Outage]()
     for earliest, start, end, ended in _between_acks(
         window, via, gaps, observation_gaps.suspensions
@@ -383,7 +393,6 @@ def _period(spans: Sequence[Writing], t: float) -> float:
 def _seen_writing(
     window: Window, via: str, unsent: Mapping[str, Sequence[TimeSpan]]
 ) -> list[Writing]:
-    """Return the periods in which writers were running and their writes could reach the nodes."""
     vias = [via] if via else sorted(unsent.keys() - {""})
     spans = [span for name in vias for span in _arriving(writing(window, name), unsent[name])]
     return _arriving(_joined(spans), unsent[""])
@@ -400,7 +409,7 @@ def _arriving(spans: Sequence[Writing], unsent: Sequence[TimeSpan]) -> list[Writ
 def _arrived(
     writes: Sequence[ev.WriteEnded], unsent: Sequence[TimeSpan]
 ) -> Sequence[ev.WriteEnded]:
-    """Return the writes, except those that failed while the controller could not deliver them."""
+    # Drop the writes that failed while the controller could not deliver them.
     for lo, hi in unsent:
         writes = [write for write in writes if write.outcome == "ok" or not lo <= write.sent <= hi]
     return writes
@@ -435,22 +444,23 @@ class _Attempts:
 
     @cached_property
     def _last_sent(self) -> tuple[list[float], list[float]]:
-        """The sorted acknowledgement times, and the running maximum of those writes' send times."""
+        # Sorted acknowledgement times, and for each the latest send time of any write up to it.
         writes = chain.from_iterable(self._writes.values())
         taken = sorted((write.t, write.sent) for write in writes if write.outcome == "ok")
         return [t for t, _ in taken], list(accumulate((sent for _, sent in taken), max))
 
     def failures(self, start: float, end: float) -> int:
-        """Count the failed writes that were sent in a period, however late their failure came."""
+        """Count the writes that were sent between ``start`` and ``end`` and failed, even if later."""
         sent = attrgetter("sent")
         return bisect_right(self._failed, end, key=sent) - bisect_right(
             self._failed, start, key=sent
         )
 
     def lasted(self, start: float, end: float) -> Interval:
-        """Return the minimum and maximum time for which writes were unavailable in an outage.
+        """Return the lower and upper bound of an outage's duration, in seconds.
 
-        ``start`` and ``end`` are the acknowledgements before and after the outage.
+        ``start`` is the time of the last acknowledged write before the outage, and ``end`` is the
+        time of the first one after it.
         """
         taken, last_sent = self._last_sent
         before = bisect_right(taken, start)
@@ -467,7 +477,7 @@ class _Attempts:
 
 
 def _usual(acked: Sequence[Sequence[float]]) -> float:
-    """Return the median interval between acknowledgements on the slowest node."""
+    # Use the node whose median interval between acknowledgements is longest.
     return max((statistics.median(_gaps(times)) for times in acked if len(times) > 1), default=0.0)
 
 

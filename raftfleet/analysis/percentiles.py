@@ -1,8 +1,8 @@
 """Estimate percentiles of durations, with distribution-free confidence intervals.
 
 The number of independent samples below a percentile follows the binomial distribution. That gives
-the probability that the percentile lies between two of the sorted samples. Each sample is an
-interval, so the estimates are intervals too.
+the probability that the percentile lies between two of the sorted samples. Each duration is
+measured as a lower and an upper bound, so each estimate is a range too.
 """
 
 from __future__ import annotations

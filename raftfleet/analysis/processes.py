@@ -1,7 +1,7 @@
 """Reconstruct the lifecycle of every node's processes: start, readiness, signals and exit.
 
-Events are matched to a process by its pid and start time. Checks use these records instead of the
-events, because a crash may be recorded long after it happened.
+Journal events are matched to a process by its pid and start time. Checks use the reconstructed
+lifecycles because the order of events can mislead: a crash may be recorded long after it happened.
 """
 
 from __future__ import annotations
@@ -70,7 +70,7 @@ class NodeProcess(Record):
     wiped_at: float | None = None
     """When the node was wiped, if no exit of this process was recorded before."""
     removed_at: float | None = None
-    """When raftfleet began to remove the node from the cluster. Some systems then exit."""
+    """When raftfleet began to remove the node from the cluster, which makes some systems exit."""
     found: list[SeenAlive] = field(default_factory=list)
     wiped: bool = False
     """The process started with empty data."""
@@ -118,7 +118,7 @@ class NodeProcess(Record):
 
     @property
     def asked_to_stop(self) -> bool:
-        """Whether the process was stopped with a catchable signal such as SIGTERM, and not SIGKILL."""
+        """Whether the process exited after raftfleet sent it a signal other than SIGKILL."""
         signal = self.ending_signal
         return signal is not None and not signal.signal.upper().endswith("KILL")
 
@@ -203,7 +203,6 @@ class _Collector:
         self._last_sign(event)
 
     def _intended(self, event: ev.NodeStopIntent | ev.MemberChangeIntent) -> None:
-        """Record on a node's latest process that raftfleet is about to stop or remove the node."""
         for process in self.processes.get(event.node, [])[-1:]:
             if isinstance(event, ev.NodeStopIntent):
                 process.stop_intent = event
@@ -211,7 +210,6 @@ class _Collector:
                 process.removed_at = event.t
 
     def _last_sign(self, event: ev.Event) -> None:
-        """Record when a node's latest process was last seen alive, or when it stopped responding."""
         match event:
             case ev.NodeStarted():
                 self._shown(event.node, event.incarnation, event.at.lo)
@@ -223,7 +221,6 @@ class _Collector:
                 pass
 
     def _process(self, index: int, node: str, incarnation: Incarnation) -> NodeProcess:
-        """Return the record of a process, and create it if it does not exist."""
         processes = self.processes.setdefault(node, [])
         for process in reversed(processes):
             if same_process(process.incarnation, incarnation):
@@ -238,11 +235,8 @@ class _Collector:
         return process
 
     def _add_intended_signal(self, process: NodeProcess, event: ev.NodeExited) -> None:
-        """Record a signal as delivered, although unconfirmed, if the process exited soon after it.
-
-        "Soon" means within the grace period of the stop. A confirmation is lost if the SSH
-        connection breaks while the signal is sent.
-        """
+        # The confirmation of a signal is lost if the SSH connection breaks. Assume that the
+        # signal was delivered if the process exited within the grace period of the stop.
         meant = process.stop_intent
         if meant is not None and meant.t <= event.at.hi and event.at.lo <= meant.t + meant.grace:
             sent = ev.NodeSignalled(

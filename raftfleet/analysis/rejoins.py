@@ -23,10 +23,11 @@ __all__ = ["Rejoin", "catch_ups", "ready_at", "rejoin_times"]
 
 
 class Rejoin(Record, frozen=True):
-    """When a node was started during a drill, became ready, and caught up with the leaders.
+    """The times at which a node was started, became ready, and caught up with the leaders.
 
-    ``cause`` is the reason why the node had been down, such as stop, kill or crash, or "start" for
-    a first start. Times are on the controller's clock, and None if the stage was not reached.
+    ``cause`` is the reason why the node had been down, such as "stop", "kill" or "crash". It is
+    "start" if the node had not run before. Times are on the controller's clock, and None if the
+    stage was not reached.
     """
 
     node: str
@@ -42,7 +43,7 @@ class Rejoin(Record, frozen=True):
 
 
 def rejoin_times(window: Window, caught_up: Mapping[int, Interval]) -> tuple[Rejoin, ...]:
-    """Return a `Rejoin` for each process that was started during a drill, in order."""
+    """Return the times at which each process started in a drill became ready and caught up."""
     return tuple(
         Rejoin(
             process.node,
@@ -83,10 +84,10 @@ class _Pending(Record):
     marks: dict[str, int] = field(default_factory=dict)
 
     def reached(self, cluster_state: ClusterState, leaders: dict[str, int]) -> bool:
-        """Return whether the restarted process has caught up in every Raft group.
+        """Return whether the restarted process has applied its target index in every Raft group.
 
-        If a Raft group has no target index yet, its leader's current applied index becomes the
-        target.
+        ``leaders`` holds the current applied index of each Raft group's leader. The first value
+        that is passed for a Raft group becomes its target.
         """
         for group, mark in leaders.items():
             self.marks.setdefault(group, mark)
@@ -95,9 +96,10 @@ class _Pending(Record):
 
 
 def catch_ups(window: Window) -> dict[int, Interval]:
-    """Return when each ready process had caught up with the leaders, keyed by `NodeProcess.index`.
+    """Return when each process had caught up with the leaders, keyed by `NodeProcess.index`.
 
-    It has caught up when it reaches the indices that the leaders had applied when it became ready.
+    A process has caught up once it has applied all entries that the leaders had applied at the
+    moment when the process became ready.
     """
     waiting = [
         _Pending(process, ready)

@@ -1,8 +1,8 @@
-"""Group the reads of the nodes' local data into rounds, and decide which are conclusive.
+"""Group the reads of each node's local data into rounds, so that replicas can be compared.
 
-Replicas may differ while a write is in flight, while a node catches up, or while a Raft group has
-no leader. A difference proves a defect only outside these situations. Equal data is conclusive
-whenever no write was in flight.
+Replicas are allowed to differ while a write is in flight, while a node catches up, or while a Raft
+group has no leader. A difference proves a defect only outside these situations. Equal data proves
+that the replicas agree, provided that no write was in flight.
 """
 
 from __future__ import annotations
@@ -47,14 +47,15 @@ class ReadRound(Record):
 
     @property
     def usable(self) -> dict[str, ev.StoreRead]:
-        """Each node's complete data, or nothing if it was read while writes were in flight."""
+        """The data of each node that was read completely. Empty if writes were in flight meanwhile."""
         return {} if self.writes_under_way else self.stores
 
     @property
     def usable_with_partial(self) -> dict[str, ev.StoreRead]:
-        """Each node's complete or partial read, or nothing if writes were in flight.
+        """The data read from each node, even if incomplete. Empty if writes were in flight meanwhile.
 
-        A partial read can prove that a write was lost, but not that none was.
+        An incomplete read can prove that a write was lost, but it cannot prove that all writes
+        survived.
         """
         return {} if self.writes_under_way else self.stores | self.partial
 
@@ -111,7 +112,6 @@ def rounds(window: Window) -> list[ReadRound]:
 def _opened(
     event: ev.StoreRead | ev.ListingRead | ev.ReadMissed, steps: Sequence[Step], index: int
 ) -> ReadRound:
-    """Start a round of reads of the nodes' data, and record which nodes are still catching up."""
     begun = event.t if isinstance(event, ev.ReadMissed) else event.sent
     read_round = ReadRound(event.round, begun, event.t)
     cluster_state = steps[index].before
@@ -136,10 +136,11 @@ def _opened(
 def nodes_not_read(
     window: Window, read: list[ReadRound], excused: Callable[[ReadRound, str], bool]
 ) -> dict[str, str]:
-    """Return the running nodes whose final data could not be verified, each with the reason.
+    """Return the running nodes whose data was not verified at the end of a drill, with reasons.
 
-    Data counts as final if it was read after all stopped or faulty nodes had returned. The callback
-    ``excused`` identifies reads of nodes that were still catching up.
+    A node's data has to be read after all stopped, paused and partitioned nodes have returned. A
+    read does not count if ``excused(round, node)`` is true, which means that the node was still
+    catching up.
     """
     last = max([window.start, *(absence.hi for absence in window.returns)])
     late = [read_round for read_round in read if read_round.ended >= last]
@@ -167,7 +168,10 @@ def _reason(name: str, read: list[ReadRound], late: list[ReadRound]) -> str:
 
 
 def last_values(read: Sequence[ReadRound]) -> dict[str, tuple[str | None, float]]:
-    """Return the last value read for each key while writes were stopped, and the read's time."""
+    """Return each key's most recently read value, paired with the time of that read.
+
+    Reads that overlapped with client writes are ignored.
+    """
     last: dict[str, tuple[str | None, float]] = {}
     for read_round in read:
         for store in read_round.usable_with_partial.values():

@@ -45,7 +45,7 @@ def without(spans: Iterable[TimeSpan], others: Iterable[TimeSpan]) -> list[TimeS
 
 
 def within(spans: Iterable[TimeSpan], lo: float, hi: float) -> list[TimeSpan]:
-    """Return the parts of spans that lie between two moments."""
+    """Return the spans clipped to the period from ``lo`` to ``hi``, omitting those outside it."""
     return [(max(start, lo), min(end, hi)) for start, end in spans if start < hi and end > lo]
 
 
@@ -60,7 +60,7 @@ def longer(least: float, spans: Iterable[TimeSpan]) -> list[TimeSpan]:
 
 
 def longest_of(durations: Iterable[Interval | None]) -> Interval | None:
-    """Return the range in which the longest of several durations lies; None if there is none."""
+    """Return the lower and upper bound of the longest duration, or None if none is given."""
     known = [duration for duration in durations if duration]
     return Interval(max(d.lo for d in known), max(d.hi for d in known)) if known else None
 

@@ -1,7 +1,8 @@
 """Determine how far each new leader lagged behind its predecessor when it was elected.
 
-A follower's log is a prefix of its leader's. The follower has therefore been lagging since the old
-leader first reported an index above the follower's last index before the election.
+The lag is measured in time. It begins when the old leader first reported a log entry that its
+successor had not received by the election. Comparing indices is enough for this, because a
+follower's log is a prefix of its leader's log.
 """
 
 from __future__ import annotations
@@ -32,10 +33,11 @@ class Takeover(Record, frozen=True):
     Attributes:
         lost: When the old leader failed.
         t: When the new leader was first observed as leader.
-        alone: By when the old leader could have noticed that it had lost its followers.
-        level: The last time at which the old leader had nothing that the new one was missing.
-        ahead: The first time at which the old leader had entries that the new one was missing.
-        rejoined: When the old leader rejoined. Until then it may have accepted writes alone.
+        alone: The time by which the old leader could have noticed the loss of its followers.
+        level: The last time at which ``new`` had all log entries of ``old``.
+        ahead: The first time at which ``old`` had log entries that ``new`` was missing.
+        rejoined: When the old leader rejoined the cluster. Until then, it may have
+            acknowledged writes without replicating them.
     """
 
     group: str
@@ -109,11 +111,8 @@ def _alone(window: Window, takeover: Takeover) -> float:
 
 
 def _compared(takeover: Takeover, old: Sequence[View], new: Sequence[View]) -> Takeover:
-    """Add to a leader change when the new leader began to lag, and when the old leader rejoined.
-
-    The lag is left unknown if the nodes' logs have diverged, because their indices are then not
-    comparable.
-    """
+    # Fill in when the old leader rejoined and when the new leader began to lag. The lag stays
+    # unknown if their logs have diverged, because their indices are then not comparable.
     term = max((view.status.term or 0 for view in old if view.t <= takeover.t), default=0)
     back = (view.since for view in old if view.t > takeover.t and _takes_part(view, term))
     takeover = replace(takeover, rejoined=next(back, math.inf))
@@ -141,7 +140,7 @@ def _index(view: View) -> int:
 
 
 class _Received(Record, frozen=True):
-    """Bounds on the last log index that a node had received, and the ID of that log's history."""
+    """The range in which a node's last log index lies, and the ID of its replication history."""
 
     least: int
     most: int

@@ -23,10 +23,10 @@ _ABSENCES = (ev.NodeExited, ev.NodeFound, ev.StatusMissed, ev.CoverageSampled, e
 
 
 class TriggeredFault(Record):
-    """A fault that waited for a condition before it was injected.
+    """A fault that is injected as soon as a condition holds, such as a running snapshot.
 
     Attributes:
-        due: The event that shows the condition, or None if the condition never occurred.
+        due: The event that reports that the condition held, or None if it never did.
         injected: The event with the result of the injection.
         effect: When the fault took effect.
         ended_by: The event that shows that the condition no longer held.
@@ -80,7 +80,6 @@ def triggered_faults(window: Window) -> list[TriggeredFault]:
 
 
 def _effects(window: Window) -> Iterator[tuple[ev.Event, frozenset[str], Interval]]:
-    """Yield each confirmed fault or signal as its event, its nodes and when it took effect."""
     targets = {intent.fault: frozenset(intent.targets) for intent in window.of(ev.FaultIntent)}
     for confirmed in window.of(ev.FaultConfirmed):
         yield confirmed, targets.get(confirmed.fault, frozenset()), confirmed.at
@@ -108,7 +107,6 @@ def _effect(
 
 
 def _find_ends(window: Window, by_wait: Mapping[int, TriggeredFault]) -> None:
-    """Record on each fault when its trigger condition, such as a running snapshot, ended."""
     watched: dict[int, _TrackedCondition] = {}
     for event, _, after, _ in window.steps:
         if isinstance(event, ev.FaultAwaits):

@@ -49,7 +49,10 @@ class Upgrade(Record, frozen=True):
 
 
 class Upgrades(Record, frozen=True):
-    """The node upgrades of a drill. The versions in ``mixed`` ran concurrently for ``seconds``."""
+    """The node upgrades of a drill, and how long the cluster ran mixed versions.
+
+    ``mixed`` lists the versions that ran at the same time, and ``seconds`` is for how long.
+    """
 
     steps: tuple[Upgrade, ...] = ()
     mixed: tuple[str, ...] = ()
@@ -68,7 +71,6 @@ def upgrades(window: Window, outages: Sequence[Outage]) -> Upgrades:
 
 
 def _began_during(outage: Outage, lo: float, hi: float) -> bool:
-    """Return whether this is a cluster-wide outage that may have begun between ``lo`` and ``hi``."""
     latest_start = outage.end if outage.gaps else outage.start
     return not outage.via and outage.start < hi and latest_start >= lo
 
@@ -109,7 +111,6 @@ def _executable_changed(
 
 
 def _failure(window: Window, since: float, until: float) -> str:
-    """Return the error of the first task that failed in a period, with the last log line."""
     tasks = {task.task: task for task in window.of(ev.TaskStarted)}
     for result in window.of(ev.TaskResult):
         wrong = result.status in {"failed", "unreachable"} and not result.ignored

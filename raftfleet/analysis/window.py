@@ -38,7 +38,7 @@ E = TypeVar("E", bound=ev.Event)
 _CAUSED_BY_DRILL = {"stop", "kill", "removal", *ISOLATING}
 _OF_CLIENTS = frozenset({ev.WriteEnded, ev.ReadEnded})
 _JUST_BEFORE = 10.0
-"""`Window.away` is also valid for this many seconds before the drill."""
+"""`Window.away` also accepts times up to this many seconds before the start of the drill."""
 
 
 class Step(NamedTuple):
@@ -57,9 +57,8 @@ class Step(NamedTuple):
 class View(NamedTuple):
     """The status that one node reported for one Raft group in a poll at time ``t``.
 
-    Any change from its previous status happened between ``since`` and ``t``.
-
-    ``process`` is the ordinal number of the node's process that reported it.
+    If the status differs from the previous poll, the change happened between ``since`` and ``t``.
+    ``process`` increases with each restart of the node, so it identifies the reporting process.
     """
 
     node: str
@@ -153,7 +152,6 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def _folded(self) -> tuple[Sequence[Step], ClusterState]:
-        """Return the cluster state before and after each event, and the drill's final state."""
         steps, cluster_state, now = [], self.before, self.before.t
         for event in self.events:
             now = event.t if event.t > now else now  # noqa: FURB136 - `max` takes four times as long
@@ -169,12 +167,19 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @property
     def steps(self) -> Sequence[Step]:
-        """The drill's events, except client writes and reads, each with the state before and after."""
+        """The drill's events, each with the cluster state before and after it.
+
+        Client writes and reads are omitted.
+        """
         return self._folded[0]
 
     @cached_property
     def notable_steps(self) -> Sequence[Step]:
-        """The events with their cluster states, except polls in which only log indices advanced."""
+        """The drill's events that matter for analysis, each with the cluster state before and after.
+
+        Client writes and reads are omitted, and so are status polls in which only log indices
+        advanced.
+        """
         return [
             step
             for step in self.steps
@@ -219,7 +224,11 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def last_written(self) -> Mapping[str, float]:
-        """The time of each writer's last write: when it was acknowledged, or else when it was scheduled."""
+        """The time of each test client's last write.
+
+        An acknowledged write has the time of its acknowledgement. A failed or skipped write has the
+        time for which it was scheduled.
+        """
         last: dict[str, float] = {}
         for write in self.of(ev.WriteEnded):
             at = write.t if write.outcome == "ok" else write.intended or write.sent
@@ -265,10 +274,11 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def turns(self) -> Sequence[View]:
-        """The statuses that nodes reported just before and after each significant change.
+        """The Raft statuses that nodes reported just before and after each change of state.
 
-        A significant change is a new role, term or set of voters, or a decreasing index. Omitting
-        all other statuses makes checks faster.
+        A change of state is, for example, a new role, term or set of voters, or an index that
+        decreased. The first and last status of each process are included too. Checks run faster on
+        this selection than on all statuses.
         """
         responses = [
             (step.event, step.news) for step in self.steps if isinstance(step.event, ev.StatusSeen)
@@ -348,12 +358,12 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def absences(self) -> Sequence[Absence]:
-        """The periods in which nodes were down, paused or partitioned, also outside this drill."""
+        """The periods in which nodes were down, paused or partitioned, including outside this drill."""
         return absences(self.run.downtimes, self._all_faults)
 
     @cached_property
     def strains(self) -> tuple[FaultSpan, ...]:
-        """The faults that only degraded nodes, such as a slow disk, in this drill or an earlier one."""
+        """The faults that left nodes reachable, such as a slow disk, in this or an earlier drill."""
         return tuple(fault for fault in self._all_faults if fault.strains)
 
     def strained(self, t: float, *nodes: str, after: float = 0.0) -> bool:
@@ -442,7 +452,6 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
 
 def _news(event: ev.StatusSeen, before: ClusterState, after: ClusterState) -> list[str]:
-    """Return the Raft groups in which a status event reports a change other than log progress."""
     old, new = before.node(event.node).groups, after.node(event.node).groups
     return [
         group

@@ -81,10 +81,12 @@ class WriteHistory:
     def acknowledged(
         self, key: str, after: int, by: float, *, read: int = -1
     ) -> Iterator[ev.WriteEnded]:
-        """Yield the writes to a key that must be durable by time ``by``, after position ``after``.
+        """Yield the writes to a key that a node is required to have stored by time ``by``.
 
-        A write must be durable if it was acknowledged, or if a read has shown it. ``read`` is the
-        position of the newest write that a read has shown.
+        A write is required if it was acknowledged by then, or if a client has already read it.
+
+        ``after`` and ``read`` are positions in the key's history. Writes up to ``after`` are
+        skipped, and writes up to ``read`` count as read by a client.
         """
         for place, write in enumerate(self._writes.get(key, [])[after + 1 :], after + 1):
             seen = place <= read and write.outcome != "refused"
@@ -96,7 +98,7 @@ class WriteHistory:
         return (writes for writes in self._writes.values() if len(writes) > 1)
 
     def acknowledged_among(self, store: ev.StoreRead) -> int:
-        """Count the keys read from a node that had an acknowledged write before the read."""
+        """Count the keys in ``store`` for which a write was acknowledged before ``store`` was read."""
         return sum(self.last_acknowledged(key, store.sent) is not None for key in store.values)
 
     def recovered(self, last: Mapping[str, tuple[str | None, float]]) -> list[ev.WriteEnded]:
@@ -113,9 +115,10 @@ class WriteHistory:
     def count_unknown_outcomes(
         self, last: Mapping[str, tuple[str | None, float]], listed: frozenset[str]
     ) -> Mapping[str, int]:
-        """Count the writes with an unknown outcome by what a later read showed.
+        """Count the writes that got no definite response, by their fate according to later reads.
 
-        The categories are recovered, overwritten, vanished and still unknown.
+        The categories are "recovered" (the write was applied), "overwritten" (a later write
+        replaced it), "vanished" (it was not applied) and "still unknown".
 
         ``last`` holds the last value read for each key and the time of that read. ``listed`` holds
         keys that are known to exist.
