@@ -1,4 +1,4 @@
-"""Checks, which are pure functions from a journal to findings, and the resulting verdict."""
+"""The checks that examine a run's journal, and the verdict derived from their findings."""
 
 from __future__ import annotations
 

@@ -28,7 +28,7 @@ __all__ = ["ACKNOWLEDGED_BY_MAJORITY"]
 _NAME = "acknowledged-by-majority"
 _SHOWN = 3
 _LONG = 2.0
-"""A node that has no quorum for longer than this many seconds must have been sent a write."""
+"""The check is inconclusive if a node had no quorum for more seconds and was sent no write."""
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:

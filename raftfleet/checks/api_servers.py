@@ -1,7 +1,7 @@
 """`api-servers`: `kubectl apply` must work again after a fault, within the user's outage limit.
 
-Shorter failures are only notes, because an API server cannot apply changes while its local node
-is down.
+A failure within that limit does not affect the verdict, because a Kubernetes API server is expected
+to fail while the datastore node on its host is down.
 """
 
 from __future__ import annotations

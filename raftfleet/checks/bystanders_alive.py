@@ -23,7 +23,7 @@ __all__ = ["BYSTANDERS_ALIVE"]
 
 _NAME = "bystanders-alive"
 _BEGINS = "configured"
-"""The marker of the first line that a process logs."""
+"""The name of the log message that a node writes first when its process starts."""
 _SLACK = 1.0
 _SOON = 60.0
 """A process logs its first line within this many seconds of its start."""
@@ -53,10 +53,6 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _killed_by_supervisor(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
-    """Yield a finding for a process that systemd or the kubelet killed during the drill.
-
-    It is a warning if an injected fault provoked the kill, and otherwise a violation.
-    """
     if not window.inside(max(process.exited_index, process.vanished_index)):
         return
     earliest, latest = _end_of(process)
@@ -84,10 +80,8 @@ def _end_of(process: NodeProcess) -> tuple[float, float]:
 
 
 def _dependents_down(window: DrillFacts) -> Iterator[Finding]:
-    """Report the dependent systemd units that stopped along with a node and did not come back.
-
-    These findings affect the verdict even if the drill does not list this check under `expects:`.
-    """
+    # These findings set `stated`, so that they affect the verdict even if the drill does not
+    # list this check under `expects:`.
     states: dict[tuple[str, str], str] = {}
     for _, event in window.notable:
         if isinstance(event, ev.DependentsStopped):
@@ -122,7 +116,6 @@ def _is_bystander(window: DrillFacts, process: NodeProcess) -> bool:
 
 
 def _ended_under_strain(window: DrillFacts, process: NodeProcess) -> bool:
-    """Return whether a process exited while a fault such as a full disk or power cut affected it."""
     if process.exited is not None:
         at = process.exited.at
         return window.strained(at.lo, process.node) or window.without_power(process.node, at.hi)
@@ -130,7 +123,7 @@ def _ended_under_strain(window: DrillFacts, process: NodeProcess) -> bool:
 
 
 def _ended_in_upgrade(window: DrillFacts, process: NodeProcess) -> bool:
-    """Return whether a process exited during its node's upgrade, as in a restart loop."""
+    """Return whether a process exited while its node was being upgraded."""
     at = process.last_seen if process.exited is None else process.exited.at.hi
     steps = [
         step for step in window.upgrades.steps if step.node == process.node and step.began <= at
@@ -151,7 +144,6 @@ def _end(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
 
 
 def _unexplained_starts(window: DrillFacts) -> Iterator[Finding]:
-    """Yield a violation for each process start in a node's log that raftfleet did not cause."""
     begun = [
         line
         for line in window.run.journal.of(ev.LogLine)
@@ -175,11 +167,8 @@ def _unexplained_starts(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _is_explained(window: DrillFacts, line: ev.LogLine) -> bool:
-    """Return whether a process start that a node logged has a legitimate cause.
-
-    Such causes are a reboot, a restart by systemd or the kubelet, and a start by raftfleet whose
-    confirmation was lost.
-    """
+    # A logged start is legitimate after a reboot, after a kill by systemd or the kubelet, and
+    # after a start by raftfleet whose confirmation was lost.
     restarts = (
         _end_of(process)
         for process in window.processes.get(line.node, ())

@@ -1,8 +1,8 @@
 """`converges`: when the drill ends, all nodes must agree on the state of every Raft group.
 
-The state comprises the leader, the term, the voters and the applied index. Comparing indices at
-one instant proves nothing: they differ while writes continue, and may be equal by chance. Each
-node must instead have applied the entries that existed a few seconds before the end.
+They must report the same leader, term and voters. Each node must also have applied all entries that
+existed a few seconds before the end. Applied indices are not compared directly, because they differ
+while writes continue.
 """
 
 from __future__ import annotations

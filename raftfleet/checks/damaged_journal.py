@@ -18,17 +18,17 @@ __all__ = ["HINT_COPY", "discounted_for_damage"]
 HINT_COPY: Final = "copy the whole run directory again from the machine that ran the drill"
 
 _PROVEN_WHEN_SEEN: Final = frozenset({"applied-within-log", "no-alarms", "one-leader-per-term"})
-"""Checks whose findings follow from the events up to the time of the finding.
+"""The checks whose findings stay valid if the journal is damaged only after the finding.
 
-The other checks also rely on later events, such as a node becoming ready, a write's result or a
-log.
+All other checks also depend on later events, such as a node becoming ready, the result of a write,
+or a collected log.
 """
 
 
 def discounted_for_damage(window: Window, findings: Iterable[Finding]) -> Iterator[Finding]:
-    """Yield a drill's findings, downgrading those that a damaged journal could have caused.
+    """Yield a drill's findings, downgrading those that missing journal events could have caused.
 
-    Such a violation or warning makes the drill inconclusive instead of failing it.
+    Each affected violation or warning becomes a finding that makes the drill inconclusive.
     """
     for finding in findings:
         if finding.severity in {Severity.VIOLATION, Severity.WARNING} and _in_doubt(

@@ -1,6 +1,6 @@
-"""Check that a drill did enough, and was observed well enough, to support a verdict.
+"""Check that a drill had enough faults, writes and observations to justify a pass.
 
-Missing evidence is reported as a finding of severity `gap`, which makes the drill inconclusive.
+Each shortfall is reported as a finding of severity `gap`, which makes the drill inconclusive.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ __all__ = [
 _NAME = "evidence"
 _HINT_CUT = "run `raftfleet up` to start the nodes that are still down, then run the drill again"
 _LOCK_SILENCE = 15.0
-"""Seconds without a lock renewal after which a host undoes its faults."""
+"""A host undoes its faults if the controller has not renewed its run lock for this many seconds."""
 _MOVED = frozenset(Outcome) - {Outcome.NOT_EXERCISED}
 
 
@@ -79,11 +79,8 @@ def _follower_stops(window: DrillFacts) -> int:
 
 
 def _failovers(window: DrillFacts) -> int:
-    """Count the failovers that a drill tested, for comparison with its required minimum.
-
-    Partitioning a leader counts even if the system's design allows it to stay leader. In a
-    leaderless system, each failed node counts if the other nodes kept accepting writes.
-    """
+    # Partitioning a leader counts even if the system allows it to stay leader. In a leaderless
+    # system, each failed node counts if the other nodes kept accepting writes.
     if window.after.leaderless:
         return sum(_done_without(window, departure) for departure in departures(window))
     changes = window.leadership_changes
@@ -102,7 +99,7 @@ def _done_without(window: DrillFacts, left: Departure) -> bool:
 
 
 def _leader_returns(window: DrillFacts) -> int:
-    """Count the restarted leaders that kept all their Raft groups without an election."""
+    """Count the leaders that restarted so quickly that they kept their role without an election."""
     changes = window.leadership_changes
     returned = {(failover.victim, failover.group) for failover in changes.of(Outcome.NOT_EXERCISED)}
     returned -= {(f.victim, f.group) for f in changes.failovers if f.outcome in _MOVED}
@@ -204,7 +201,7 @@ EVIDENCE: Mapping[str, Callable[[DrillFacts], int]] = {
     "version_changes": lambda window: sum(bool(step.changed) for step in window.upgrades.steps),
     "watched_percent": _watched_percent,
 }
-"""The keys that a drill's `evidence:` accepts, each with the function that counts it."""
+"""The counters for which a drill's `evidence:` can set a minimum, and their counting functions."""
 
 
 def adds_up(name: str) -> bool:
@@ -229,9 +226,10 @@ def counted(window: DrillFacts) -> dict[str, int]:
 
 
 def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Finding]:
-    """Yield findings for a drill that did or observed too little to pass, such as too few writes.
+    """Yield a finding for each reason why a drill tested too little to pass.
 
-    These apply to every drill, whichever checks it lists under `expects:`.
+    Examples are too few acknowledged writes and an aborted run. These findings affect the verdict
+    regardless of the checks that the drill lists under `expects:`.
     """
     yield from _cut(window)
     yield from _undone_early(window)
@@ -306,16 +304,18 @@ NEEDS = {
     "terms-monotonic": "terms",
     "writes-survive": "writes",
 }
-"""The capability that each check requires: a part of the adapter, or a field of the status."""
+"""The information or operation that each check needs from the adapter of the tested system."""
 
 
 def inapplicable(check: str, cluster: ClusterDescribed | None) -> bool:
-    """Return whether a check is irrelevant to the product, as a term check is without terms."""
+    """Return whether a check does not apply to the system under test.
+
+    For example, `terms-monotonic` does not apply to a system that has no election terms.
+    """
     return cluster is not None and NEEDS.get(check) in cluster.inapplicable
 
 
 def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
-    """Yield a finding for each check that the product or its adapter does not support."""
     cluster = window.cluster
     checks = dict.fromkeys((*window.drill.expects, *window.drill.forbids))
     for part in cluster.lacks if cluster else ():
@@ -337,10 +337,6 @@ def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _no_expected_range(window: DrillFacts) -> Iterator[Finding]:
-    """Yield a note if there is no limit against which to judge failover and outage times.
-
-    That is the case if the election timeouts are unknown and the user set no limit.
-    """
     cluster, drill = window.cluster, window.drill
     compared = {"failover-in-interval", "progress"}.intersection((*drill.expects, *drill.forbids))
     if cluster and cluster.timing is None and compared and not drill.budget:
@@ -363,7 +359,11 @@ def _cut(window: DrillFacts) -> Iterator[Finding]:
 
 
 def why_not_started(window: DrillFacts) -> list[Finding]:
-    """Return why a drill was aborted before it changed any node, or [] if it got that far."""
+    """Return a finding with the reason why a drill ended before it changed any node.
+
+    The finding is the only item of the list. The list is empty if the drill changed a node or had
+    no error.
+    """
     actions = (
         ev.FaultIntent,
         ev.NodeSignalled,
@@ -399,10 +399,7 @@ def _hint_aborted(why: str) -> str:
 
 
 def _failed_tasks(window: DrillFacts) -> Iterator[Finding]:
-    """Report the failed tasks, after which the drill's remaining tasks did not run.
-
-    A task with a loop is reported once, by its overall result.
-    """
+    # A task with a loop is reported once, by its overall result.
     names = {task.task: task.name for task in window.of(ev.TaskStarted)}
     for result in window.of(ev.TaskResult):
         failed = result.status in {"failed", "unreachable"}
@@ -416,7 +413,7 @@ def _failed_tasks(window: DrillFacts) -> Iterator[Finding]:
 def _undone_early(window: DrillFacts) -> Iterator[Finding]:
     """Yield a finding for each fault that a host undid by itself, earlier than the drill planned.
 
-    As a safety measure, a host undoes its faults when the controller stops renewing its lock.
+    As a safety measure, a host undoes its faults when it loses contact with the controller.
     """
     for fault in window.faults:
         if fault.undone_by == "deadman":
@@ -470,7 +467,7 @@ def _gap(text: str, hint: str, group: str | None = None) -> Finding:
 
 _PERIODS = 50
 _AT_LEAST = 1.0
-"""A node may miss `_PERIODS` polls in a row, or this many seconds of polls if that is longer."""
+"""A node is allowed to miss `_PERIODS` polls in a row, or to be silent for this many seconds."""
 _WAKES = 3.0
 """Seconds that a node may need to respond again after a pause."""
 _STATES = {"D": "waiting for a device", "T": "stopped", "t": "traced", "Z": "a zombie"}
@@ -523,9 +520,9 @@ def _state(window: DrillFacts, node: str, since: float, until: float) -> str:
 
 
 def _accountable(processes: list[NodeProcess], since: float, until: float) -> float:
-    """Return for how many consecutive seconds of a period a node should have been responding.
+    """Return the longest time, in seconds, for which a node had to respond within a period.
 
-    A node should respond from when it is ready until it is signalled or exits.
+    A node has to respond from the moment it is ready until it is signalled or exits.
     """
     longest = 0.0
     for process in reversed(processes):
@@ -586,7 +583,6 @@ def damage(journal: Journal) -> Iterator[Finding]:
 
 
 def _holes(journal: Journal) -> Iterator[Finding]:
-    """Yield findings for journal events that are out of order, or are missing outside drills."""
     if journal.in_sequence:
         return
     seqs = journal.seqs
@@ -624,9 +620,10 @@ def _what_is_missing(journal: Journal) -> str:
 
 
 def emptied_notes(window: DrillFacts) -> Iterator[Finding]:
-    """Yield a note for each node whose data was wiped, explaining why its terms start from zero.
+    """Yield a note for each node whose data was wiped, so that its terms restarted from zero.
 
-    If all nodes lost their data and raftfleet did not wipe them, the drill is inconclusive.
+    If all nodes lost their data and raftfleet did not wipe them, also yield a finding that makes
+    the drill inconclusive.
     """
     for wipe in window.emptied:
         if was_member(window, wipe.node, wipe.t):

@@ -37,9 +37,9 @@ _MENTIONS: Final = {
     "slow-disk": "disk",
     "slow-link": "slow",
 }
-"""For each kind of fault, a word that shows that a message already mentions it."""
+"""For each kind of fault, a keyword by which to detect that a message already mentions it."""
 _ASIDE: Final = re.compile(r"\b(?:after|during) the [\w -]+ of \S+")
-"""Matches a phrase that only dates a finding. The finding is not about the node in it."""
+"""Matches a time reference such as "after the kill of n1", whose node is not the finding's subject."""
 _UNITS: Final = (
     (3600, "an hour", "hours"),
     (60, "a minute", "minutes"),
@@ -63,11 +63,15 @@ _PLAIN: Final = {
     "pause": _State("", "paused"),
     "power-off": _State("", "without power"),
 }
-"""The effects of the faults that have no parameters. The node's name completes the subject."""
+"""The words that describe each parameterless fault in a message, as in "the disk of n1 was full"."""
 
 
 def explained_by_faults(window: Window, findings: Iterable[Finding]) -> Iterator[Finding]:
-    """Yield a drill's findings, appending the probable cause, such as "while n1 was paused"."""
+    """Yield a drill's findings, each extended with the injected fault that probably caused it.
+
+    For example, "while n1 was paused" is appended to the message. A finding that no fault explains
+    is yielded unchanged.
+    """
     faults = [fault for fault in window.faults if not fault.failed]
     nodes = [node.name for node in window.cluster.nodes] if window.cluster else []
     for finding in findings:
@@ -92,7 +96,6 @@ def explained_by_faults(window: Window, findings: Iterable[Finding]) -> Iterator
 def _explaining(
     finding: Finding, faults: Sequence[FaultSpan], nodes: Sequence[str]
 ) -> FaultSpan | None:
-    """Return the fault that explains a finding, preferring active and then recent faults."""
     t = finding.t
     if t is None or finding.cause or finding.severity is Severity.NOTE:
         return None

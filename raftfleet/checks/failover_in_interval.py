@@ -1,7 +1,8 @@
-"""`failover-in-interval`: each failover must take as long as the configured timeouts predict.
+"""`failover-in-interval`: each failover must take as long as the election timeouts predict.
 
-A failover that was late because the hosts were overloaded is inconclusive. The user's limit, such
-as `budget: {failover: 40s}`, applies even if the drill does not expect this check.
+If a failover was slow because the hosts were overloaded, the drill is inconclusive instead of
+failed. The user can also set a limit, such as `budget: {failover: 40s}`. That limit applies even if
+the drill does not list this check under `expects:`.
 """
 
 from __future__ import annotations
@@ -78,9 +79,9 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
 
 
 def _waited(window: DrillFacts, failover: Failover, late: float) -> str:
-    """Return a phrase that blames a slow failover on CPU starvation of a node, or "" if unfounded.
+    """Return a message that names a node that waited at least ``late`` seconds for a CPU.
 
-    ``late`` is the delay to explain, in seconds. A node must have waited that long for a CPU.
+    Such a wait explains why the failover was slow. The message is empty if no node waited so long.
     """
     until = window.end if failover.t is None else failover.t
     others = [name for name in window.after.nodes if name != failover.victim]
@@ -120,7 +121,6 @@ def _check_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
 
 
 def _excluded_time(window: DrillFacts, failover: Failover) -> Interval:
-    """Return for how many seconds of a failover the drill itself left no quorum."""
     end = window.end if failover.t is None else failover.t
     return window.excluded_from_limits(failover.counted_from.hi, end)
 

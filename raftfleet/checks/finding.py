@@ -1,4 +1,4 @@
-"""The findings of checks, and the definition of a check."""
+"""The types `Check` and `Finding`, and the severities that a finding can have."""
 
 from __future__ import annotations
 
@@ -53,13 +53,13 @@ class Finding(Record, frozen=True):
 
 
 class Check(Record, frozen=True):
-    """A named, pure function from the facts of a drill to findings.
+    """The definition of a check: its name, and the function that examines a drill.
 
     Attributes:
-        hint: What the user should do next, for findings that have no hint of their own.
-        unexpected: The severity to which a violation is lowered in a drill that does not expect
-            the check.
-        gap_hint: Replaces ``hint`` for missing evidence, if ``hint`` presumes a violation.
+        hint: Advice for the user, shown with findings that have no advice of their own.
+        unexpected: The severity that a violation gets if the drill does not list the check
+            under `expects:`.
+        gap_hint: If set, the advice to show instead of ``hint`` when the check is inconclusive.
     """
 
     name: str

@@ -68,11 +68,8 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
 
 
 def _cut_short(window: DrillFacts, failover: Failover) -> bool:
-    """Return whether the drill deliberately broke the quorum before a failover could complete.
-
-    This is assumed if the Raft group had no quorum, although another Raft group with the same
-    failed leader had managed to elect a new one.
-    """
+    # Assume that the drill broke the quorum on purpose in the middle of this failover if another
+    # Raft group with the same failed leader had already elected a successor.
     return (
         failover.outcome is Outcome.NO_QUORUM
         and window.drill.allow_quorum_loss
@@ -105,11 +102,7 @@ def not_exercised(check: str, failover: Failover) -> Finding:
 
 
 def _move(move: Move) -> Finding:
-    """Return a finding for a healthy leader that was replaced although the drill had not stopped it.
-
-    If a node that returned from a fault caused the election, `leader-undisturbed` reports it
-    instead.
-    """
+    # `leader-undisturbed` reports the elections that a returning node caused.
     text = (
         f"{move.group}: leadership moved from {move.old} (term {move.old_term}) to {move.new} "
         f"(term {move.new_term}), although {move.old} had not been stopped"

@@ -50,7 +50,6 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _may_be_lost(losses: AllowedLosses) -> str:
-    """Return why the configuration allows this drill to lose acknowledged writes, or "" if not."""
     return (losses.takeovers and losses.why) or (losses.power_cuts and losses.why_forgotten) or ""
 
 
@@ -83,10 +82,6 @@ def _operation(event: ev.SharedKeyUsed) -> Operation:
 
 
 def _why(key: str, operations: Sequence[Operation], wrong: Unexplained) -> str:
-    """Return the message for a linearizability violation on a key.
-
-    It names the anomaly if it is a stale read, or two successful compare-and-swaps of one value.
-    """
     operation = wrong.operation
     if operation.kind is Kind.SWAP and operation.swapped:
         for other in operations:
@@ -117,8 +112,8 @@ def _why(key: str, operations: Sequence[Operation], wrong: Unexplained) -> str:
 def _replaced(operations: Sequence[Operation], read: Operation) -> Operation | None:
     """Return the write that made a read stale, or None if there is none.
 
-    That is the last write that overwrote the returned value and was acknowledged before the read
-    began.
+    This is the last write that was acknowledged before the read began, provided that it is newer
+    than the value that the read returned.
     """
     changes = [change for change in operations if not change.changes_nothing]
     written = [change for change in changes if change.value == read.value]

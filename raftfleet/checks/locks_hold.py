@@ -1,7 +1,7 @@
-"""`locks-hold`: a lock has one holder at a time, who keeps it while renewing its lease.
+"""`locks-hold`: a distributed lock must have at most one holder, and must not expire early.
 
-A client certainly holds a lock from the response that granted it until the client requests its
-release, or until the last acknowledged lease expires.
+A test client counts as the holder from the response that granted it the lock. It stops being the
+holder when it requests the release, or when its last acknowledged lease expires.
 """
 
 from __future__ import annotations

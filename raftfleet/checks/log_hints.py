@@ -24,9 +24,10 @@ _NEAR = 10.0
 
 
 def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Finding]:
-    """Yield warnings for the log lines most likely to explain a violation, best first.
+    """Yield warnings that quote the node log lines most likely to explain a drill's violations.
 
-    If there is no violation, only lines about a full disk are reported.
+    The most relevant lines come first. If ``findings`` contains no violation, only lines about a
+    full disk are quoted.
     """
     if LOGS_CLEAN.name in window.drill.forbids:
         return  # `logs-clean` has already reported every line
@@ -47,10 +48,7 @@ def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Findi
 
 
 def _unusual(window: DrillFacts, violations: Sequence[Finding]) -> list[LogLines]:
-    """Return the log lines that may explain a violation, without the product's routine noise.
-
-    A kind of line is routine if it also appeared before the first fault or violation.
-    """
+    # Lines of a kind that also appeared before the first fault or violation are routine noise.
     began = [lo for lo, hi in fault_periods(window) if hi >= window.start]
     began += [violation.t - _NEAR for violation in violations if violation.t is not None]
     first = min(began, default=window.end)

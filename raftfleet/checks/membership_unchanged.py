@@ -1,8 +1,11 @@
-"""`membership-unchanged`: no node may ever report voters other than the original ones.
+"""`membership-unchanged`: the set of voters must not change unless the drill changes it.
 
-The baseline is the set that most nodes reported when the drill began. It is reset when the whole
-cluster is wiped. A wiped node may report older sets while it replays the log. While the drill
-replaces a member, only that node may leave and join, and it must be a voter again at the end.
+Each node's voters are compared with the set that most nodes reported when the drill began. There
+are three exceptions:
+
+- After the whole cluster is wiped, the first reported set becomes the new baseline.
+- A wiped node is allowed to report older sets while it replays the log.
+- A member that the drill replaces is allowed to leave, but must be a voter again at the end.
 """
 
 from __future__ import annotations
@@ -73,7 +76,6 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _made_by_drill(view: View, baseline: View, changes: Iterable[MemberChange]) -> bool:
-    """Return whether a node's voter list differs from the original only by the drill's own changes."""
     moving = {
         change.node
         for change in changes
@@ -103,7 +105,6 @@ def _replaced(replacement: Replacement) -> Finding:
 
 
 def _opening(responsive: Iterable[View]) -> dict[tuple[str, int], View]:
-    """Return, for each Raft group, a status with the voters that most nodes first reported."""
     shown: dict[str, dict[str, View]] = {}
     for view in responsive:
         if view.status.voters:

@@ -22,7 +22,7 @@ HINT_CONTROLLER: Final = "raftfleet itself did not run: repeat the drill from a 
 HINT_GAP: Final = "fix the cause of the observation gap and run the drill again"
 HINT_VERSION: Final = "judge the run with the version of raftfleet that recorded it, or a newer one"
 _ALSO_SILENT: Final = 1.0
-"""Another node counts as affected too if it gave no response for longer than this, in seconds."""
+"""Seconds for which all other nodes must also be silent before general overload is suspected."""
 _HINT_WRITES: Final = "`raftfleet analyze` shows the outages; if there are none, raise write_rate or lengthen the drill"
 _HINT_TASKS: Final = "check in the task output why the drill's tasks were skipped or had no effect"
 HINT_STATUS: Final = "`raftfleet status` shows why nodes do not respond"
@@ -59,11 +59,14 @@ _SHORTFALLS: Final = {
         "pass a binary or package that differs from the installed one",
     ),
 }
-"""What each kind of evidence counts, and the next action if there is too little of it."""
+"""For each counter of a drill, its description and the advice to show if it is too low."""
 
 
 def shortfall(window: DrillFacts, name: str, have: int, wanted: int) -> tuple[str, str]:
-    """Return (message, advice) for a drill that had too few of something, such as ``failovers``."""
+    """Return a message and advice for a drill in which a counter stayed below its minimum.
+
+    ``name`` is the counter, such as "failovers". ``have`` is its value and ``wanted`` its minimum.
+    """
     if name == "watched_percent":
         text = f"nodes were observed for only {have}% of the drill ({wanted}% required)"
         if stalled := total(window.observation_gaps.late_ticks):
@@ -74,9 +77,10 @@ def shortfall(window: DrillFacts, name: str, have: int, wanted: int) -> tuple[st
 
 
 def silence_hint(window: DrillFacts, node: str, lo: float, hi: float) -> str:
-    """Return advice for a node that did not respond from ``lo`` to ``hi``, by the probable cause.
+    """Return troubleshooting advice for a node that missed status polls from ``lo`` to ``hi``.
 
-    The cause is a stalled controller, general overload, an unreachable host or the node itself.
+    The advice depends on the probable cause: a stalled controller, general overload, an unreachable
+    host, or a stall of the node itself.
     """
     gaps, half = window.observation_gaps, (hi - lo) / 2
     if total(within([*gaps.late_ticks, *gaps.stalls(half), *gaps.suspensions], lo, hi)) > half:

@@ -1,11 +1,12 @@
-"""`terms-monotonic`, `applied-monotonic` and `applied-within-log`: Raft's counter invariants.
+"""The checks `terms-monotonic`, `applied-monotonic` and `applied-within-log`.
 
-The term is persistent, so it must not decrease even across a restart. The applied index must not
-decrease within one process. A new process may start lower while it replays its snapshot and log,
-but must reach the previous index again. Wiping a node or the whole cluster resets both counters.
+A node's term must never decrease, even across a restart. Its applied index must not decrease while
+its process runs, and must not exceed its last log index. After a restart, the applied index may be
+lower while the node replays its log, but must reach its previous value again. Wiping a node's data
+resets both counters.
 
-Some systems discard applied entries in order to follow a new leader. Their applied indices are
-compared only within one term and, if nodes report one, within one replication history.
+Some systems roll back applied entries after a failover. In those systems, two applied indices are
+compared only if they belong to the same term and the same replication history.
 """
 
 from __future__ import annotations
@@ -103,10 +104,10 @@ def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -
 
 
 def _is_outdated(window: DrillFacts, since: View, before: int) -> bool:
-    """Return whether a node's lower term was a harmless stale report that it later corrected.
+    """Return whether a node's term only seemed to decrease, and the node later corrected it.
 
-    For example, a restarted PostgreSQL node first reports the last term that it stored. The lower
-    term is not harmless if any node became leader in it.
+    For example, a restarted PostgreSQL node first reports the last term that it stored on disk. The
+    decrease is real if any node then became leader in the lower term.
     """
     return (
         window.after.votes.elsewhere
@@ -121,7 +122,6 @@ def _is_outdated(window: DrillFacts, since: View, before: int) -> bool:
 
 
 def _leads_again(window: DrillFacts, since: View, term: int) -> str:
-    """Return the node that was leader in ``term`` at or after the status ``since``, or "" if none was."""
     later = (view for view in window.views if view.t >= since.t and view.group == since.group)
     return next(
         (
@@ -145,10 +145,10 @@ def _discards(window: DrillFacts) -> bool:
 
 
 def _epochs(window: DrillFacts, *, of_terms: bool) -> Iterator[tuple[View, _Epoch]]:
-    """Yield each status with a key that changes whenever the node's counters may start over.
+    """Yield each reported status with a key. Only statuses with equal keys are comparable.
 
-    The key changes when the node is wiped. With ``of_terms``, it also changes with the term and
-    with the ID of the replication history.
+    The key changes when the node is wiped, because that resets its term and indices. With
+    ``of_terms``, the key also changes with the term and with the ID of the replication history.
     """
     terms: dict[tuple[str, str], int] = {}
     cluster_wipes = [event.t for event in window.of(ev.ClusterGeneration)]

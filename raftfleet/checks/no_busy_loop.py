@@ -20,14 +20,14 @@ __all__ = ["NO_BUSY_LOOP"]
 
 _NAME = "no-busy-loop"
 _SETTLES = 5.0
-"""The cluster counts as idle this many seconds after the last node has returned."""
+"""The cluster counts as idle once no node has been down, paused or partitioned for this many seconds."""
 _ENOUGH = 3.0
 """The minimum number of idle seconds for which each node's CPU usage must be sampled."""
 _SPINNING = 0.9
 """The fraction of one core above which a process counts as spinning."""
 _HOLE = 0.1
 _FOR = 5.0
-"""Spinning for this many seconds is a violation. Normal idle work never takes that long."""
+"""A node violates the check if it uses a whole CPU core for this many seconds while idle."""
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:

@@ -1,8 +1,9 @@
 """`node-list-complete`: every live node must have all live nodes in its own list of peers.
 
-This list is maintained by heartbeats, separately from the Raft membership, and lags behind it. An
-incomplete list is a warning if a node had been down, paused or partitioned, or if the list was
-incomplete before the drill. It is a violation if it stays incomplete without such a reason.
+Nodes maintain this list through heartbeats, so it lags behind the Raft membership. An incomplete
+list is only a warning if a node had been down, paused or partitioned, or if the list was already
+incomplete before the drill. Otherwise, a list that stays incomplete for more than 45 seconds is a
+violation.
 """
 
 from __future__ import annotations
@@ -26,9 +27,9 @@ __all__ = ["NODE_LIST_COMPLETE"]
 
 _NAME = "node-list-complete"
 _STAYS = 45.0
-"""An unexplained omission from a list becomes a violation after this many seconds."""
+"""A live node may be missing from a peer list for this many seconds without a known cause."""
 _LAGS = 2.0
-"""Seconds that a list may take to include a node that has returned."""
+"""Seconds that a peer list may take to include a node that is reachable again."""
 
 
 class _Missing(Record, frozen=True):

@@ -1,8 +1,8 @@
 """`one-leader-per-term`: at most one leader per term (Election Safety in the Raft paper).
 
-Two leaders in different terms are legal, because the older one has not yet learned of the election.
-They are reported as a note. Some systems order leaders by term and then by node ID. They may have
-two leaders in one term, as long as the two claim different node IDs.
+Two simultaneous leaders in different terms are legal, and are only reported as a note. Some Raft
+implementations identify a leadership by the pair (term, node ID) instead of by the term alone. For
+those systems, the check requires at most one leader per pair.
 """
 
 from __future__ import annotations
@@ -69,7 +69,6 @@ def _leaders_of_one_term(
 
 
 def _vote(after: ClusterState, name: str, group: str, term: int) -> tuple[int, int, str]:
-    """Return the (term, leader ID) that a leader reports, which must be unique among leaders."""
     status = after.status(name, group)
     named = status.leader if status and (status.role, status.term) == (Role.LEADER, term) else None
     return after.vote(named or name, term)

@@ -3,10 +3,12 @@
 The user can set the limit with `budget: {outage: SECONDS}`. It then applies even if the drill does
 not list this check under `expects:`.
 
-The default limit is the longest expected election, plus a few write intervals. The time allowed for
-the old leader's shutdown is added if its successor was elected in time. Consecutive faults extend
-the limit. If there is no user limit and the election timeouts are unknown, only an outage that
-never ended is a violation.
+By default, the limit is the sum of the longest expected election, the time allowed for a node's
+shutdown, and a few intervals between test writes. It is extended if a further fault delays the
+recovery. The shutdown time does not excuse an election that never completes.
+
+If the user set no limit and the election timeouts are unknown, an outage is a violation only if it
+never ends.
 """
 
 from __future__ import annotations
@@ -42,7 +44,10 @@ _MOST_ROUNDS = 3
 _JUST_BEFORE = 1.0
 """Writes may still be acknowledged for this many seconds after a fault's injection has begun."""
 _LAG = 0.1
-"""Writers may stop early by this fraction of the observation period plus this many seconds."""
+"""The tolerance for test clients that stop writing before the drill's `watch:` time is over.
+
+It is applied twice: as a fraction of that time, and as an additional number of seconds.
+"""
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -108,7 +113,6 @@ def _may_take_any_time(window: DrillFacts, outage: Outage) -> bool:
 
 
 def _undecided(window: DrillFacts, outage: Outage, budget: float) -> Finding | None:
-    """Return a finding if it is unknown whether a cluster-wide outage exceeded the limit, else None."""
     stated = "outage" in window.drill.stated
     uncertain = outage.gaps or window.holes or stated
     if outage.via or not uncertain or _counted(window, outage).hi <= budget:
@@ -140,7 +144,7 @@ def _described(outage: Outage, limit: str) -> str:
 
 
 def _counted(window: DrillFacts, outage: Outage) -> Interval:
-    """Return an outage's duration without the time in which the drill itself left no quorum."""
+    """Return an outage's duration, minus the time in which injected faults left no quorum."""
     if window.holes:  # the start or the end of a fault may be missing
         return Interval(0.0, outage.bounds.hi)
     excluded = window.excluded_from_limits
@@ -230,7 +234,10 @@ def longest_outage(window: DrillFacts) -> Interval | None:
 
 
 def _no_quorum_seen(window: DrillFacts, outage: Outage) -> list[str]:
-    """Return the unreachable nodes if the remaining nodes were too few for a quorum, or else []."""
+    """Return the nodes on unreachable hosts, if their loss explains an outage, or else [].
+
+    It explains the outage if the remaining nodes were too few for a quorum.
+    """
     unseen = overlapping(window.observation_gaps.hosts, outage.start, outage.end)
     absent = {a.node for a in window.absences if a.lo < outage.end and a.hi > outage.start}
     left = len(window.after.nodes.keys() - absent - set(unseen))
@@ -319,7 +326,6 @@ def _missing_writes(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _ended_early(window: DrillFacts, last: float) -> Iterator[Finding]:
-    """Yield a finding if writes stopped before the end of the observation period (`watch:`)."""
     back = [absence.hi for absence in window.returns]
     if window.cut or not back:
         return

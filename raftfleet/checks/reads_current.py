@@ -1,8 +1,8 @@
 """`reads-current`: a read must not return a value older than the last acknowledged write.
 
-This applies to systems that consult a quorum or the leader for each read. A node that serves reads
-from its local data only has to return the writes that it has applied. A typical cause of stale
-reads is a deposed leader that keeps serving them.
+This rule applies to systems that consult a quorum or the leader for each read. If a node serves
+reads from its local data instead, they only have to reflect the writes that this node has applied.
+A typical cause of stale reads is a deposed leader that keeps serving clients.
 """
 
 from __future__ import annotations
@@ -88,7 +88,6 @@ def _outdated(
 
 
 def _replaced(window: DrillFacts, node: str, t: float) -> str:
-    """Return "although X had replaced it as leader" if the node was deposed before ``t``, else ""."""
     for failover in reversed(window.leadership_changes.failovers):
         if failover.victim == node and failover.new_leader and (failover.t or t) < t:
             return f"although {failover.new_leader} had replaced it as leader of {failover.group}"

@@ -1,7 +1,7 @@
 """`rejoins`: a restarted node must recover its data and catch up, not join as a new node.
 
-It has caught up when it reaches the index that each Raft group's leader had applied when the
-node became ready. For a group without a leader at that time, the next leader's index is used.
+The node has caught up once it has applied all entries that each Raft group's leader had applied
+when the node became ready. If a Raft group had no leader then, its next leader sets the target.
 """
 
 from __future__ import annotations
@@ -34,7 +34,10 @@ _NAME = "rejoins"
 
 
 class _Return(Record):
-    """How far a restarted node has caught up. ``marks`` has its target index for each Raft group."""
+    """The catch-up progress of a restarted node.
+
+    ``marks`` holds the index that the node has to apply in each Raft group.
+    """
 
     process: NodeProcess
     known: bool

@@ -70,7 +70,8 @@ def _round(read_round: ReadRound) -> Iterator[Finding]:
 def _whole_stores(read_round: ReadRound) -> Iterator[Finding]:
     """Yield a violation if nodes report different checksums of their data at the same revision.
 
-    A revision that all nodes have is committed, so it can be compared even while writes continue.
+    The checksums cover a fixed, committed revision, so they are comparable even while clients
+    write.
     """
     for reason, names in read_round.digests_skipped().items():
         text = f"only the drill's own keys were compared on {', '.join(names)}: {reason}"
@@ -111,7 +112,8 @@ def _minority(read_round: ReadRound) -> list[str]:
 def _content(read: StoreRead, read_round: ReadRound) -> tuple[object, ...]:
     """Return a fingerprint of a node's data, for comparison with the other nodes.
 
-    It consists of the checksum, the key count and the values, each only if all nodes provided it.
+    The fingerprint has three parts: the checksum, the key count and the values. A part is left
+    empty unless every node provided it.
     """
     others = read_round.usable.values()
     same_keys = len({frozenset(other.values) for other in others}) == 1

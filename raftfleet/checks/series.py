@@ -1,7 +1,7 @@
-"""Judge a series of repeated runs: their combined verdict and their percentiles.
+"""Compute the combined verdict and the duration percentiles of a drill that was run repeatedly.
 
 Each run contributes only its slowest failover and its longest outage, because the measurements
-within one run are not independent.
+within one run are not statistically independent.
 """
 
 from __future__ import annotations
@@ -46,14 +46,20 @@ class PercentileLimit(Record, frozen=True):
 
 
 class SeriesRun(Record, frozen=True):
-    """One run of a repeated drill. ``left_down`` is true if it left the cluster stopped on purpose."""
+    """The results of one run of a repeated drill.
+
+    ``left_down`` is true if the drill ended with the cluster stopped on purpose.
+    """
 
     judgement: Judgement
     cluster: ClusterDescribed | None
     left_down: bool = False
 
     def longest(self, what: str) -> Interval | None:
-        """Return the run's slowest ``failover`` or longest ``outage``, or None if it has none."""
+        """Return the duration of this run's longest failover or outage, or None if it had none.
+
+        ``what`` selects the measurement, such as "failover" or "outage".
+        """
         durations = [
             duration for drill in self.judgement.drills if (duration := drill.longest.get(what))
         ]
@@ -87,14 +93,18 @@ class Series(Record, frozen=True):
     brief: bool = False
 
     def durations(self, what: str) -> list[Interval]:
-        """Return the slowest ``failover`` or longest ``outage`` of each run that has one."""
+        """Return one duration per run: that of its longest failover or outage.
+
+        ``what`` is "failover" or "outage". Runs without such a measurement are omitted.
+        """
         longest = [run.longest(what) for run in self.runs]
         return [duration for duration in longest if duration is not None]
 
     def percentiles(self, what: str) -> list[Percentile]:
-        """Return the percentiles of the runs' ``failover`` or ``outage`` times, or [] without any.
+        """Return percentiles of the runs' longest failovers or outages.
 
-        These are p50, p95, p99 and any percentile on which the user set a limit.
+        ``what`` is "failover" or "outage". The result has p50, p95, p99 and any percentile on which
+        the user set a limit. It is empty if no run has such a measurement.
         """
         durations = self.durations(what)
         limited = [limit.percent for limit in self.limits if limit.what == what]
@@ -102,7 +112,10 @@ class Series(Record, frozen=True):
         return [percentile(durations, percent) for percent in wanted]
 
     def judgement(self) -> Judgement:
-        """Return the results of all runs combined, including findings such as an exceeded p95 limit."""
+        """Return the results of all runs as one `Judgement`.
+
+        It also contains the findings that concern all runs together, such as an exceeded p95 limit.
+        """
         judged = [run.judgement for run in self.runs]
         findings = [finding for judgement in judged for finding in judgement.findings]
         return Judgement(
@@ -115,7 +128,7 @@ class Series(Record, frozen=True):
 
     @property
     def findings(self) -> tuple[Finding, ...]:
-        """The findings about the repetition as a whole, such as an exceeded p95 limit or missing runs."""
+        """The findings that concern all runs together, such as an exceeded p95 limit."""
         return tuple(self._series_findings())
 
     def _series_findings(self) -> Iterator[Finding]:
@@ -162,7 +175,6 @@ class Series(Record, frozen=True):
         return Finding(check, Severity.GAP, text, hint=self._more(2 * count))
 
     def _more(self, runs: int) -> str:
-        """Return advice on which command-line options continue a repeated drill up to ``runs`` runs."""
         return (
             f"resume the series with {f'--repeat {runs} ' if runs > self.wanted else ''}--continue"
         )

@@ -1,9 +1,10 @@
 """`split-brain`: a leader must not acknowledge writes after it has been replaced.
 
-A leader that is partitioned, or whose managing agent has died, may not notice the election. Any
-writes that it acknowledges from then on are discarded when it rejoins. If the configuration
-allows this indefinitely, the finding is a note. If it allows it for some seconds, only later
-writes are violations.
+A leader may miss its replacement if it is partitioned, or if its failover agent (such as Patroni)
+has died. Any writes that it acknowledges from then on are discarded when it rejoins.
+
+The system's configuration can allow such writes for some seconds, and then only later writes are
+violations. If the configuration allows them without a time limit, the check only reports a note.
 """
 
 from __future__ import annotations
@@ -56,7 +57,6 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _allowed_until(window: DrillFacts, node: str, replaced: float) -> float:
-    """Return until when the configuration allows a replaced leader to acknowledge writes."""
     losses = window.allowed_losses
     taken = [
         takeover for takeover in losses.takeovers if (takeover.old, takeover.t) == (node, replaced)
@@ -76,9 +76,10 @@ def _acknowledged(window: DrillFacts) -> Mapping[str, list[tuple[float, float]]]
 
 
 def _alone_until(window: DrillFacts, node: str, t: float) -> float:
-    """Return until when a node that was down or isolated at ``t`` could not reach the new leader.
+    """Return the earliest time at which a deposed leader could reach the other nodes again.
 
-    Until then, it cannot have forwarded any write that it acknowledged.
+    Before that time, it cannot have forwarded writes to its successor. Return ``t`` itself if the
+    node was not down or isolated at time ``t``.
     """
     others = window.after.nodes.keys() - {node}
     away = (

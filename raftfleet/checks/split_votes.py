@@ -1,7 +1,7 @@
 """`split-votes` (warning): a failover should need only one election.
 
-Split votes make a failover slower. The `failover-in-interval` check allows for that extra time, so
-this check reports them.
+Split votes make a failover slower. They would go unnoticed without this check, because the
+`failover-in-interval` check allows extra time for each additional election.
 """
 
 from __future__ import annotations

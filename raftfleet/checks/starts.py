@@ -90,9 +90,10 @@ def _never_ready(
 
 
 def _incomplete(window: DrillFacts, process: NodeProcess, ready: ev.NodeReady) -> Iterator[Finding]:
-    """Yield a violation for each sign that a supposedly ready node did not start properly.
+    """Yield violations for a node that was recorded as ready but did not start properly.
 
-    The signs are a closed port, the node not being a voter, and an unexpected process.
+    The node must listen on all its ports, be a voter, and run in the process that raftfleet
+    started.
     """
     ports = window.cluster.ports.get(process.node, ()) if window.cluster else ()
     held = set(ready.listening)

@@ -30,7 +30,10 @@ _WEIGHT = (Severity.VIOLATION, Severity.GAP, Severity.WARNING, Severity.NOTE)
 
 
 def judgement_json(judgement: Judgement) -> json.Summary:
-    """Return a run's results as the content of `summary.json`. An unknown bound becomes None."""
+    """Return a run's verdict, findings and measurements as the content of `summary.json`.
+
+    JSON has no infinity, so an infinite bound of a measurement is returned as None.
+    """
     rows = [_finding(finding, "") for finding in judgement.findings]
     for drill in judgement.drills:
         rows += [_finding(finding, drill.drill) for finding in drill.findings]
@@ -96,7 +99,8 @@ def series_json(series: Series) -> json.Summary:
 def _total(judgement: Judgement) -> dict[str, int]:
     """Combine the counters of all drills, such as the number of stops or of observed nodes.
 
-    Events are summed. Percentages take the minimum, and numbers of nodes or groups the maximum.
+    Event counts are summed. For a percentage the minimum is used, and for a number of nodes or Raft
+    groups the maximum.
     """
     total: dict[str, int] = {}
     for drill in judgement.drills:

@@ -1,4 +1,4 @@
-"""Check that a fault meant to hit during an operation, such as a snapshot, really did."""
+"""Check that a fault that was meant to interrupt an operation, such as a snapshot, came in time."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ _HINT = "make the condition last longer, for example with more data or a slow li
 
 
 def trigger_findings(window: DrillFacts) -> Iterator[Finding]:
-    """Yield a finding for each fault that waited for a condition, such as a running snapshot.
+    """Yield a finding on the timing of each fault that is triggered by a condition.
 
-    It is a note if the fault took effect while the condition held. Otherwise it makes the drill
-    inconclusive.
+    An example of a condition is a running snapshot. If the fault took effect while the condition
+    held, the finding is only a note. Otherwise, the finding makes the drill inconclusive.
     """
     errors = [window.ended.aborted if window.ended else ""]
     errors += [  # a failed task is already reported as a gap, unless its failure is ignored
@@ -60,10 +60,6 @@ def trigger_findings(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _timing_message(triggered: TriggeredFault) -> str:
-    """Return a message on how soon after its trigger condition began a fault took effect.
-
-    The message also mentions if the condition may have ended by then.
-    """
     assert triggered.due is not None  # noqa: S101 - checked by the caller
     node, condition = triggered.due.node, triggered.awaits.condition
     what = f"{triggered.awaits.fault} of {', '.join(triggered.nodes)}"

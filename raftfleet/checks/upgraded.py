@@ -31,7 +31,6 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _failed(window: DrillFacts, step: Upgrade, number: int) -> Finding:
-    """Return a finding for a node's failed upgrade or rollback, with the error and the node's state."""
     if window.cut and not step.failed:
         text = (
             f"it is unknown whether {step.node} started with its new binary: the drill ended early"

@@ -65,7 +65,7 @@ if TYPE_CHECKING:
 __all__ = ["DrillJudgement", "Judgement", "Verdict", "judge"]
 
 _LONG = 100_000
-"""Journals with this many events take about a second to judge, and are judged in parallel."""
+"""A journal with at least this many events is analysed in two processes, to save time."""
 
 
 class Verdict(enum.StrEnum):
@@ -121,18 +121,20 @@ class DrillJudgement(Record, frozen=True):
     stores: StoresChecked
     shortest_outage: float = 0.0
     longest: Mapping[str, Interval | None] = field(default_factory=dict)
-    """The slowest ``failover`` and the longest ``outage``, as they are compared with limits.
+    """The durations of the drill's longest failover and longest outage.
 
-    ``total failover`` and ``total outage`` also include the time in which the drill left no quorum.
+    The values under ``failover`` and ``outage`` exclude the time in which injected faults left no
+    quorum, and are compared with limits. The values under ``total failover`` and ``total outage``
+    include that time.
     """
     upgrades: Upgrades = Upgrades()
     applied_changes: tuple[AppliedChanges, ...] = ()
     damaged: bool = False
     """The journal is missing events on which the measurements of this drill may depend."""
     lost_contact: tuple[str, ...] = ()
-    """The nodes that were in an observation gap when the drill ended."""
+    """The nodes that were unexpectedly not responding to status polls when the drill ended."""
     started: bool = True
-    """False if the drill ended before it did anything to a node. Its only finding is then the reason."""
+    """False if the drill ended before it changed any node. Its only finding then states why."""
 
     def of(self, severity: Severity) -> tuple[Finding, ...]:
         """Return the findings of one severity."""
@@ -140,10 +142,10 @@ class DrillJudgement(Record, frozen=True):
 
 
 class Judgement(Record, frozen=True):
-    """The results of a run: its drills in order, and the findings about the run as a whole.
+    """The results of a run: those of each drill, and the findings about the run as a whole.
 
-    ``exits`` holds all exits, during and between drills. ``simulated`` names the nodes that ran a
-    simulator instead of the real product.
+    ``exits`` holds every exit of a node's process, during and between drills. ``simulated`` names
+    the nodes that ran a simulator instead of the real product.
     """
 
     run: str

@@ -1,8 +1,8 @@
-"""`writes-survive`: every acknowledged write must be, and remain, in every node's data.
+"""`writes-survive`: every acknowledged write must be stored on every node, and stay there.
 
-A write with an unknown outcome may or may not be present, and a note reports which. Once a value
-has been read, its disappearance is a loss regardless of the outcome of its write. Losses that
-the system's configuration allows in a failover are warnings.
+A write that got no definite response is allowed to be either present or absent. However, once a
+read has returned its value, that write must not disappear either. If the system's configuration
+allows a failover to lose writes, such a loss is only a warning.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ __all__ = ["WRITES_SURVIVE"]
 
 _NAME = "writes-survive"
 _LONG = 1.0
-"""A new leader's replication lag is mentioned if it is at least this many seconds."""
+"""A message about lost writes mentions the new leader's lag if it is at least this many seconds."""
 _HINT_LAG = (
     "monitor the replication lag, and configure the leader to refuse writes when it is too high"
 )
@@ -72,7 +72,6 @@ def _how_many(lost: Sequence[FailoverLoss], window: DrillFacts) -> str:
 
 
 def _lag(lost: Sequence[FailoverLoss]) -> str:
-    """Return a phrase on how far the new leader lagged when writes were lost, or "" if barely."""
     most = max((loss.takeover for loss in lost), key=lambda takeover: takeover.behind)
     if most.behind < _LONG:
         return ""
