@@ -75,9 +75,9 @@ class TaskModule:
 
 
 def exactly_one(given: Mapping[str, Any], *names: str) -> str:
-    """Return which of several alternative arguments a task sets.
+    """Return the name of the only argument in ``names`` that the task sets.
 
-    Raise `TaskError` if it sets none of them, or more than one.
+    Raise `TaskError` if the task sets none of these arguments, or more than one.
     """
     present = [name for name in names if given.get(name) is not None]
     if len(present) != 1:

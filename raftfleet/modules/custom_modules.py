@@ -42,7 +42,7 @@ _KEYWORDS: Final = {*DYNAMIC, *STATIC, *BLOCK, *HANDLER}
 
 
 class _FoundModule(Record, frozen=True):
-    """A custom task module, with the file or package that it was loaded from for error messages."""
+    """A loaded custom task module. ``where`` names its file or package in error messages."""
 
     module: Module
     where: str
@@ -102,7 +102,6 @@ def _from_file(path: Path) -> Iterator[_FoundModule]:
 
 
 def _is_module(module_class: type) -> bool:
-    """Whether a class looks like a task module."""
     looks_like_module = hasattr(module_class, "run") and hasattr(module_class, "name")
     return not module_class.__name__.startswith("_") and (
         looks_like_module or issubclass(module_class, TaskModule)
@@ -152,7 +151,6 @@ def _instantiate(module_class: type, make_error: MakeError, where: str = "") -> 
 
 
 def _error_factory(module_class: type, path: Path) -> MakeError:
-    """Return a function that builds errors pointing at the first line of a class."""
     try:
         line = inspect.getsourcelines(module_class)[1]
     except (OSError, TypeError):
@@ -161,7 +159,6 @@ def _error_factory(module_class: type, path: Path) -> MakeError:
 
 
 def _line_of(error: Exception, path: Path) -> int:
-    """Return the line number of the innermost traceback frame that is in the given file."""
     frames = traceback.extract_tb(error.__traceback__)
     return next((f.lineno or 1 for f in reversed(frames) if f.filename == str(path)), 1)
 
@@ -171,15 +168,19 @@ def _mark(path: Path, line: int, column: int = 1) -> Mark:
 
 
 MakeError = Callable[[str, str | None], UsageError]
-"""A function that turns a message and a hint into an error that names a module's origin."""
+"""A function that builds an error from a message and a hint.
+
+The error names the file or package that defines the faulty custom module.
+"""
 
 _NAME: Final = re.compile(r"[a-z][a-z0-9_]*")
 
 
 class GuardedModule:
-    """Wraps a custom module and supplies defaults for the attributes that it omits.
+    """Wraps a user's custom task module, so that a bug in it fails only the task.
 
-    An unexpected exception fails the task with a message that includes the file and line.
+    The failure message includes the file and line of the exception. The wrapper also supplies
+    defaults for optional attributes that the module omits.
     """
 
     def __init__(self, module: Module) -> None:
@@ -192,7 +193,7 @@ class GuardedModule:
         self.raw = frozenset(getattr(module, "raw", ()))
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Run the module."""
+        """Run the custom module, and convert any unexpected exception to a `TaskError`."""
         try:
             result = self._module.run(arguments, context)
         except RaftfleetError:
@@ -210,7 +211,7 @@ class GuardedModule:
 
 
 def check(module: Module, make_error: MakeError) -> None:
-    """Validate a module's name, `run` method and arguments before any task uses it."""
+    """Raise an error if the name, `run` method or arguments of a custom module are invalid."""
     name = getattr(module, "name", None)
     if not isinstance(name, str) or not _NAME.fullmatch(name):
         raise make_error(
@@ -256,6 +257,5 @@ def _check_arguments(module: Module, make_error: MakeError) -> None:
 
 
 def _short(path: Path) -> Path:
-    """Return a path relative to the current directory if it is inside it."""
     cwd = Path.cwd()
     return path.relative_to(cwd) if path.is_relative_to(cwd) else path

@@ -27,7 +27,7 @@ class LazyModules(Mapping[str, "Module"]):
         self._instances: dict[str, Module] = {}
 
     def __getitem__(self, name: str) -> Module:
-        """Return a module. All threads get the same instance."""
+        """Return the task module with this name. All threads share one instance of it."""
         if name not in self._instances:
             file, _, class_name = self._locations[name].partition(":")
             module_class = getattr(import_module(f"raftfleet.modules.{file}"), class_name)

@@ -38,21 +38,23 @@ def failure_reason(outcome: Outcome) -> str:
 
 
 def failure(outcome: Outcome, message: str, *, hint: str | None = None) -> CommandFailedError:
-    """Return an error for a failed command that includes its rc, stdout and stderr."""
+    """Build the error for a failed command. The error holds the command's rc, stdout and stderr."""
     status = outcome.status if isinstance(outcome, Exited) else 1
     values = {"rc": status, "stdout": outcome.out, "stderr": outcome.err}
     return CommandFailedError(message, values, hint=hint)
 
 
 class OnHost:
-    """Runs shell commands on a task's host. All commands share the task's deadline.
+    """Runs shell commands on a task's host, within the task's timeout.
 
     A command that times out is stopped and raises `TaskError`. `UnreachableError` is raised if the
     connection is lost, or if the host does not respond to the request to stop a command.
 
-    With ``fenced``, the host rejects each command unless this run holds the cluster lock. That lock
-    keeps two runs from changing one cluster. ``retries`` counts the commands that were run again
-    because the connection broke.
+    raftfleet locks a cluster so that two runs cannot change it at the same time. The optional
+    function ``fenced`` wraps each command, so that the host runs it only while this run holds that
+    lock.
+
+    ``retries`` counts the commands that were run again because the connection broke.
     """
 
     def __init__(
@@ -140,7 +142,10 @@ class OnHost:
         return outcome.stdout
 
     def path(self, path: str) -> str:
-        """Expand a leading ``~`` or ``~user`` and environment variables in a path on the host."""
+        """Return a path with its environment variables and a leading ``~`` or ``~user`` expanded.
+
+        The values come from the task's host, not from the controller.
+        """
         if not path:
             raise TaskError(
                 "a path is empty",

@@ -26,7 +26,10 @@ _MAX_LINE_BYTES: Final = 4096  # the terminal's limit on the bytes in a line
 
 
 class PromptOptions(Record, frozen=True):
-    """The settings for waiting on user input: a timeout, a clock, and a check for interruption."""
+    """Limits the wait for user input at a prompt.
+
+    ``deadline`` is the timeout in seconds. ``stopping`` returns true once the run is interrupted.
+    """
 
     deadline: float
     clock: Clock

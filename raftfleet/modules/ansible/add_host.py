@@ -31,7 +31,7 @@ class AddHost(TaskModule):
 
     Check mode: same as a normal run.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "add_host"
@@ -70,7 +70,6 @@ def _without_port(original: str) -> tuple[str, int | None]:
 def _is_known(
     name: str, groups: tuple[str, ...], variables: Mapping[str, Any], context: ModuleContext
 ) -> bool:
-    """Return whether the inventory already has the host with these groups and variables."""
     members, hosts = context.variables.get("groups", {}), context.variables.get("hostvars", {})
     if any(name not in members.get(group, ()) for group in ("all", *groups)):
         return False

@@ -84,7 +84,7 @@ class Apt(TaskModule):
 
     Check mode: reports what would change.
     Diff: the packages that change.
-    Idempotence: full.
+    Idempotence: repeating the task changes no packages.
     """
 
     name = "apt"
@@ -196,7 +196,7 @@ def _deb_files(host: OnHost, deb: str) -> Iterator[list[str]]:
 
 
 def _update_cache(host: OnHost, arguments: Mapping[str, Any]) -> tuple[bool, int]:
-    """Update the package cache if needed. Return whether it was updated, and its timestamp."""
+    """Run `apt-get update` if needed. Return (whether it ran, time of the latest cache update)."""
     now, updated_at = map(int, host.ask(_AGE, "read the age of the apt cache").split())
     if not (arguments["update_cache"] or arguments["cache_valid_time"]):
         return False, updated_at
@@ -212,7 +212,6 @@ def _update_cache(host: OnHost, arguments: Mapping[str, Any]) -> tuple[bool, int
 def _package_commands(
     host: OnHost, arguments: Mapping[str, Any], names: Sequence[str]
 ) -> list[list[str]]:
-    """Return the apt-get command that brings packages to the requested state, if one is needed."""
     state = arguments["state"]
     if state == "absent":
         statuses = {"installed", "unpacked", "half-configured"} | (
@@ -268,7 +267,6 @@ def _status(host: OnHost, names: Sequence[str]) -> list[tuple[str, str]]:
 
 
 def _apt_get(arguments: Mapping[str, Any], action: list[str]) -> list[str]:
-    """Return an apt-get command line with the options that the task sets."""
     words = ["apt-get", "-y", "-q", "-o", f"DPkg::Lock::Timeout={arguments['lock_timeout']}"]
     for option in filter(None, arguments["dpkg_options"].split(",")):
         words += ["-o", f"Dpkg::Options::=--{option.strip()}"]
@@ -290,9 +288,9 @@ def _apt_get(arguments: Mapping[str, Any], action: list[str]) -> list[str]:
 
 
 def _run_if_changing(host: OnHost, words: list[str]) -> tuple[bool, Outcome]:
-    """Run an apt-get command only if a dry run shows that it would change something.
+    """Run an apt-get command, unless a dry run shows that it would change nothing.
 
-    Return whether it changes anything, and the command's exit status and output.
+    Return a pair: whether the command changes any package, and the outcome of the command.
     """
     summary = " ".join(
         ["apt-get", *words[next(i for i, word in enumerate(words) if word in _VERBS) :]]

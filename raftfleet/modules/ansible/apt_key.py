@@ -67,7 +67,7 @@ class AptKey(TaskModule):
 
     Check mode: reports what would change.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "apt_key"
@@ -126,7 +126,6 @@ class AptKey(TaskModule):
 
 
 def _key_data(host: OnHost, arguments: Mapping[str, Any]) -> bytes:
-    """Return the key data from `data`, `file` or `url`."""
     if arguments["data"]:
         return str(arguments["data"]).encode()
     if arguments["file"]:
@@ -146,7 +145,6 @@ def _key_data(host: OnHost, arguments: Mapping[str, Any]) -> bytes:
 
 
 def _first_key_id(host: OnHost, data: bytes) -> str:
-    """Return the ID of the first key in the key data."""
     output = host.run("gpg --batch --with-colons", stdin=data).out
     key_ids = _key_ids(output)
     if not key_ids:

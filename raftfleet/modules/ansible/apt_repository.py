@@ -47,8 +47,8 @@ class AptRepository(TaskModule):
     Returns: repo, state, sources_added (files created), sources_removed (files deleted).
 
     Check mode: reports what would change.
-    Diff: the text before and after.
-    Idempotence: full.
+    Diff: shows the file's old and new text.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "apt_repository"

@@ -31,7 +31,7 @@ class AsyncStatus(TaskModule):
 
     Check mode: reports the status, but removes no files.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: querying a job does not affect it.
     """
 
     name = "async_status"

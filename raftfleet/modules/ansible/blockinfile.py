@@ -43,14 +43,14 @@ class Blockinfile(TaskModule):
             block.
         ``create`` (bool): create the file if it does not exist.
         ``backup`` (bool): keep a timestamped copy of the old file.
-        ``validate``: a command that must accept the new file. %s stands for its path.
+        ``validate``: a command that checks the new file before it is installed. %s is its path.
         ``mode``, ``owner``, ``group``: the permissions and ownership of the file.
 
     Returns: msg, backup_file, dest, state, mode, owner, group, uid, gid, size.
 
     Check mode: reports what would change.
-    Diff: the text before and after.
-    Idempotence: full.
+    Diff: shows the file's old and new text.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "blockinfile"
@@ -103,7 +103,6 @@ class Blockinfile(TaskModule):
 
 
 def _edit(arguments: Mapping[str, Any]) -> BlockEdit:
-    """Return the text edit that a `blockinfile` task requests. Fail on an invalid regex."""
     where = "insertbefore" if arguments["insertbefore"] is not None else "insertafter"
     anchor = arguments[where] or "EOF"
     marker = arguments["marker"]
@@ -168,7 +167,7 @@ class BlockEdit(Record, frozen=True, kw_only=True):
         return [f"{self.begin}\n", *lines_of(ended), f"{self.end}\n"]
 
     def _without(self, lines: list[str]) -> tuple[list[str], int | None]:
-        """Return the lines without the block, and its former index (None if it was absent)."""
+        """Remove the block from ``lines``. Return (remaining lines, index of the block or None)."""
         first, last = _last_of(lines, f"{self.begin}\n"), _last_of(lines, f"{self.end}\n")
         if first is None or last is None:
             return lines, None

@@ -57,9 +57,10 @@ class Command(TaskModule):
     negative if a signal ended the command, 2 if the binary does not exist, and 13 if it is not
     executable.
 
-    Check mode: skipped, unless `creates` or `removes` determines the result.
+    Check mode: the command is not run. If `creates` or `removes` is set, the task reports whether
+    it would run. Otherwise the task is skipped.
     Diff: not supported.
-    Idempotence: always "changed", except through `creates`, `removes` or `changed_when`.
+    Idempotence: the task reports "changed" whenever the command runs, unless `changed_when` is set.
     """
 
     name = "command"

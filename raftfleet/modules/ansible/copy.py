@@ -38,8 +38,8 @@ class Copy(TaskModule):
     Files are compared by checksum, sent only if they differ, and replaced atomically.
 
     Arguments:
-        ``src``: a file or directory on the controller, searched for in `files`. A trailing slash
-            copies only the directory's contents.
+        ``src``: a file or directory on the controller, looked up in the `files` directory. A
+            trailing slash copies only the directory's contents.
         ``remote_src`` (bool): `src` is on the host.
         ``content``: text to write instead of `src`. A mapping or list is written as JSON.
         ``dest`` (required): the destination. If it is a directory, the file keeps its name. A
@@ -49,7 +49,7 @@ class Copy(TaskModule):
         ``directory_mode``: the permissions of new directories.
         ``force`` (bool, default true): replace an existing file that differs.
         ``backup`` (bool): keep a timestamped copy of the old file.
-        ``validate``: a command that must accept the new file. %s stands for its path.
+        ``validate``: a command that checks the new file before it is installed. %s is its path.
         ``follow`` (bool): if `dest` is a symlink, write to its target.
         ``local_follow`` (bool, default true): follow symlinks in a source directory instead of
             copying them as links.
@@ -61,8 +61,8 @@ class Copy(TaskModule):
     For a directory: dest, src and files (the number of files).
 
     Check mode: reports what would change.
-    Diff: the text before and after.
-    Idempotence: full.
+    Diff: shows the file's old and new text.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "copy"
@@ -87,7 +87,7 @@ class Copy(TaskModule):
 
     @sets_context
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Copy the source or the inline content to the destination."""
+        """Copy the task's `src` or `content` to the path `dest` on the host."""
         host = OnHost(context)
         BackupAndValidate.of(arguments)
         if exactly_one(arguments, "src", "content") == "content":

@@ -47,8 +47,8 @@ class Cron(TaskModule):
     Returns: jobs and envs (all names in the crontab), cron_file, backup_file.
 
     Check mode: reports what would change.
-    Diff: the text before and after.
-    Idempotence: full.
+    Diff: shows the file's old and new text.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "cron"
@@ -75,7 +75,7 @@ class Cron(TaskModule):
     exclusive = (("insertafter", "insertbefore"),)
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Read the crontab, and write it if it changes."""
+        """Add, update or remove the job or environment variable in the crontab."""
         _check(arguments)
         host, file = OnHost(context), arguments["cron_file"]
         if file is not None and not file.startswith("/"):
@@ -129,7 +129,10 @@ def _check(arguments: Mapping[str, Any]) -> None:
 
 
 def _crontab(user: str | None) -> str:
-    """Return the `crontab` command for a user. It adds `-u`, which needs root, only if needed."""
+    """Return the shell command that accesses a user's crontab.
+
+    The option `-u` needs root, so it is omitted if the command already runs as that user.
+    """
     if user is None:
         return "crontab"
     return f'crontab $([ "$(id -un)" = {quote(user)} ] || echo -u {quote(user)})'

@@ -29,7 +29,7 @@ class Debug(TaskModule):
 
     Check mode: same as a normal run.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "debug"
@@ -62,7 +62,6 @@ class Debug(TaskModule):
 
 
 def _message(message: Any) -> Result:
-    """Return the task result that prints ``message``, which can be a value of any type."""
     if isinstance(message, str) and message:
         return Result(msg=message)
     return Result(values={"msg": message})

@@ -66,7 +66,7 @@ class Dnf(TaskModule):
 
     Check mode: reports what would change.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "dnf"
@@ -113,7 +113,10 @@ class Dnf(TaskModule):
     })  # fmt: skip
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Run `packages/with_dnf.py` on the host with the Python interpreter that dnf uses."""
+        """Install, upgrade or remove the packages with a script that calls dnf's Python library.
+
+        The script is `packages/with_dnf.py`, and it runs on the host.
+        """
         request: dict[str, Any] = {**arguments, "check": context.check_mode}
         for key in ("name", "enablerepo", "disablerepo", "exclude"):
             request[key] = [

@@ -40,7 +40,7 @@ class Fetch(TaskModule):
 
     Check mode: reports what would change.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "fetch"

@@ -54,7 +54,7 @@ class File(TaskModule):
 
     Check mode: reports what would change.
     Diff: the state and attributes before and after.
-    Idempotence: full, except that `state: touch` changes the timestamps unless they are preserved.
+    Idempotence: repeating the task changes nothing, except that `state: touch` updates timestamps.
     """
 
     name = "file"
@@ -112,7 +112,7 @@ class File(TaskModule):
 def _make(
     host: OnHost, path: str, state: str, current: RemoteFile | None, arguments: Mapping[str, Any]
 ) -> tuple[bool, RemoteFile | None]:
-    """Create the path if necessary. Return whether it changed, and its new metadata."""
+    """Create the path if necessary. Return (whether anything changed, the path's metadata)."""
     if state == "directory":
         return _directory(host, path, current, arguments)
     if state == "touch":
@@ -255,7 +255,10 @@ _OPTIONS: Final = {"modification_time": "-m", "access_time": "-a"}
 def touch(
     host: OnHost, path: str, current: RemoteFile | None, arguments: Mapping[str, Any]
 ) -> tuple[bool, RemoteFile | None]:
-    """Create a file if it is missing and set its timestamps. Return (changed, metadata)."""
+    """Create a file if it is missing, and set its timestamps.
+
+    Return a pair: whether anything changed, and the file's metadata.
+    """
     if current is not None:
         changed = _set_times(host, current, arguments, default="now")
         return changed, stat_path(

@@ -53,7 +53,7 @@ class Find(TaskModule):
 
     Check mode: same as a normal run.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "find"
@@ -83,7 +83,7 @@ class Find(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Return the files that match."""
+        """Search the directories in `paths`, and return the files that meet the task's criteria."""
         host = OnHost(context)
         criteria = Filter.of(arguments)
         contents = Contents.of(arguments)

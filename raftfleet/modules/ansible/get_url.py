@@ -70,9 +70,9 @@ class GetUrl(TaskModule):
     group, uid, gid, size.
 
     Check mode: sends only a HEAD request and reports what would change.
-    Diff: the text before and after.
-    Idempotence: full with `checksum`, and a matching file needs no download. Otherwise it depends
-    on the server's support for If-Modified-Since.
+    Diff: shows the file's old and new text.
+    Idempotence: a file that matches `checksum` is not downloaded again. Without `checksum`, the
+    download is skipped only if the server supports If-Modified-Since.
     """
 
     name = "get_url"
@@ -156,7 +156,7 @@ def _download(host: OnHost, arguments: Mapping[str, Any]) -> Result:
 
 
 def _copied(host: OnHost, arguments: Mapping[str, Any], algorithm: str, digest: str) -> Result:
-    """Copy the file on the host that a ``file:`` URL refers to."""
+    """Copy the source of a `file:` URL, which is a file on the host, to the task's `dest`."""
     path = urllib.parse.unquote(urllib.parse.urlsplit(arguments["url"]).path)
     source = stat_path(host, path, follow=True, checksum=algorithm) if digest else None
     if source is not None and source.checksum != digest:

@@ -54,7 +54,7 @@ class Git(TaskModule):
 
     Check mode: reports what would change.
     Diff: the commit before and after.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "git"
@@ -105,7 +105,10 @@ class Git(TaskModule):
 
 
 class _Repository(Record, frozen=True):
-    """The repository at ``dest``, which may not exist yet."""
+    """The git checkout that a `git` task manages in the host directory ``dest``.
+
+    The directory does not have to exist yet.
+    """
 
     host: OnHost
     arguments: Mapping[str, Any]
@@ -170,7 +173,6 @@ class _Repository(Record, frozen=True):
 
     @property
     def _ssh(self) -> str:
-        """The ssh command for git, set up never to prompt."""
         arguments = self.arguments
         words = ["ssh", arguments["ssh_opts"] or "", "-o BatchMode=yes"]
         if arguments["accept_hostkey"]:

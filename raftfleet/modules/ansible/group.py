@@ -23,7 +23,10 @@ by_name() {  # getent treats an all-digit key as an ID, never as a name
   case $2 in *[!0-9]*) getent "$1" -- "$2" ;; *) getent "$1" | grep -- "^$2:" ;; esac
 }
 """
-"""A shell function, `by_name passwd|group NAME`, that looks up an entry strictly by name."""
+"""Shell code that defines `by_name passwd|group NAME`, which prints a user's or group's entry.
+
+Unlike getent, the function never treats an all-digit name as a numeric ID.
+"""
 
 
 class Group(TaskModule):
@@ -42,7 +45,7 @@ class Group(TaskModule):
 
     Check mode: reports what would change.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "group"

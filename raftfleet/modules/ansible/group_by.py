@@ -27,7 +27,7 @@ class GroupBy(TaskModule):
 
     Check mode: same as a normal run.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "group_by"

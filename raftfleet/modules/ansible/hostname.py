@@ -37,7 +37,7 @@ class Hostname(TaskModule):
 
     Check mode: reports what would change.
     Diff: the name before and after.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "hostname"
@@ -47,7 +47,7 @@ class Hostname(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Set the current and the persistent hostname if either differs."""
+        """Set the running hostname and /etc/hostname to `name`, unless both already match it."""
         host, name = OnHost(context), arguments["name"]
         current, *written = host.ask(f"{_QUERY}; true", "read the hostname").decode().split("\n")
         permanent = written[0].strip() if written else ""

@@ -26,8 +26,8 @@ class IncludeVars(TaskModule):
     """Load variables from a file, or from the files of a directory in name order.
 
     Arguments:
-        ``file`` (or free form): the file, searched for in `vars`.
-        ``dir``: a directory to load instead, searched for in `vars`.
+        ``file`` (or free form): the file, looked up in the `vars` directory.
+        ``dir``: a directory to load instead, looked up in the `vars` directory.
         ``name``: store the variables as one mapping under this name.
         ``depth`` (int): the maximum depth below `dir`. 0 means unlimited.
         ``files_matching``: a regular expression that file names must contain.
@@ -40,7 +40,7 @@ class IncludeVars(TaskModule):
 
     Check mode: same as a normal run.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "include_vars"
@@ -63,7 +63,7 @@ class IncludeVars(TaskModule):
     one_of = (("file", "dir"),)
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Load the files. Raise `TaskError` if a file does not contain a mapping."""
+        """Load variables from YAML or JSON files. Raise `TaskError` if a file is not a mapping."""
         files = [Path(arguments["file"])] if arguments["file"] else []
         files = [context.find("vars", str(file)) for file in files] or _files_in_directory(
             arguments, context
@@ -85,7 +85,6 @@ class IncludeVars(TaskModule):
 
 
 def _files_in_directory(arguments: Mapping[str, Any], context: ModuleContext) -> list[Path]:
-    """Return the selected files of a directory, in name order."""
     directory = context.find("vars", arguments["dir"])
     if not directory.is_dir():
         raise TaskError(

@@ -43,15 +43,15 @@ class Lineinfile(TaskModule):
         ``backrefs`` (bool): expand references such as `\1` in `line`, and never add a line.
         ``create`` (bool): create the file if it does not exist.
         ``backup`` (bool): keep a timestamped copy of the old file.
-        ``validate``: a command that must accept the new file. %s stands for its path.
+        ``validate``: a command that checks the new file before it is installed. %s is its path.
         ``mode``, ``owner``, ``group``: the permissions and ownership of the file.
 
     Returns: msg, backup (the backup's path or ""), found (the number of lines removed), dest,
     state, mode, owner, group, uid, gid, size.
 
     Check mode: reports what would change.
-    Diff: the text before and after.
-    Idempotence: full, provided that `line` matches `regexp`.
+    Diff: shows the file's old and new text.
+    Idempotence: repeating the task changes nothing if `line` matches `regexp`.
     """
 
     name = "lineinfile"
@@ -113,7 +113,6 @@ def _predicted(path: str, text: str, msg: str) -> Result:
 
 
 def _edit(arguments: Mapping[str, Any]) -> _LineEdit:
-    """Build the edit from a task's arguments. Raise `TaskError` for an invalid combination."""
     line, regexp, search_string = arguments["line"], arguments["regexp"], arguments["search_string"]
     if arguments["state"] == "present":
         if line is None:
@@ -143,7 +142,10 @@ def _edit(arguments: Mapping[str, Any]) -> _LineEdit:
 
 
 def lines_of(text: str) -> list[str]:
-    """Split a text at newlines only, keeping the line endings."""
+    """Split a text after each line feed, keeping the line endings.
+
+    Unlike `str.splitlines`, this does not split at carriage returns or form feeds.
+    """
     return [line for line in re.split(r"(?<=\n)", text) if line]
 
 
@@ -152,7 +154,7 @@ def _bare(line: str) -> str:
 
 
 class _LineEdit(Record, frozen=True, kw_only=True):
-    """The edit that a `lineinfile` task makes: the line, what it replaces, and where it goes.
+    """The change that a `lineinfile` task makes to a text: it adds, replaces or removes ``line``.
 
     ``anchor`` is the regex from `insertafter` or `insertbefore`. A new line is inserted after its
     last match. ``before`` inserts before the match instead, and ``first`` uses the first match.
@@ -210,10 +212,10 @@ class _LineEdit(Record, frozen=True, kw_only=True):
         return None if not matches else matches[0] if self.first else matches[-1]
 
     def _position(self, lines: list[str]) -> tuple[int | None, int | None]:
-        """Return the wanted line's current index in the file, and the index to insert it at.
+        """Return the pair (index at which the task's `line` exists, index at which to insert it).
 
-        The first is None if the line was not found. The second is None if `insertafter` or
-        `insertbefore` matches no line.
+        The first index is None if the line was not found. The second index is None if `insertafter`
+        or `insertbefore` matches no line.
         """
         existing = position = None
         for index, line in enumerate(lines):
@@ -226,9 +228,9 @@ class _LineEdit(Record, frozen=True, kw_only=True):
         return existing, position
 
     def _is_in_place(self, lines: list[str], position: int) -> bool:
-        """Return whether the wanted line is already directly after the `insertafter` match.
+        """Return whether the task's `line` already directly follows the `insertafter` match.
 
-        With `firstmatch`, the search for the line stops at that match and would miss it.
+        This check is needed with `firstmatch`, because `_position` then stops reading at the match.
         """
         return not self.before and position < len(lines) and _bare(lines[position]) == self.line
 

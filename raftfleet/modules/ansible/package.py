@@ -22,15 +22,15 @@ class Package(TaskModule):
     """Install or remove packages by delegating to `apt`, `dnf` or another package module.
 
     Arguments:
-        ``name``, ``state``: passed to the package module, like all other arguments except `use`.
+        ``name``, ``state``: passed on to that module, like all other arguments except `use`.
         ``use``: the module to run. The default, auto, uses the variable `ansible_package_use`, or
             else detects the host's package manager.
 
-    Returns: the result of the package module.
+    Returns: the result of the module that was run, such as `apt`.
 
-    Check mode: as in the package module.
-    Diff: as in the package module.
-    Idempotence: as in the package module.
+    Check mode: as in that module.
+    Diff: as in that module.
+    Idempotence: as in that module.
     """
 
     name = "package"

@@ -37,7 +37,7 @@ class Pause(TaskModule):
 
     Check mode: neither waits nor prompts.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "pause"
@@ -52,7 +52,7 @@ class Pause(TaskModule):
     exclusive = (("seconds", "minutes"),)
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Wait for the duration or for input. An interruption ends the wait."""
+        """Sleep for the task's `seconds` or `minutes`, or wait until the user enters a line."""
         seconds = _seconds(arguments)
         began, start = context.clock.wall(), context.clock.monotonic()
         user_input = ""

@@ -27,14 +27,14 @@ class Ping(TaskModule):
 
     Check mode: same as a normal run.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "ping"
     arguments = arguments(data=Argument(default="pong"))
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Run an empty command on the host."""
+        """Check that the host is reachable by running the no-op shell command `:` on it."""
         if arguments["data"] == "crash":
             raise TaskError("boom")
         OnHost(context).ask(":", "run a command")

@@ -43,7 +43,7 @@ class Pip(TaskModule):
 
     Check mode: reports what would change, except for upgrades that `latest` would find.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing, unless `state` is forcereinstall.
     """
 
     name = "pip"
@@ -106,7 +106,10 @@ class Pip(TaskModule):
 
 
 def _requirements(arguments: Mapping[str, Any]) -> list[str]:
-    """Return the requirement specifiers. Commas between versions or extras do not split them."""
+    """Return the pip requirements in the task's `name` argument, such as `flask>=2,<3`.
+
+    Commas separate requirements, except inside a version range or a list of extras.
+    """
     text = ",".join(str(entry).strip() for entry in arguments["name"] or ())
     names = [entry.strip() for entry in _SEPARATOR.split(text) if entry.strip()]
     if arguments["version"] is None:
@@ -120,7 +123,6 @@ def _requirements(arguments: Mapping[str, Any]) -> list[str]:
 
 
 def _preamble(arguments: Mapping[str, Any], directory: str) -> str:
-    """Return the shell code that sets the environment, umask and directory for pip."""
     preamble = "export PIP_DISABLE_PIP_VERSION_CHECK=1 LC_ALL=C; "
     if arguments["break_system_packages"]:
         preamble += (
@@ -153,7 +155,6 @@ def _pip_command(
 
 
 def _virtualenv_command(arguments: Mapping[str, Any]) -> str:
-    """Return the command that creates a virtual environment."""
     command, python = arguments["virtualenv_command"], arguments["virtualenv_python"]
     if command is None:
         command = f"{quote(python or 'python3')} -m venv"

@@ -34,15 +34,15 @@ class Replace(TaskModule):
             first matches. In them, `.` also matches a newline.
         ``encoding``: the file's encoding (default utf-8).
         ``backup`` (bool): keep a timestamped copy of the old file.
-        ``validate``: a command that must accept the new file. %s stands for its path.
+        ``validate``: a command that checks the new file before it is installed. %s is its path.
         ``mode``, ``owner``, ``group``: the permissions and ownership of the file.
 
     Returns: msg (with the number of replacements), rc, backup_file, dest, state, mode, owner,
     group, uid, gid, size.
 
     Check mode: reports what would change.
-    Diff: the text before and after.
-    Idempotence: full, provided that `regexp` does not match the replacement.
+    Diff: shows the file's old and new text.
+    Idempotence: repeating the task changes nothing if `regexp` does not match the replacement.
     """
 
     name = "replace"

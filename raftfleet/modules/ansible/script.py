@@ -28,8 +28,8 @@ class Script(TaskModule):
     """Upload a script to the host, run it, and remove it afterwards.
 
     Arguments:
-        ``cmd`` (or free form): the script, searched for in `files`, followed by its arguments. The
-            host's shell evaluates the arguments.
+        ``cmd`` (or free form): the script, looked up in the `files` directory, followed by its
+            arguments. The host's shell evaluates the arguments.
         ``executable``: the interpreter. By default the script's shebang line selects it.
         ``chdir``: the working directory.
         ``creates`` (path or glob): skip the command if this exists.
@@ -40,9 +40,10 @@ class Script(TaskModule):
     Returns: cmd, rc, stdout and stderr (with trailing newlines), stdout_lines, stderr_lines, start,
     end, delta.
 
-    Check mode: skipped, unless `creates` or `removes` determines the result.
+    Check mode: the command is not run. If `creates` or `removes` is set, the task reports whether
+    it would run. Otherwise the task is skipped.
     Diff: not supported.
-    Idempotence: always "changed", except through `creates`, `removes` or `changed_when`.
+    Idempotence: the task reports "changed" whenever the command runs, unless `changed_when` is set.
     """
 
     name = "script"

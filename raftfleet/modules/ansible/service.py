@@ -65,7 +65,7 @@ class Service(TaskModule):
 
     Check mode: reports what would change.
     Diff: state and enabled before and after.
-    Idempotence: full, except for restarted and reloaded.
+    Idempotence: repeating the task changes nothing, unless `state` is restarted or reloaded.
     """
 
     name = "service"
@@ -81,7 +81,7 @@ class Service(TaskModule):
     idle = frozenset({"pattern", "runlevel", "sleep"})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Change the service with systemd, or else with its init script."""
+        """Bring the service to the requested state, with systemd or else with its init script."""
         name = unit_name(arguments["name"])
         host = OnHost(context)
         if arguments["use"] in {"auto", "systemd"}:
@@ -104,7 +104,6 @@ class Service(TaskModule):
 
 
 def _by_script(host: OnHost, name: str, arguments: Mapping[str, Any]) -> Result:
-    """Manage a service through its init script."""
     outcome = host.run(f"set -- {quote(name)}\n{_QUERY}")
     if getattr(outcome, "status", None) == _NO_SCRIPT:
         raise TaskError(

@@ -41,13 +41,13 @@ class ServiceFacts(TaskModule):
 
     Check mode: same as a normal run.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "service_facts"
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Query systemd for its service units and unit files."""
+        """Return the host's systemd services and their states as the fact `services`."""
         del arguments
         outcome = OnHost(context).run(_QUERY)
         if not outcome.ok:
@@ -71,7 +71,6 @@ class ServiceFacts(TaskModule):
 
 
 def _units(text: str) -> Iterator[tuple[str, str, str]]:
-    """Yield name, state and status of each loaded unit."""
     for line in filter(None, text.split("\n")):
         name, *fields = line.split()
         status = next((bad for bad in _BAD if bad in fields[:-1]), fields[1])

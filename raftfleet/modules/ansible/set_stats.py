@@ -17,7 +17,7 @@ __all__ = ["SetStats"]
 
 
 class SetStats(TaskModule):
-    """Record values in the task's result, and so in the journal. It runs on the controller.
+    """Store custom statistics in the task's result, which is saved in the run's event journal.
 
     Arguments:
         ``data`` (mapping, required): the statistics.
@@ -27,7 +27,7 @@ class SetStats(TaskModule):
 
     Check mode: same as a normal run.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "set_stats"
@@ -39,7 +39,10 @@ class SetStats(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Return the statistics. Raise `TaskError` if a key is not a valid variable name."""
+        """Return the task's arguments as `ansible_stats` in its result.
+
+        Raise `TaskError` if a key of `data` is not a valid variable name.
+        """
         del context
         for name in arguments["data"]:
             if not str(name).isidentifier():

@@ -45,7 +45,7 @@ class Setup(TaskModule):
 
     Check mode: same as a normal run.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "setup"
@@ -57,7 +57,7 @@ class Setup(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Collect and parse the facts."""
+        """Gather the host's facts with one shell command, and return them as `ansible_facts`."""
         subsets = _words(arguments["gather_subset"])
         python = context.host.variables.get("ansible_python_interpreter", "")
         line = script(
@@ -85,7 +85,11 @@ def _words(given: Any) -> list[str]:
 
 
 def may_be_fact(name: str) -> bool:
-    """Return whether a fact can have this name, which must not be that of a connection variable."""
+    """Return whether a gathered fact is allowed to have this name.
+
+    The names of connection and `become` variables are reserved, because a fact would override the
+    inventory's value.
+    """
     return name not in _RESERVED and not name.startswith("ansible_become")
 
 

@@ -38,9 +38,10 @@ class Shell(TaskModule):
 
     Returns: cmd, rc, stdout, stderr, stdout_lines, stderr_lines, start, end, delta.
 
-    Check mode: skipped, unless `creates` or `removes` determines the result.
+    Check mode: the command is not run. If `creates` or `removes` is set, the task reports whether
+    it would run. Otherwise the task is skipped.
     Diff: not supported.
-    Idempotence: always "changed", except through `creates`, `removes` or `changed_when`.
+    Idempotence: the task reports "changed" whenever the command runs, unless `changed_when` is set.
     """
 
     name = "shell"

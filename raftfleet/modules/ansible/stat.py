@@ -87,7 +87,7 @@ class Stat(TaskModule):
 
     Check mode: same as a normal run.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "stat"
@@ -121,7 +121,7 @@ class Stat(TaskModule):
 
 
 def stat_values(metadata: RemoteFile) -> dict[str, Any]:
-    """Return the result fields for a path that the `stat` and `find` modules share."""
+    """Convert a file's metadata to the result fields that both `stat` and `find` return."""
     return {
         "path": metadata.path,
         "mode": attributes.as_octal(metadata.mode),

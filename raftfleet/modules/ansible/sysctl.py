@@ -39,11 +39,11 @@ class Sysctl(TaskModule):
         ``sysctl_set`` (bool): also set the running value with `sysctl -w`.
         ``ignoreerrors`` (bool): ignore parameters that the kernel does not have.
 
-    Returns: only the common result values.
+    Returns: no fields other than the standard ones, such as changed.
 
     Check mode: reports what would change.
-    Diff: the text before and after.
-    Idempotence: full.
+    Diff: shows the file's old and new text.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "sysctl"
@@ -58,7 +58,7 @@ class Sysctl(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Update the sysctl file and the running kernel where they differ."""
+        """Set or remove the parameter in the sysctl file, and update the kernel if requested."""
         name, wanted, state = (arguments[key] for key in ("name", "value", "state"))
         if state == "present" and (wanted is None or not str(wanted).strip()):
             raise TaskError(

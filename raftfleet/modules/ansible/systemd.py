@@ -65,7 +65,7 @@ class Systemd(TaskModule):
 
     Check mode: reports what would change, and skips `daemon_reload` and `daemon_reexec`.
     Diff: state, enabled and masked before and after.
-    Idempotence: full, except for restarted and reloaded.
+    Idempotence: repeating the task changes nothing, unless `state` is restarted or reloaded.
     """
 
     name = "systemd"
@@ -93,7 +93,10 @@ class SystemdService(Systemd):  # noqa: D101 - shares the docstring of `Systemd`
 
 
 def prepared(host: OnHost, arguments: Mapping[str, Any]) -> Manager:
-    """Return a client for the host's systemd, after any `daemon_reload` or `daemon_reexec`."""
+    """Return a `Manager`, which runs systemctl on the host with the task's options.
+
+    If the task sets `daemon_reload` or `daemon_reexec`, run that systemctl command first.
+    """
     flags = {"--no-block": arguments["no_block"], "--force": arguments["force"]}
     options = tuple(flag for flag, given in flags.items() if given)
     manager = Manager(host, arguments["scope"], options)
@@ -151,7 +154,7 @@ _ACTIONS: Final = {"started": "start", "stopped": "stop"}
 
 
 class Unit(Record, frozen=True):
-    """The state of a unit: the properties of ``systemctl show``, and the output of ``is-enabled``."""
+    """A systemd unit's state, as reported by `systemctl show` and `systemctl is-enabled`."""
 
     name: str
     status: Mapping[str, str]
@@ -160,7 +163,7 @@ class Unit(Record, frozen=True):
 
     @property
     def exists(self) -> bool:
-        """Whether systemd has the unit, from a unit file, an init script or a transient unit."""
+        """Whether systemd can find the unit, as a unit file, an init script or a transient unit."""
         return self.status.get("LoadState", "not-found") != "not-found"
 
     @property

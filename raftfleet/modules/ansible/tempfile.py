@@ -34,7 +34,7 @@ class Tempfile(TaskModule):
 
     Check mode: creates nothing and returns no path.
     Diff: not supported.
-    Idempotence: none, it always reports "changed".
+    Idempotence: every run creates a new path and reports "changed".
     """
 
     name = "tempfile"

@@ -55,13 +55,13 @@ class Template(TaskModule):
     `#jinja2: trim_blocks: false` sets Jinja options inside the template.
 
     Arguments:
-        ``src`` (required): the template, searched for in `templates`.
+        ``src`` (required): the template, looked up in the `templates` directory.
         ``dest`` (required): the destination. If it is a directory, the template's name is used.
         ``mode``, ``owner``, ``group``: permissions and ownership. `mode: preserve` copies the
             template's mode.
         ``force`` (bool, default true): replace an existing file that differs.
         ``backup`` (bool): keep a timestamped copy of the old file.
-        ``validate``: a command that must accept the new file. %s stands for its path.
+        ``validate``: a command that checks the new file before it is installed. %s is its path.
         ``follow`` (bool): if `dest` is a symlink, write to its target.
         ``newline_sequence``: \n, \r or \r\n.
         ``trim_blocks``, ``lstrip_blocks`` (bool, default true and false): Jinja's whitespace
@@ -74,8 +74,8 @@ class Template(TaskModule):
     Returns: dest, src, checksum (SHA-1), backup_file, state, mode, owner, group, uid, gid, size.
 
     Check mode: reports what would change.
-    Diff: the text before and after.
-    Idempotence: full.
+    Diff: shows the file's old and new text.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "template"
@@ -96,7 +96,7 @@ class Template(TaskModule):
 
     @sets_context
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Render the template and write it to the host if the result differs."""
+        """Render the template, and write it to `dest` unless the host already has that content."""
         safeguards = BackupAndValidate.of(arguments)
         source = context.find("templates", arguments["src"])
         if source.is_dir():
@@ -157,7 +157,7 @@ def _rendered(source: Path, arguments: Mapping[str, Any], context: ModuleContext
 
 
 def _search_path(source: Path, context: ModuleContext) -> tuple[str, ...]:
-    """Return the search path for includes: the role, the playbook, then the template's directory."""
+    """Return the directories in which Jinja looks for included templates, in search order."""
     known = [context.variables.get(name) for name in ("role_path", "playbook_dir")]
     roots = [Path(str(root)) for root in known if root]
     directories = [directory for root in roots for directory in (root / "templates", root)]

@@ -48,8 +48,8 @@ class Unarchive(TaskModule):
     `--no-same-owner` is given. For other users, the files belong to that user.
 
     Arguments:
-        ``src`` (required): a .tar, .tar.gz, .tar.bz2, .tar.xz, .tar.zst or .zip file, searched for
-            in `files`, or a URL.
+        ``src`` (required): a .tar, .tar.gz, .tar.bz2, .tar.xz, .tar.zst or .zip file, looked up in
+            the `files` directory, or a URL.
         ``remote_src`` (bool): `src` is on the host.
         ``copy`` (bool): the opposite of `remote_src`.
         ``dest`` (required): an existing directory.
@@ -68,7 +68,7 @@ class Unarchive(TaskModule):
 
     Check mode: reports what would change.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "unarchive"
@@ -145,7 +145,7 @@ def _decompressed(host: OnHost, source: Path, directory: Path) -> Path:
 def _extract_with_tar(
     host: OnHost, dest: str, source: Path, arguments: Mapping[str, Any]
 ) -> Result:
-    """Extract an archive with the host's tar(1) alone, which accepts any option in `extra_opts`."""
+    """Extract an archive with tar(1) alone, for `extra_opts` that raftfleet cannot interpret."""
     values = {"dest": dest, "src": arguments["src"]}
     existing = _destination(host, dest)
     if existing is None:
@@ -205,7 +205,6 @@ def _newer(host: OnHost, dest: str, archive: Archive) -> list[str]:
 
 
 def _matches_archive(host: OnHost, dest: str, archive: Archive) -> bool:
-    """Return whether all members of the archive already exist on the host and match."""
     outcome = host.run("exec sh -s", stdin=f"cd -- {word(dest)} || exit 2\n{archive.test}".encode())
     if outcome.ok or getattr(outcome, "status", None) == 1:
         return outcome.ok

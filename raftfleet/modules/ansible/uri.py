@@ -49,7 +49,7 @@ class Uri(TaskModule):
         ``method``: the HTTP method (default GET).
         ``body``, ``body_format``: the request body, and its format: raw (default), json,
             form-urlencoded or form-multipart.
-        ``src``: a file to send as the body, searched for in `files`.
+        ``src``: a file to send as the body, looked up in the `files` directory.
         ``remote_src`` (bool): `src` is on the host.
         ``status_code`` (list, default 200): the status codes that count as success.
         ``return_content`` (bool): return the response body as `content`.
@@ -167,7 +167,6 @@ def _method(given: str) -> str:
 def _content_values(
     response: HttpResponse, content: bytes, arguments: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """Return `content` if the task requests it, and `json` if the response is valid JSON."""
     head = email.message.Message()
     head["Content-Type"] = response.headers.get("Content-Type", "application/octet-stream")
     charset = head.get_content_charset("utf-8")
@@ -200,7 +199,6 @@ def _save_body(
     result: Result,
     arguments: Mapping[str, Any],
 ) -> Result:
-    """Write the response body to `dest`."""
     written = write_file(host, content, dest, Attributes.of(arguments), name=file_name(response))
     values = {
         key: value for key, value in written.values.items() if key not in {"dest", "checksum"}

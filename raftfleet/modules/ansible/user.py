@@ -67,7 +67,10 @@ class _Account(Record, frozen=True):
 
     @property
     def password(self) -> str:
-        """The password hash, prefixed with ! if locked, or "" if the shadow file is unreadable."""
+        """The account's password hash, or "" if the shadow file is unreadable.
+
+        The hash of a locked password starts with `!`.
+        """
         return self.shadow[0]
 
 
@@ -107,7 +110,7 @@ class User(TaskModule):
 
     Check mode: reports what would change.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing, unless `force` regenerates the SSH key.
     """
 
     name = "user"
@@ -182,7 +185,6 @@ class User(TaskModule):
 
 
 def _result_values(arguments: Mapping[str, Any], account: _Account, *, new: bool) -> dict[str, Any]:
-    """Return the result values that describe an account."""
     values: dict[str, Any] = {"uid": account.uid, "group": account.gid, "comment": account.comment}
     values |= {"home": account.home, "shell": account.shell}
     values |= {key: arguments[key] for key in _REPORTED_FLAGS[new]}
@@ -216,7 +218,7 @@ def _account(host: OnHost, name: str) -> _Account | None:
 def _lines(
     arguments: Mapping[str, Any], account: _Account | None, host: OnHost
 ) -> Iterator[tuple[str, bytes]]:
-    """Yield the shell commands that bring an account to the requested state, with their stdin."""
+    """Yield a pair (shell command, stdin) for each change that the user account needs."""
     name = arguments["name"]
     if arguments["state"] == "absent":
         if account is not None:
@@ -248,7 +250,10 @@ def _lines(
 
 
 def _needs_password(arguments: Mapping[str, Any], account: _Account | None) -> bool:
-    """Return whether the password hash must be changed, ignoring whether it is locked."""
+    """Return whether the account's password hash has to be set.
+
+    A leading `!`, which marks a locked password, is ignored when the hashes are compared.
+    """
     if arguments["password"] is None or account is None:
         return arguments["password"] is not None
     same = account.password.lstrip("!") == arguments["password"].lstrip("!")
@@ -266,7 +271,6 @@ def _expiry(arguments: Mapping[str, Any], account: _Account | None = None) -> li
 
 
 def _useradd_command(arguments: Mapping[str, Any], host: OnHost) -> str:
-    """Return the useradd command that creates the account."""
     name, home = arguments["name"], arguments["home"]
     words = ["useradd", *_uid_options(arguments)]
     for group in arguments["groups"] or []:
@@ -302,7 +306,6 @@ def _uid_options(arguments: Mapping[str, Any]) -> list[str]:
 
 
 def _usermod_options(arguments: Mapping[str, Any], account: _Account, host: OnHost) -> list[str]:
-    """Return the usermod options for the settings that differ."""
     words = _uid_options(arguments) if arguments["uid"] not in {None, account.uid} else []
     if arguments["group"] is not None:
         _, gid = _known_group(host, arguments["group"])
@@ -327,7 +330,7 @@ def _usermod_options(arguments: Mapping[str, Any], account: _Account, host: OnHo
 def _key(
     host: OnHost, arguments: Mapping[str, Any], account: _Account
 ) -> tuple[bool, dict[str, Any]]:
-    """Generate an SSH key if needed. Return whether it was generated, and its result values."""
+    """Generate the user's SSH key if needed. Return (whether it was generated, result fields)."""
     kind = arguments["ssh_key_type"]
     file = posixpath.join(account.home, arguments["ssh_key_file"] or f".ssh/id_{kind}")
     missing = not host.run(f"[ -e {quote(file)} ] || [ -e {quote(file)}.pub ]").ok

@@ -35,7 +35,7 @@ class ValidateArgumentSpec(TaskModule):
 
     Check mode: same as a normal run.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "validate_argument_spec"
@@ -48,7 +48,7 @@ class ValidateArgumentSpec(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Validate the declared variables, and report all errors together."""
+        """Check the variables against `argument_spec`, and fail the task if any is invalid."""
         declared = arguments["argument_spec"]
         known = [name for name in declared if name in context.variables]
         variables = {name: context.template("{{ " + name + " }}") for name in known}
@@ -102,7 +102,11 @@ def _value_errors(name: str, value: Any, option: Mapping[str, Any]) -> Iterator[
 
 
 def _converted(value: Any, kind: str) -> Any:
-    """Convert a value to a type, if the type is supported. A dict can also be given as a string."""
+    """Convert a value to the argument type ``kind``, such as `int`.
+
+    The value is returned unchanged if the type is unknown. A string in JSON or `key=value` form is
+    accepted unchanged as a `dict`.
+    """
     if kind == "dict" and isinstance(value, str) and _FORMATTED.fullmatch(value):
         return value
     return KINDS[kind](value) if kind in KINDS else value

@@ -49,7 +49,8 @@ _SLICE: Final = 2.0
 class WaitFor(TaskModule):
     """Wait for a port or a path to reach a state. The host polls the condition itself.
 
-    Ports are probed with bash. A host without bash can only check its own listening ports.
+    The host uses bash to connect to a port. Without bash, it can check only ports on its loopback
+    address.
 
     Arguments:
         ``port`` (int): the TCP port to wait for.
@@ -72,7 +73,7 @@ class WaitFor(TaskModule):
 
     Check mode: skipped.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "wait_for"
@@ -246,9 +247,11 @@ class Watch(Record, frozen=True):
     def run(self, host: OnHost, seconds: float, seen: str = "") -> Outcome:
         """Run the polling loop on the host for up to ``seconds``, and return the command's outcome.
 
-        Exit status 0 means that the condition became true. The condition can read the argument
-        ``seen``, such as a file's previous size and mtime, as `$seen`. Raise `TaskError` if the
-        check cannot run.
+        Exit status 0 means that the condition became true. Raise `TaskError` if the condition
+        cannot be checked.
+
+        ``seen`` is passed to the loop as the shell variable `$seen`. A condition that waits for a
+        change compares the current state with this earlier state.
         """
         pauses = [pause for pause in _PAUSES if pause < self.max_interval]
         pauses.append(max(0.01, min(self.max_interval, _MAX_INTERVAL)))
@@ -267,10 +270,10 @@ def watch_path(path: str, *, absent: bool, max_interval: float) -> Watch:
 
 
 def watch_content(path: str, *, max_interval: float) -> Watch:
-    """Return a shell polling loop that waits for a file to change and then prints it.
+    """Return a shell polling loop that waits for a file to change, and then prints the file.
 
-    The loop first prints the file's device, inode, size and mtime, or ``none`` for a missing file.
-    Only the end of a large file is printed.
+    The first line of output has the file's device, inode, size and mtime, or ``none`` if the file
+    is missing. The rest is the file's content, limited to the last 3 MiB.
     """
     stat = f"stat -L -c '%d %i %s %.9Y' -- {word(path)} 2>/dev/null"
     check = f'now=$({stat}) || now=none; [ "$now" != "$seen" ]'
@@ -294,7 +297,6 @@ def _watch_port(
 
 
 def _is_loopback(host: str) -> bool:
-    """Return whether a name or address refers to the loopback interface."""
     try:
         return ipaddress.ip_address(host).is_loopback
     except ValueError:
@@ -318,7 +320,7 @@ _CHUNK_BYTES: Final = 4096
 
 
 class _Observation(Record, frozen=True):
-    """The result of a check: whether the condition holds, and a description for messages."""
+    """The result of one poll by `wait_for`: whether the condition holds, and what was observed."""
 
     holds: bool
     description: str
@@ -326,7 +328,6 @@ class _Observation(Record, frozen=True):
 
 
 def _compile_search_regex(expression: str) -> re.Pattern[str]:
-    """Compile `search_regex`. Raise `TaskError` if it is invalid."""
     try:
         return re.compile(expression, re.MULTILINE)
     except re.error as error:
@@ -336,7 +337,7 @@ def _compile_search_regex(expression: str) -> re.Pattern[str]:
 def _read_from_port(
     host: OnHost, arguments: Mapping[str, Any], pattern: re.Pattern[str], seconds: float
 ) -> _Observation:
-    """Connect from the host and search the received data for up to ``seconds``."""
+    """Read from the task's TCP port for up to ``seconds``, and search the data for ``pattern``."""
     address, end = (
         (arguments["host"], arguments["port"]),
         Deadline.after(seconds, host.context.clock),
@@ -374,7 +375,7 @@ class Reader:
         self._seen = _Observation(holds=False, description=f"{path} was not checked")
 
     def __call__(self, seconds: float) -> _Observation:
-        """Wait up to ``seconds`` for the file to change, and report if the pattern matches."""
+        """Wait up to ``seconds`` for the file to change, and search it for the pattern."""
         outcome = self._watch.run(self._host, seconds, self._signature)
         if outcome.ok:
             signature, _, text = outcome.stdout.partition(b"\n")

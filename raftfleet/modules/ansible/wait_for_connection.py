@@ -39,7 +39,7 @@ class WaitForConnection(TaskModule):
 
     Check mode: skipped.
     Diff: not supported.
-    Idempotence: full.
+    Idempotence: repeating the task changes nothing.
     """
 
     name = "wait_for_connection"

@@ -51,7 +51,11 @@ class AnsibleFunctions:
         self._process: _Process | None = None
 
     def knows(self, kind: str, name: str) -> bool:
-        """Return whether Ansible is installed and might provide this filter, test or lookup."""
+        """Return whether the installed Ansible might provide a Jinja filter, test or lookup.
+
+        Only the name is examined, so a later call can still fail. Return False if Ansible is not
+        installed.
+        """
         if ansible_playbook() is None:
             return False
         if name in _CORE_PLUGINS or self._in_project(kind, name):
@@ -77,7 +81,10 @@ class AnsibleFunctions:
     def call(
         self, kind: str, name: str, arguments: Sequence[Any], options: Mapping[str, Any]
     ) -> Any:
-        """Call a filter, test or lookup. If it fails, raise `TaskError` with Ansible's message."""
+        """Evaluate a Jinja filter, test or lookup in the installed Ansible, and return its value.
+
+        If the evaluation fails, raise `TaskError` with Ansible's message.
+        """
         given = plain_data({"arguments": list(arguments), "options": dict(options)})
         call = json.dumps([_CALLS[kind].replace("NAME", name), given])
         with self._lock:
@@ -88,7 +95,7 @@ class AnsibleFunctions:
             return self._cache[call]
 
     def close(self) -> None:
-        """Stop the Ansible process. The next call starts a new one."""
+        """Stop the Ansible subprocess. It is started again when another expression is evaluated."""
         with self._lock:
             if self._process is not None:
                 self._process.close()
@@ -142,7 +149,10 @@ class _Process:
         self.close = weakref.finalize(self, _close, ours, self._process, scratch)
 
     def is_usable(self, environment: Mapping[str, str]) -> bool:
-        """Return whether Ansible is still running, with the plugin paths in ``environment``."""
+        """Return whether the Ansible subprocess is still running and has the right plugin paths.
+
+        The paths are right if the subprocess was started with the variables in ``environment``.
+        """
         return self._plugins == environment and self.close.alive and self._process.poll() is None
 
     def evaluate(self, call: str) -> str:

@@ -111,7 +111,10 @@ def redirected_modules() -> Collection[str]:
 
 @functools.cache
 def redirected(kind: str) -> Mapping[str, str]:
-    """Return Ansible's redirects from short names to fully qualified names for a plugin type."""
+    """Map short plugin names to the fully qualified names that Ansible redirects them to.
+
+    ``kind`` is a plugin type, such as `modules` or `filter`.
+    """
     for directory in _packages():
         with suppress(OSError):
             text = (directory / "config/ansible_builtin_runtime.yml").read_text(encoding="utf-8")
@@ -167,7 +170,6 @@ def modules_in_group(name: str, playbook_dir: Path) -> frozenset[str]:
 
 @functools.cache
 def _action_groups(collection: str, playbook_dir: Path) -> Mapping[str, Sequence[Any]]:
-    """Return the action groups (named sets of modules) that an Ansible collection declares."""
     if collection == _CORE:
         files = [directory / "config/ansible_builtin_runtime.yml" for directory in _packages()]
     else:
@@ -182,7 +184,7 @@ def _action_groups(collection: str, playbook_dir: Path) -> Mapping[str, Sequence
 
 
 def _packages() -> list[Path]:
-    """Return the candidate directories of the installed `ansible` Python package."""
+    """Return the directories in which the `ansible` Python package might be installed."""
     spec = importlib.util.find_spec("ansible")
     if spec is not None and spec.origin is not None:
         return [Path(spec.origin).parent]

@@ -63,7 +63,10 @@ class LibraryModule(TaskModule):
     def run_all(
         self, calls: Sequence[tuple[Mapping[str, Any], ModuleContext]]
     ) -> Iterator[tuple[int, Result]]:
-        """Run the module on several hosts in one Ansible process."""
+        """Run the module for several hosts with a single `ansible-playbook` process.
+
+        Yield a pair (index in ``calls``, result) as each host finishes.
+        """
         from .run_ansible import AnsibleRun  # noqa: PLC0415 - few playbooks need it
 
         is_action = self._plugins.holds_actions(self._file.parent)
@@ -73,10 +76,10 @@ class LibraryModule(TaskModule):
 
 
 class Libraries:
-    """Finds the custom Ansible modules in a directory, and wraps each so that tasks can use it.
+    """Finds the custom Ansible modules in a directory and makes them available to tasks.
 
-    ``reserved`` lists module names that a file cannot override. ``other_folders`` lists directories
-    to skip because their files are not Ansible modules.
+    A file is ignored if its module name is in ``reserved``. The directories in ``other_folders``
+    are skipped, because their files are not Ansible modules.
     """
 
     def __init__(
@@ -92,9 +95,10 @@ class Libraries:
         self._other_folders = {directory.resolve() for directory in other_folders}
 
     def __call__(self, directory: Path) -> dict[str, Module]:
-        """Return the modules in a directory, keyed by file name with and without the extension.
+        """Return the custom Ansible modules in a directory, by name.
 
-        The result is empty if the directory does not exist.
+        A file such as `foo.py` is listed as both `foo` and `foo.py`. The result is empty if the
+        directory does not exist.
         """
         if not directory.is_dir() or directory.resolve() in self._other_folders:
             return {}

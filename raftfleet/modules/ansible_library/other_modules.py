@@ -51,7 +51,7 @@ _SOURCE_IS_LOCAL: Final[Mapping[str, Callable[[Mapping[str, Any]], bool]]] = {
     "ansible.posix.patch": lambda args: str(args.get("remote_src", False)) in _FALSE,
     "ansible.posix.synchronize": lambda args: args.get("mode", "push") == "push",
 }
-"""For each module, a test of whether its ``src`` is a file on the controller."""
+"""Maps a module name to a function that returns whether a task's `src` is on the controller."""
 
 
 class OtherModule(TaskModule):
@@ -73,7 +73,10 @@ class OtherModule(TaskModule):
         return redirected("modules").get(self.name, self.name).removeprefix(_BUILTIN)
 
     def in_group(self, name: str) -> bool:
-        """Return whether the module is in an action group (`group/NAME` in `module_defaults`)."""
+        """Return whether this module belongs to the Ansible action group ``name``.
+
+        Playbooks refer to an action group as `group/NAME` in `module_defaults`.
+        """
         return self.full_name in modules_in_group(name, self._plugins.playbook_dir)
 
     def missing_requirement(self) -> tuple[str, str] | None:
@@ -97,7 +100,10 @@ class OtherModule(TaskModule):
     def run_all(
         self, calls: Sequence[tuple[Mapping[str, Any], ModuleContext]]
     ) -> Iterator[tuple[int, Result]]:
-        """Run the module on several hosts in one Ansible process."""
+        """Run the module for several hosts with a single `ansible-playbook` process.
+
+        Yield a pair (index in ``calls``, result) as each host finishes.
+        """
         from .run_ansible import AnsibleRun  # noqa: PLC0415 - few playbooks need it
 
         calls = [(self._with_source(given, context), context) for given, context in calls]

@@ -47,9 +47,9 @@ class PluginFolders:
         return [path for directory in [*self._folders] if (path := directory / name).is_dir()]
 
     def environment(self, library: Path | None = None) -> dict[str, str]:
-        """Return the environment variables that pass the search paths to Ansible.
+        """Return the environment variables that point Ansible to the project's plugins.
 
-        Modules in ``library`` take precedence over other modules.
+        Ansible searches the directory ``library`` before all other module directories.
         """
         first = [] if library is None else [library]
         module_utils = [directory.with_name("module_utils") for directory in first]

@@ -111,7 +111,6 @@ class AnsibleRun:
                 yield number, Result(Status.FAILED, message)
 
     def _variables(self, arguments: Mapping[str, Any], context: ModuleContext) -> dict[str, Any]:
-        """Return the inventory variables that carry a host's connection and task arguments."""
         return {
             **self._connection(context.host),
             "ansible_become": context.become is not None,
@@ -207,7 +206,10 @@ def run_environment(directory: Path) -> dict[str, str]:
 
 
 def end(process: subprocess.Popen[bytes]) -> None:
-    """Stop the Ansible process if it is still running. Ansible stops its own children."""
+    """Terminate an Ansible process, and kill it if it has not exited after 5 seconds.
+
+    Ansible stops its child processes when it is terminated.
+    """
     if process.poll() is None:
         process.terminate()
         with suppress(subprocess.TimeoutExpired):
@@ -243,7 +245,6 @@ def write_json(path: Path, value: object) -> None:
 
 
 def _result(status: str, values: dict[str, Any], *, diff: bool) -> Result:
-    """Convert Ansible's raw result to the values that `register` would store."""
     kept = {
         name: value
         for name, value in values.items()
@@ -263,7 +264,11 @@ def _result(status: str, values: dict[str, Any], *, diff: bool) -> Result:
 
 
 def last_line(directory: Path) -> str:
-    """Return the last line of Ansible's output as ": LINE", or "" if there is no output."""
+    """Return the last line that Ansible printed, as a suffix for an error message.
+
+    The line is read from the file `output` in ``directory``, and prefixed with a colon and a space.
+    Return "" if Ansible printed nothing.
+    """
     lines_written = (directory / "output").read_text(encoding="utf-8", errors="replace").split("\n")
     lines = [line.strip() for line in lines_written if line.strip()]
     return f": {lines[-1]}" if lines else ""

@@ -44,7 +44,11 @@ def _for_inventory(value: Any) -> Any:
 
 
 def link_files(directory: Path, variables: Mapping[str, Any]) -> None:
-    """Symlink the files, templates and vars of a task's role and playbook into a directory."""
+    """Make the files of a task's role and playbook available to an Ansible action plugin.
+
+    The entries of their `files`, `templates` and `vars` directories are symlinked into
+    subdirectories of ``directory`` that have the same names.
+    """
     for kind in _KINDS:
         (directory / kind).mkdir()
         for variable in ("role_path", "playbook_dir"):

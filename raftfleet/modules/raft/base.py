@@ -40,11 +40,13 @@ class RaftModule(TaskModule):
         return self._control()
 
     def control_as(self, context: ModuleContext) -> Control:
-        """Return the object that controls the cluster, after checking the task's `become` user.
+        """Return the `Control` object, through which a task queries the cluster and injects faults.
 
-        Raises `TaskError` if `become` selects another Unix user than the inventory sets for the
-        nodes. Commands such as `raftfleet heal` read only the inventory, and have to act as the
-        same user. Every `raft_*` module calls this first, also in check mode.
+        Raise `TaskError` if the task's `become` user differs from the Unix user that the inventory
+        sets for the nodes. The users must match because `raftfleet heal`, which undoes faults,
+        takes its user from the inventory.
+
+        Every `raft_*` module calls this method first, also in check mode.
         """
         control = self.control
         wanted = context.become
@@ -60,10 +62,11 @@ class RaftModule(TaskModule):
         return control
 
     def deployable(self, context: ModuleContext) -> Control:
-        """Return the object that controls the cluster, for a task that changes the nodes' files.
+        """Return the cluster's `Control` object, after checking that raftfleet deploys all nodes.
 
-        Raises `TaskError` if a node was deployed by another tool than raftfleet, or if `become`
-        selects another Unix user than the inventory sets for the nodes.
+        Tasks call this before they change a node's files. Raise `TaskError` if another tool manages
+        a node, or if the task's `become` user differs from the Unix user that the inventory sets
+        for the nodes.
         """
         control = self.control_as(context)
         for node in control.nodes:
@@ -77,10 +80,10 @@ class RaftModule(TaskModule):
         return control
 
     def without(self, part: str) -> Result:
-        """Return a skipped result because the product's adapter does not support this task.
+        """Skip the task because raftfleet's adapter for the product does not support a feature.
 
-        ``part`` is the missing feature, e.g. `writes` or `membership`. A running drill is marked
-        inconclusive.
+        ``part`` names the feature, such as `writes` or `membership`. If a drill is running, it is
+        marked as inconclusive.
         """
         return self.skipped(
             f"the adapter of {self.control.system.name} does not implement `{part}`"

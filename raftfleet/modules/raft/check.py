@@ -35,7 +35,7 @@ class RaftCheck(RaftModule):
     name = "raft_check"
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Run the validation, and fail with a list of the problems on all hosts."""
+        """Check the node settings and hosts, and fail the task with a list of any problems."""
         del arguments
         return check_cluster(self.deployable(context))
 

@@ -28,8 +28,8 @@ _MODE = "0600"  # configurations hold passwords
 class RaftConfig(RaftModule):
     """Write the configuration files and the start command of the current host's node.
 
-    The files are placed in the node's home directory. Every later start uses them, even if the
-    inventory has changed since.
+    The files are placed in the node's home directory. The node is always started from these files,
+    even if the inventory has changed since.
 
     The module takes no arguments. The result has the key `files` (a list of paths). A file is
     written only if its checksum differs. Check mode writes nothing, and reports "changed" if a file
@@ -64,8 +64,7 @@ class RaftConfig(RaftModule):
     ) -> Result:
         """Write a node's configuration file if it differs from the file on the host.
 
-        The cluster lock, which excludes other raftfleet runs, is acquired only if a write is
-        needed.
+        Only an actual write locks the cluster against other raftfleet runs.
         """
         looking = OnHost(replace(context, check_mode=True))
         wanted = Attributes(mode=_MODE)
@@ -84,7 +83,6 @@ class RaftConfig(RaftModule):
         return write_file(host, content, str(path), wanted)
 
     def _difference(self, diffs: list[tuple[str, str]]) -> tuple[str, str] | None:
-        """Join the diffs of all files and mask the secrets in them."""
         if not diffs:
             return None
         before, after = ("\n".join(side) for side in zip(*diffs, strict=True))

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 __all__ = ["RaftCpuLoad"]
 
 _MAX_PERCENT = 90
-"""The maximum load in percent. The remainder keeps SSH, system services and the node running."""
+"""The highest CPU load allowed, in percent. It leaves CPU time for SSH, services and the node."""
 
 
 class RaftCpuLoad(FaultModule):
@@ -35,7 +35,7 @@ class RaftCpuLoad(FaultModule):
         node: The target nodes (required).
         percent: The share of each core to consume, at most 90 (default 80).
         cores: The number of cores to load (default: all).
-        seconds: The duration (default: until `raft_heal` or the end of the drill).
+        seconds: How long the fault lasts (default: until `raft_heal` or the end of the drill).
 
     The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
     Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if

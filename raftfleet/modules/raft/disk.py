@@ -34,7 +34,7 @@ class RaftDisk(FaultModule):
         node: The target nodes (required).
         effect: ``hang`` (the default) blocks syncs, ``delay`` slows them, ``error`` fails them.
         delay: The seconds added to each sync with ``effect: delay`` (default 0.2).
-        seconds: The duration (default: until `raft_heal` or the end of the drill).
+        seconds: How long the fault lasts (default: until `raft_heal` or the end of the drill).
 
     The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
     Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if
@@ -59,7 +59,7 @@ class RaftDisk(FaultModule):
     def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Inject the disk fault into the selected nodes."""
+        """Make the disk syncs of the selected nodes hang, slow down or fail."""
         nodes = self.within_limit(select(view, arguments["node"]))
         fault = Disk(nodes, arguments["effect"], arguments["delay"])
         return for_a_while(self.control, nodes, fault, arguments["seconds"], context)

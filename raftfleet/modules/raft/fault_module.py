@@ -34,10 +34,10 @@ WAITING: Final = MappingProxyType(
 
 
 def fault_arguments(**declared: Argument) -> Mapping[str, Argument]:
-    """Return the argument specification of a task module that injects a fault.
+    """Return the argument declarations for a task module that injects a fault.
 
-    It consists of the module's own arguments (``declared``) and the common arguments `node`,
-    `while`, `who` and `within`.
+    The arguments `node`, `while`, `who` and `within`, which all such modules accept, are added to
+    ``declared``.
     """
     return MappingProxyType({"node": Argument("raw", required=True), **declared, **WAITING})
 
@@ -54,9 +54,9 @@ class FaultModule(RaftModule):
 
     Arguments:
         while: The condition to wait for, such as ``newly elected``.
-        who: The node that must meet the condition. By default, the fault is injected into the
-            first node that matches ``node`` and meets the condition.
-        within: The timeout in seconds (default: the time for a few elections).
+        who: The node to watch for the condition. The fault is still injected into ``node``. Without
+            ``who``, the target is the first node in ``node`` to meet the condition.
+        within: The seconds to wait for the condition (default: enough for a few elections).
 
     If the condition does not occur in time, no fault is injected and the drill is inconclusive.
     With `async` and `poll: 0`, the module waits in the background while the next tasks run.
@@ -65,7 +65,7 @@ class FaultModule(RaftModule):
     can_run_in_background = True
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Inject the fault now, or as soon as the ``while`` condition is observed."""
+        """Inject the fault. If the task has a `while` argument, first wait for that condition."""
         control, condition = self.control_as(context), arguments["while"]
         self.check(arguments)
         if condition is None:
@@ -102,10 +102,13 @@ class FaultModule(RaftModule):
         return replace(result, values={**result.values, "warnings": [chosen]})
 
     def check(self, arguments: Mapping[str, Any]) -> None:
-        """Raise `TaskError` for invalid arguments. This is called before any waiting starts."""
+        """Raise `TaskError` if the task's arguments are invalid. Subclasses override this method.
+
+        It is called before the task waits for its `while` condition, so that mistakes fail early.
+        """
 
     def look(self) -> RaftView:
-        """Return the cluster state that is used to resolve selectors like `node: leader`."""
+        """Return the current cluster state, from which the fault's target nodes are chosen."""
         return self.control.look()
 
     def inject_fault(
@@ -118,10 +121,7 @@ class FaultModule(RaftModule):
         raise NotImplementedError
 
     def _refuse_waiting(self, arguments: Mapping[str, Any], context: ModuleContext) -> None:
-        """Raise `TaskError` if a task has options for a deferred fault but no `while` condition.
-
-        These options are `who`, `within` and `poll: 0`.
-        """
+        """Raise `TaskError` if a task without `while` uses `who`, `within` or `poll: 0`."""
         given = [name for name in ("who", "within") if arguments[name] is not None]
         given += ["poll: 0"] if context.leave_after is not None else []
         if given:

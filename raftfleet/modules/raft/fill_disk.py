@@ -32,7 +32,7 @@ class RaftFillDisk(FaultModule):
         node: The target nodes (required).
         free_mb: The megabytes to leave free (default 0).
         root_disk: Whether to fill the disk even if it holds the host's root file system.
-        seconds: The duration (default: until `raft_heal` or the end of the drill).
+        seconds: How long the fault lasts (default: until `raft_heal` or the end of the drill).
 
     The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
     Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if

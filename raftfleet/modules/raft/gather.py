@@ -24,14 +24,14 @@ __all__ = ["RaftGather"]
 class RaftGather(RaftModule):
     """Restart leaders until a single node is the leader of every Raft group.
 
-    Some systems accept membership changes only through such a node. If the attempt fails, the drill
-    is marked inconclusive and the playbook should end.
+    Some products accept membership changes only through such a node. If no node leads every Raft
+    group after ``tries`` restarts, the drill is marked inconclusive and the playbook should end.
 
     The module restarts the leader with the fewest Raft groups. If that does not help, it restarts
-    the leader with the most. This is needed because some systems draw the election timeout once per
-    process, so a node with a long timeout never wins until it is restarted. Three Raft groups on
-    three nodes take two or three restarts on average, and more than 20 once in several thousand
-    runs.
+    the leader with the most. This is needed because some products choose a random election timeout
+    only at startup, so a node with a long timeout wins no election until it is restarted. Three
+    Raft groups on three nodes take two or three restarts on average, and more than 20 once in
+    several thousand runs.
 
     Arguments:
         tries: The maximum number of restarts (default 20). With 0, the module only checks.
@@ -89,7 +89,6 @@ class RaftGather(RaftModule):
         )
 
     def _restart(self, victim: str, signal: str, grace: float) -> None:
-        """Stop a node, wait for the failover, restart the node and wait for convergence."""
         control = self.control
         if not inject(control, Stop(victim, signal, grace)):
             raise TaskError(
@@ -104,12 +103,11 @@ class RaftGather(RaftModule):
 
 
 def _counts(view: RaftView) -> Counter[str]:
-    """Return the number of Raft groups per leader."""
     return Counter(leader for leader in view.leaders.values() if leader)
 
 
 def _scattered(view: RaftView) -> str:
-    """Describe the leader of each Raft group, or return "" if all have the same leader."""
+    """List each Raft group's leader for a message, or return "" if one node leads all of them."""
     if len(set(view.leaders.values())) == 1 and view.leader:
         return ""
     return ", ".join(f"{view.leaders[group] or 'no node'} leads {group}" for group in view.groups)

@@ -1,4 +1,4 @@
-"""`raft_install`: install the system's binary on a node's host."""
+"""`raft_install`: install the product's binary on a node's host."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ class RaftInstall(RaftModule):
     once = False
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Create the directories and upload the files that differ."""
+        """Create the node's directories, and upload each binary that is missing or outdated."""
         del arguments
         control = self.deployable(context)
         node = control.node(context.host.name)
@@ -54,9 +54,9 @@ class RaftInstall(RaftModule):
         return Result(Status.CHANGED if changed else Status.OK, values={"files": files})
 
     def _fenced(self, node: str, context: ModuleContext) -> OnHost:
-        """Lock the cluster against other runs, and return a command runner for the node's host.
+        """Lock the cluster against other raftfleet runs, and return an `OnHost` for the node.
 
-        The host rejects the runner's commands if this run no longer holds the lock.
+        Commands sent through that `OnHost` fail if this run no longer holds the lock.
         """
         control = self.control
         control.acquire_lock()

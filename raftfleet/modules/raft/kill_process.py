@@ -29,7 +29,7 @@ class RaftKillProcess(FaultModule):
 
     Arguments:
         node: The target nodes (required).
-        process: The process name (default: the system's first supervised process).
+        process: The process name (default: the product's first supervised process).
 
     The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
     Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if
@@ -40,7 +40,7 @@ class RaftKillProcess(FaultModule):
     arguments = fault_arguments(process=Argument())
 
     def check(self, arguments: Mapping[str, Any]) -> None:
-        """Raise `TaskError` unless ``process`` names one of the system's supervised processes."""
+        """Raise `TaskError` unless ``process`` names one of the product's supervised processes."""
         system, process = self.control.system, arguments["process"]
         main_process, *supervised = system.processes or ("",)
         if process is None or process in supervised:

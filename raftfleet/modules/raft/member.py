@@ -32,7 +32,8 @@ class RaftMember(RaftModule):
     Arguments:
         node: The nodes to change (required).
         state: ``learner`` (receives the log but does not vote), ``voter`` or ``absent``.
-        timeout: The seconds allowed per node (default: derived from the system's timing).
+        timeout: The seconds allowed per node (default: derived from the cluster's timeout
+            settings).
         allow_lag: Whether to promote a learner that has not caught up (default: no).
 
     The result has the keys `nodes` (the changed nodes), `node` (the first selected node) and
@@ -51,7 +52,7 @@ class RaftMember(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Change the membership of each selected node that is not in the requested state."""
+        """Add, promote or remove each selected node that is not yet in the requested `state`."""
         control, to = self.control_as(context), MemberState(arguments["state"])
         if control.system.membership is None:
             return self.without("membership")

@@ -24,7 +24,7 @@ __all__ = ["RaftPartition"]
 class RaftPartition(FaultModule):
     """Drop the network traffic between the target nodes and other nodes.
 
-    The firewall rules are installed on the target nodes' hosts and match only the system's ports.
+    The firewall rules are installed on the target nodes' hosts and match only the product's ports.
     SSH, clients and raftfleet are not affected. In a drill, the task fails if the fault would break
     the quorum. If raftfleet is killed, the hosts undo the fault automatically.
 
@@ -32,7 +32,7 @@ class RaftPartition(FaultModule):
         node: The target nodes (required).
         others: The nodes on the other side of the partition (default: all other nodes).
         direction: The target nodes' traffic to drop: ``both`` (the default), ``in`` or ``out``.
-        seconds: The duration (default: until `raft_heal` or the end of the drill).
+        seconds: How long the fault lasts (default: until `raft_heal` or the end of the drill).
 
     The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
     Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if

@@ -28,7 +28,7 @@ class RaftPause(FaultModule):
 
     Arguments:
         node: The target nodes (required).
-        seconds: The duration (default: until `raft_heal` or the end of the drill).
+        seconds: How long the fault lasts (default: until `raft_heal` or the end of the drill).
 
     The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
     Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if

@@ -20,12 +20,13 @@ __all__ = ["RaftReadBack"]
 class RaftReadBack(RaftModule):
     """Pause the workload, wait for the nodes to converge, and read each node's local data.
 
-    A missing write does not fail the task. The checks `writes-survive` and `stores-equal` report
-    it. A drill also reads the data back automatically at its end. Without a quorum the nodes cannot
-    converge, so the running nodes are read immediately and their data may be stale.
+    A lost write does not fail the task, but the drill's checks `writes-survive` and `stores-equal`
+    report it. A drill also reads the data back automatically at its end. Without a quorum the nodes
+    cannot converge, so the running nodes are read immediately and their data may be stale.
 
     Arguments:
-        timeout: The seconds to wait for convergence (default: derived from the system's timing).
+        timeout: The seconds to wait for convergence (default: derived from the cluster's timeout
+            settings).
 
     The result has the keys `lacks` (the number of missing acknowledged writes per node), `at_rest`
     (whether the nodes converged) and `without_quorum` (the nodes that were read without a quorum).
@@ -36,7 +37,7 @@ class RaftReadBack(RaftModule):
     arguments = MappingProxyType({"timeout": Argument("float")})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Read each node's local data and count the missing writes."""
+        """Count the acknowledged writes that are missing from each node's local data."""
         control = self.control_as(context)
         if control.system.writes is None:
             return self.without("writes")

@@ -24,9 +24,9 @@ __all__ = ["RaftSlowLink"]
 class RaftSlowLink(FaultModule):
     """Add latency and packet loss to the traffic that nodes receive from other nodes.
 
-    The fault is applied on the target nodes' hosts and only to the system's ports. SSH, clients and
-    raftfleet are not affected. In a drill, the task fails if the fault would break the quorum. If
-    raftfleet is killed, the hosts undo the fault automatically.
+    The fault is applied on the target nodes' hosts and only to the product's ports. SSH, clients
+    and raftfleet are not affected. In a drill, the task fails if the fault would break the quorum.
+    If raftfleet is killed, the hosts undo the fault automatically.
 
     Arguments:
         node: The target nodes (required).
@@ -34,7 +34,7 @@ class RaftSlowLink(FaultModule):
         delay: The added latency in seconds (default 0.1).
         jitter: The variation of the latency in seconds, less than ``delay`` (default 0).
         loss: The packet loss in percent (default 0).
-        seconds: The duration (default: until `raft_heal` or the end of the drill).
+        seconds: How long the fault lasts (default: until `raft_heal` or the end of the drill).
 
     The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
     Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if

@@ -25,14 +25,16 @@ class RaftStart(RaftModule):
     """Start stopped nodes, waiting until each one is up before starting the next.
 
     A node is up when the started process is still running, it listens on all its ports, and every
-    running node reports it as a voter of every Raft group. The node's log is not consulted.
+    running node reports it as a voter of every Raft group. The node's log file is not used to
+    decide this.
 
     Arguments:
         node: The nodes to start (default ``down``). Nodes that are already up are skipped.
-        timeout: The seconds allowed per node (default: derived from the system's timing).
+        timeout: The seconds allowed per node (default: derived from the cluster's timeout
+            settings).
         until: The state to wait for. ``ready`` (the default) means up as defined above,
             ``answering`` that the node responds to status requests, and ``started`` that its
-            process exists. Use `raft_wait` afterwards to wait for more.
+            process exists. Use `raft_wait` afterwards to wait for further conditions.
 
     The result has the key `nodes` (the started nodes). Check mode changes nothing, and reports
     "changed" if a node would be started.

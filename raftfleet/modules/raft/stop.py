@@ -22,11 +22,11 @@ __all__ = ["RaftStop"]
 
 
 class RaftStop(FaultModule):
-    """Signal nodes one at a time, leaders last, and wait until each has exited.
+    """Stop nodes with a signal, one at a time and leaders last, and wait for each to exit.
 
-    In a drill, the task fails unless the remaining nodes are a majority of every voter set of every
-    Raft group. A node that is still running after ``grace`` seconds is reported as a finding and
-    does not fail the task.
+    In a drill, the task fails if stopping the nodes would break the quorum of any Raft group. A
+    node that is still running after ``grace`` seconds is listed in the drill's report, but does not
+    fail the task.
 
     Outside a drill, an unreachable host does not prevent the nodes on other hosts from being
     stopped. The task then ends as unreachable if a target node is on that host.
@@ -48,10 +48,11 @@ class RaftStop(FaultModule):
     )
 
     def look(self) -> RaftView:
-        """Return the cluster state that is used to resolve selectors like `node: leader`.
+        """Return the cluster state from which the nodes to stop are chosen.
 
-        The nodes are queried only in a drill that protects the quorum. Otherwise the last known
-        state is returned, so that an unreachable host does not prevent stopping the other nodes.
+        If a drill is running that must preserve the quorum, the nodes are queried now. Otherwise
+        the last known state is returned, so that an unreachable host does not prevent stopping the
+        other nodes.
         """
         return self.control.look() if self.control.guarded else self.control.view
 

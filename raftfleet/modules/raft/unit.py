@@ -42,7 +42,7 @@ class RaftUnit(RaftModule):
     once = False
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Write the unit and its supporting files if they differ from those on the host."""
+        """Install or update the node's systemd unit file and the files that the unit needs."""
         del arguments
         control = self.deployable(context)
         node = control.node(context.host.name)

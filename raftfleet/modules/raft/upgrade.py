@@ -1,4 +1,4 @@
-"""`raft_upgrade`: mark the start, the end or the rollback of a node's upgrade."""
+"""`raft_upgrade`: validate, begin, finish or roll back the upgrade of a node."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _TASKS: Final = (".yml", ".yaml")
 
 
 class RaftUpgrade(RaftModule):
-    """Record the phases of a node's upgrade, so that a drill can check it and roll it back.
+    """Run the steps before and after a node's upgrade, such as saving the old binary for rollback.
 
     Other tasks stop the node and install the new version between the phases ``begun`` and ``done``.
 
@@ -33,11 +33,13 @@ class RaftUpgrade(RaftModule):
         node: The nodes to upgrade (required).
         state: The phase (required). ``planned`` validates the upgrade. ``begun`` saves the binary
             and configuration that raftfleet deployed, and ``undone`` restores them. ``done`` starts
-            the node if necessary, and waits until it has caught up and all nodes agree.
+            the node if necessary, and waits until it has caught up and all nodes agree on the
+            leader.
         ways: With ``planned``, the task files or commands that upgrade and roll back a node.
         one_way: With ``planned``, accept an upgrade that cannot be rolled back.
         same_version: With ``planned``, accept that only the configuration changes.
-        back: Announces a later rollback with ``planned``, or ends a rollback with ``done``.
+        back: With ``planned``, declare that the upgrade will be rolled back later. With ``done``,
+            declare that the node was rolled back rather than upgraded.
 
     The result has the keys `nodes` and, with ``done``, `version` (as reported by the first node).
     Every phase except ``planned`` reports "changed". Check mode changes nothing.
@@ -56,7 +58,7 @@ class RaftUpgrade(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Validate, begin, finish or roll back each selected node's upgrade, as `state` requests."""
+        """Carry out the upgrade phase that the `state` argument names, for each selected node."""
         control, state = self.control_as(context), arguments["state"]
         nodes = self.within_limit(select(control.view, arguments["node"]))
         if state == "planned":
@@ -78,9 +80,10 @@ class RaftUpgrade(RaftModule):
 
 
 def _check_ways(control: Control, ways: Sequence[str], *, back: bool) -> list[str]:
-    """Validate the upgrade and rollback procedures, and return warnings about them.
+    """Check the task files or commands that the user gave for upgrading and rolling back a node.
 
-    Raises `TaskError` if a required procedure is missing, or if its file is not a task list.
+    Return a list of warnings. Raise `TaskError` if a required file or command was not given, or if
+    a file is not a list of tasks.
     """
     first, (upgrade, downgrade) = control.nodes[0].variables, (*ways, "", "")[:2]
     external = is_externally_managed(first)

@@ -49,8 +49,8 @@ class RaftWait(RaftModule):
     - ``recovered``: ``node`` has acknowledged new writes and caught up, and ``agreement`` holds.
     - ``fault``: All fault tasks started with `while` and `poll: 0` have injected their faults.
 
-    ``timeout`` is in seconds, and by default derived from the system's timing. A background fault
-    uses its own timeout instead.
+    ``timeout`` is in seconds, and by default derived from the cluster's timeout settings. With
+    ``fault``, the timeouts of the fault tasks apply instead.
 
     The result has the keys `met` (a boolean) and `last_seen` (why the condition was unmet at the
     timeout). With ``fault`` it also has `nodes` (the target nodes), `node` (the first of them) and
@@ -68,7 +68,7 @@ class RaftWait(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Wait for the condition in the argument ``for``."""
+        """Wait until the cluster meets the condition that the task's `for` argument names."""
         control, timeout = self.control_as(context), arguments["timeout"]
         if context.check_mode:
             return Result(values={"met": True, "last_seen": ""})

@@ -37,7 +37,7 @@ class RaftWipe(RaftModule):
     arguments = MappingProxyType({"node": Argument("raw", required=True)})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Wipe the selected nodes one at a time."""
+        """Delete the data of the selected nodes, which must be stopped."""
         control = self.deployable(context)
         wanted = self.within_limit(select(control.look(), arguments["node"]))
         self._check_members(wanted)
@@ -46,9 +46,10 @@ class RaftWipe(RaftModule):
         return Result(status, values={"nodes": wanted}, acted_on=tuple(wanted))
 
     def _check_members(self, nodes: list[str]) -> None:
-        """Raise `TaskError` if a node is still a cluster member, as it could not restart without data.
+        """Raise `TaskError` if a node to be wiped is still a member of the cluster.
 
-        The check is skipped if the product's adapter does not support membership changes.
+        A member cannot restart without its data. The check is skipped if raftfleet does not support
+        membership changes for the product.
         """
         if self.control.system.membership is None:
             return

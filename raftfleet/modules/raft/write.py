@@ -22,16 +22,16 @@ __all__ = ["RaftWrite"]
 class RaftWrite(RaftModule):
     """Send writes as fast as the cluster accepts them, round-robin through several nodes.
 
-    Every write is recorded. The keys are verified and deleted with the rest of the drill's data.
+    The drill records these writes like those of its continuous workload. It later checks that they
+    were not lost, and deletes the keys.
 
     Arguments:
         count: The number of writes (required).
         kind: ``create`` writes each key once, and ``register`` overwrites a few keys repeatedly
-            (default: ``create`` if the system supports it).
+            (default: ``create`` if the product supports it).
         node: The nodes to write through (default: all that are up).
-        exceed_budget: Whether to allow more writes than a node that is down can catch up on from
-            the Raft log (the drill's ``write_budget``). This can force a snapshot transfer
-            (default: no).
+        exceed_budget: Whether to exceed the drill's ``write_budget`` while a node is down (default:
+            no). That node might then need a snapshot to catch up.
 
     The result has the key `acknowledged` (a count). Check mode writes nothing.
     """
@@ -47,7 +47,7 @@ class RaftWrite(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Send the writes. The task fails if none of them is acknowledged."""
+        """Send `count` writes to the cluster. The task fails if none of them is acknowledged."""
         control, count = self.control_as(context), arguments["count"]
         writes = control.system.writes
         if writes is None:

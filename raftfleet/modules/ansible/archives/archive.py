@@ -57,10 +57,10 @@ class Member(Record, frozen=True):
 
 
 class Archive(Record, frozen=True):
-    """A tar archive whose members are all known to stay inside the destination directory.
+    """A tar archive that was checked to contain no path outside the destination directory.
 
-    ``option`` is tar's decompression option. ``has_root_entry`` is true if the archive has an entry
-    for the destination directory itself.
+    ``option`` is tar's decompression option, such as `-z`. ``has_root_entry`` is true if the
+    archive has an entry for the destination directory itself, such as `./`.
     """
 
     path: Path
@@ -72,7 +72,10 @@ class Archive(Record, frozen=True):
 
     @property
     def names(self) -> list[str]:
-        """The paths that extracting the archive creates: its entries and their top directories."""
+        """The paths that extraction creates, relative to the destination directory.
+
+        A top-level directory is included even if the archive has no entry for it.
+        """
         names = {member.name for member in self.members}
         itself = {"."} if self.has_root_entry else set()
         return sorted(names | {name.split("/", 1)[0] for name in names} | itself)

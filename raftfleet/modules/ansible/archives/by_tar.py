@@ -1,6 +1,7 @@
-"""Extracts an archive for `unarchive` by leaving all of the work to the host's tar(1).
+"""Compares and extracts an archive with the host's tar(1), for the `unarchive` module.
 
-This is used when `extra_opts` contains tar options that raftfleet does not interpret itself.
+`unarchive` normally compares the files by checksum. It falls back to this code if `extra_opts`
+contains a tar option that raftfleet does not interpret.
 """
 
 from __future__ import annotations
@@ -71,7 +72,7 @@ def _line(operation: str, archive: str, dest: str, arguments: Mapping[str, Any])
 def _matches_archive(host: OnHost, archive: str, dest: str, arguments: Mapping[str, Any]) -> bool:
     """Return whether the files in ``dest`` already match the archive.
 
-    Ownership is ignored. So are permissions, if the task sets `mode`.
+    Ownership is never compared. Permissions are compared only if the task does not set `mode`.
     """
     outcome = host.run(_line("--diff", archive, dest, arguments))
     messages = [*outcome.out.splitlines(), *outcome.err.splitlines()]

@@ -1,7 +1,8 @@
 """Starts async jobs (`async` with `poll: 0`) on a host and reads their results.
 
-Each job has a directory under the user's home that holds its output. The exit status is written
-last. A job that Ansible started has a status file in Ansible's own format instead.
+Each job writes its output to its own directory in `~/.raftfleet_async`. It writes its exit status
+there last, so that file shows that the job has finished. Jobs that raftfleet delegated to Ansible
+use Ansible's status files in `~/.ansible_async` instead.
 """
 
 from __future__ import annotations
@@ -38,7 +39,10 @@ echo $? >status.new && mv status.new status
 def start(
     host: OnHost, line: str, seconds: float, *, stdin: bytes = b"", cwd: str | None = None
 ) -> dict[str, Any]:
-    """Start a shell command in the background, and return result fields such as `ansible_job_id`."""
+    """Start a shell command in the background on the host, with a timeout of ``seconds``.
+
+    Return the fields for the task's result, including `ansible_job_id`.
+    """
     job = secrets.token_hex(8)
     directory = f"{host.path(_JOB_DIRECTORY)}/{job}"
     inside = f"cd {word(cwd)} && {{ {line}\n}}" if cwd else line

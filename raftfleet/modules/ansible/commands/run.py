@@ -56,7 +56,10 @@ def given_input(arguments: Mapping[str, Any]) -> bytes:
 
 
 def run_command(host: OnHost, invocation: Invocation, arguments: Mapping[str, Any]) -> Result:
-    """Run a command unless `creates`, `removes` or check mode skip it."""
+    """Run a task's command on the host, and return the task's result.
+
+    The command is not run in check mode, or if the `creates` or `removes` argument skips it.
+    """
     chdir = host.path(arguments["chdir"]) if arguments["chdir"] else None
     if chdir is not None and invocation.relative and _might_skip(host, arguments):
         entered = host.run(":", cwd=chdir)
@@ -111,12 +114,10 @@ def decode_output(data: bytes, stream: str, *, truncated: bool = False) -> str:
 
 
 def _might_skip(host: OnHost, arguments: Mapping[str, Any]) -> bool:
-    """Return whether `creates`, `removes` or check mode could skip the command."""
     return bool(host.context.check_mode or arguments["creates"] or arguments["removes"])
 
 
 def _chdir_failure(outcome: Exited | Signalled, values: Mapping[str, Any]) -> Result:
-    """Return the failed result for a `chdir` directory that cannot be entered."""
     overrides: dict[str, Any] = {"rc": None, "stderr": "", "stderr_lines": [], "changed": False}
     message = f"Unable to change directory before execution: {outcome.err.strip()}"
     return Result(Status.FAILED, message, {**values, **overrides})
@@ -167,7 +168,6 @@ def _status(outcome: Exited | Signalled) -> int:
 
 
 def _chdir_failed(outcome: Exited | Signalled) -> bool:
-    """Return whether a command did not start because its working directory could not be entered."""
     if not isinstance(outcome, Exited) or outcome.status != _CANNOT_ENTER:
         return False
     return outcome.err.startswith("cannot enter ")
@@ -180,7 +180,6 @@ def _failure(outcome: Exited | Signalled) -> str:
 
 
 def _times(began: float, ended: float) -> dict[str, str]:
-    """Return the `start`, `end` and `delta` fields of a command's result, in wall-clock time."""
     start = dt.datetime.fromtimestamp(began, tz=dt.UTC)
     end = dt.datetime.fromtimestamp(max(began, ended), tz=dt.UTC)
     return {"start": f"{start:%F %T.%f}", "end": f"{end:%F %T.%f}", "delta": str(end - start)}

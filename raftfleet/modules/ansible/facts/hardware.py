@@ -23,7 +23,10 @@ _ESCAPE: Final = re.compile(r"\\([0-7]{3})")
 
 
 def cpu(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse /proc/cpuinfo. If it lists no sockets, each processor entry counts as one socket."""
+    """Parse /proc/cpuinfo into the `processor*` facts.
+
+    If the file has no socket IDs, each logical processor is counted as a separate socket.
+    """
     info, _, usable = text.partition("\1")
     descriptions: list[str] = []
     sockets = set[str]()
@@ -87,7 +90,10 @@ def uptime(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def mounts(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse /proc/mounts and the file system sizes, skipping mounts that have no device."""
+    """Build the `mounts` fact from the host's mount table and file system sizes.
+
+    Pseudo file systems such as proc and tmpfs are omitted.
+    """
     table, _, sizes = text.partition("\1")
     usage = {}
     for line in sizes.splitlines():
@@ -168,7 +174,7 @@ _INDICATORS: Final[tuple[tuple[str, str, str], ...]] = (
 
 
 def virtualization(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Detect the virtualization type, and whether this machine is a guest or a host."""
+    """Return facts for the host's virtualization type (such as kvm) and role (guest or host)."""
     indicators = [line.rstrip() for line in text.splitlines()]
     for pattern, kind, role in _INDICATORS:
         match = next(

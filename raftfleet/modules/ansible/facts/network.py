@@ -36,7 +36,7 @@ def devices(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def addresses(text: str, earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse the output of `ip -o addr` and the default IPv4 and IPv6 routes."""
+    """Build the IP address and default route facts from the output of `ip addr` and `ip route`."""
     table, route4, route6 = text.split("\1")
     facts: dict[str, Any] = {"all_ipv4_addresses": [], "all_ipv6_addresses": []}
     for line in table.splitlines():
@@ -53,7 +53,6 @@ def addresses(text: str, earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _entry(name: str, earlier_facts: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
-    """Return the name of a network interface's fact, and a copy of that fact's current value."""
     device = name.split("@", maxsplit=1)[0]
     return _fact(device), dict(earlier_facts.get(_fact(device), {"device": device}))
 

@@ -45,7 +45,8 @@ _READERS: Final[Mapping[str, Callable[[str, Mapping[str, Any]], dict[str, Any]]]
 def read_facts(output: str) -> dict[str, Any]:
     """Parse the fact-gathering script's output into facts, named without the `ansible_` prefix.
 
-    If the output of a snippet cannot be parsed, only the facts of that snippet are omitted.
+    The output has one section per topic, such as `cpu` or `mounts`. A section that cannot be parsed
+    is skipped.
     """
     parts = output.split("\0")
     # The output starts with a NUL. The environment comes last, because it contains NULs itself.

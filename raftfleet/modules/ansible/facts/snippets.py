@@ -21,9 +21,10 @@ _NOT_COLLECTED: Final = frozenset({"facter", "ohai"})
 
 
 class Snippet(Record, frozen=True):
-    """Shell code that gathers related facts.
+    """A piece of shell code that prints the data for a set of related facts, such as memory sizes.
 
-    `gather_subset` selects it by its ``name``, by its ``group``, or by an alias in ``names``.
+    The `gather_subset` argument of `setup` can select the snippet by ``name``, by ``group`` (such
+    as `hardware`), or by an alias in ``names``.
     """
 
     name: str

@@ -1,4 +1,4 @@
-"""Parses the facts about the operating system and the user, which form the subset ``min``."""
+"""Parses the operating system and user facts, which `gather_subset: min` selects."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ _X86_32: Final = re.compile(r"\bi[3-6]86\b|\bi86pc\b")
 
 
 def platform(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse the output of uname, the FQDN and the machine ID."""
+    """Build the kernel, architecture and hostname facts from uname, the FQDN and the machine ID."""
     uname, full, machine_id = text.split("\1")
     name, node, release, machine, version, *bits = uname.splitlines()
     fqdn = full.strip() or node
@@ -100,7 +100,10 @@ _LSB: Final = {
 
 
 def distribution(text: str, earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse os-release(5), and /etc/debian_version for Debian's minor version."""
+    """Build the distribution facts from os-release(5).
+
+    On Debian, the minor version comes from /etc/debian_version.
+    """
     release, _, debian = text.partition("\1")
     release_info = _settings(release)
     if not release_info:
@@ -128,7 +131,7 @@ def distribution(text: str, earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def lsb(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse /etc/lsb-release or the output of lsb_release."""
+    """Build the `lsb` fact from /etc/lsb-release or from the output of lsb_release."""
     facts = {}
     for line in text.splitlines():
         name, _, value = line.partition("=" if line.startswith("DISTRIB_") else ":")
@@ -167,7 +170,7 @@ def user(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def date_time(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse the host's date and time. As in Ansible, all values are strings."""
+    """Build the `date_time` fact from the output of date(1). As in Ansible, values are strings."""
     year, month, day, hour, minute, second, weekday, number, week, epoch, offset, zone, *nanos = (
         text.split()
     )
@@ -220,7 +223,10 @@ def service_mgr(text: str, earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def pkg_mgr(text: str, earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Detect the package manager, preferring the distribution's own if there are several."""
+    """Return the `pkg_mgr` fact, which names the host's package manager.
+
+    If several are installed, apt is preferred on Debian-like hosts, and dnf on Red Hat-like hosts.
+    """
     lines = text.splitlines()
     installed = [PACKAGE_MANAGERS[line] for line in lines if line in PACKAGE_MANAGERS]
     family = earlier_facts.get("os_family")
@@ -232,7 +238,7 @@ def pkg_mgr(text: str, earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def python(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse the path and version of the host's Python, if it has one."""
+    """Build the `python` and `python_version` facts from the interpreter's path and version."""
     path, version_line = text.splitlines()[:2]
     major, minor, micro = re.fullmatch(
         r"Python (\d+)\.(\d+)\.(\d+)\S*", version_line.strip()
@@ -248,7 +254,7 @@ def python(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def selinux(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse the status and mode of SELinux."""
+    """Return the `selinux` fact, which has the status and mode of SELinux on the host."""
     enforcing, *config = text.splitlines() or [""]
     if enforcing not in {"0", "1"}:
         return {"selinux": {"status": "disabled"}}
@@ -261,19 +267,20 @@ def selinux(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def apparmor(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse whether AppArmor is enabled."""
+    """Return the `apparmor` fact, which reports whether AppArmor is enabled on the host."""
     return {"apparmor": {"status": text.strip() or "disabled"}}
 
 
 def fips(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse whether the kernel is in FIPS mode."""
+    """Return the `fips` fact, which is true if the host's kernel is in FIPS mode."""
     return {"fips": text.strip() == "1"}
 
 
 def cmdline(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse the kernel command line. A parameter without a value is true.
+    """Parse the kernel command line into the facts `cmdline` and `proc_cmdline`.
 
-    For a repeated parameter, ``proc_cmdline`` has all values and ``cmdline`` has the last.
+    A parameter without `=VALUE` gets the value True. For a repeated parameter, `proc_cmdline` has
+    all values and `cmdline` has the last.
     """
     parameters: dict[str, list[str | bool]] = {}
     for word in text.split():
@@ -288,7 +295,7 @@ def cmdline(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def dns(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse resolv.conf(5)."""
+    """Parse the host's /etc/resolv.conf into the `dns` fact."""
     facts: dict[str, Any] = {}
     for line in text.splitlines():
         key, *values = line.split() or ["#"]
@@ -311,7 +318,7 @@ def loadavg(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def systemd(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse the version and features of systemd, if it is installed."""
+    """Build the `systemd` fact (version and features) from the output of `systemctl --version`."""
     first, *features = text.splitlines()
     return {"systemd": {"version": int(first.split()[1]), "features": " ".join(features)}}
 
@@ -335,9 +342,10 @@ def env(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def local(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Parse each local fact file as JSON or INI. If both fail, its value is an error message.
+    """Build the `ansible_local` fact from the host's `*.fact` files, which hold JSON or INI.
 
-    An executable fact file that failed or timed out is omitted.
+    A file in neither format gets an error message as its value. An executable file is omitted if it
+    failed or timed out.
     """
     parts = text.split("\1")[1:]
     files = zip(parts[0::3], parts[1::3], parts[2::3], strict=True)

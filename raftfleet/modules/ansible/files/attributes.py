@@ -69,7 +69,6 @@ def resolve_mode(wanted: str | int, current: int, *, directory: bool = False) ->
 
 
 def _change(mode: int, classes: str, operator: str, letters: str, *, directory: bool) -> int:
-    """Return ``mode`` after applying one chmod-style clause, such as `go-w`."""
     for user_class in "ugo" if not classes or "a" in classes else classes:
         bits = _bits(mode, user_class, letters, directory=directory, masked=not classes)
         if operator == "=":
@@ -79,7 +78,6 @@ def _change(mode: int, classes: str, operator: str, letters: str, *, directory: 
 
 
 def _bits(mode: int, user_class: str, letters: str, *, directory: bool, masked: bool) -> int:
-    """Return the mode bits for chmod letters such as `rwX`, for the user, the group or others."""
     if letters in _SHIFT:
         return ((mode >> _SHIFT[letters]) & 0o7) << _SHIFT[user_class]
     bits = sum(_BITS[letter] for letter in set(letters) & _BITS.keys())
@@ -99,21 +97,27 @@ class Attributes(Record, frozen=True):
 
     @classmethod
     def of(cls, arguments: Mapping[str, Any]) -> Attributes:
-        """Read the attributes from a task's arguments."""
+        """Return the `mode`, `owner` and `group` that a task's arguments request."""
         return cls(arguments.get("mode"), arguments.get("owner"), arguments.get("group"))
 
     def like(self, source: Path) -> Attributes:
-        """Return a copy with `mode: preserve` resolved to the mode of ``source`` on the controller."""
+        """Return these attributes with `mode: preserve` replaced by the mode of ``source``.
+
+        ``source`` is a file on the controller.
+        """
         if self.mode != "preserve":
             return self
         return replace(self, mode=as_octal(stat.S_IMODE(source.stat().st_mode)))
 
     def as_of(self, existing: RemoteFile) -> Attributes:
-        """Return a copy with `mode: preserve` resolved to the mode of ``existing`` on the host."""
+        """Return these attributes with `mode: preserve` replaced by the mode of ``existing``.
+
+        ``existing`` is a file on the host.
+        """
         return replace(self, mode=as_octal(existing.mode)) if self.mode == "preserve" else self
 
     def mode_for(self, current: RemoteFile) -> int:
-        """Return the permission bits that an existing file should end up with."""
+        """Return the permission bits that the requested mode gives the file ``current``."""
         if self.mode is None:
             return current.mode & 0o7777
         return resolve_mode(self.mode, current.mode, directory=current.is_directory)
@@ -139,7 +143,11 @@ class Attributes(Record, frozen=True):
         return [f"{command} {word(path)}" for command in self.commands("-Rc", "chmod -Rc --")]
 
     def commands(self, options: str, chmod: str) -> list[str]:
-        """Return the chown, chgrp and chmod commands, without their file operands."""
+        """Return the chown, chgrp and chmod commands that set these attributes.
+
+        The caller appends the file paths. ``options`` are passed to chown and chgrp, and ``chmod``
+        is the start of the chmod command.
+        """
         owners = (("chown", self.owner), ("chgrp", self.group))
         commands = [
             f"{tool} {options} -- {quote_name(name)}" for tool, name in owners if name is not None

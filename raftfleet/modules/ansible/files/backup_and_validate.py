@@ -26,9 +26,11 @@ _PLACE: Final = "%s"
 
 
 class BackupAndValidate(Record, frozen=True):
-    """Whether to back up a replaced file, and the command that must accept the new content.
+    """The `backup` and `validate` arguments of a task that writes a file.
 
-    In ``validate``, ``%s`` stands for the path of a temporary copy. It is run without a shell.
+    ``backup`` keeps a copy of the old file. ``validate`` is a command that checks the new content
+    before the file is replaced. The command runs without a shell, and ``%s`` in it stands for a
+    temporary file with the new content.
     """
 
     backup: bool = False
@@ -58,9 +60,10 @@ class BackupAndValidate(Record, frozen=True):
         return output if path.startswith("/") else output.removeprefix("./")
 
     def test(self, host: OnHost, name: str, write_draft: Callable[[str], None]) -> None:
-        """Run the `validate` command on the new content, and raise `TaskError` if it fails.
+        """Check a file's new content with the task's `validate` command, if the task has one.
 
-        ``write_draft`` writes the new content to the temporary path that it is given.
+        ``write_draft`` is called with a temporary path, and must write the new content there. Raise
+        `TaskError` if the command fails.
         """
         if self.validate is None:
             return

@@ -35,7 +35,7 @@ Content = bytes | Path | HostFile
 
 
 def digest(content: Content) -> tuple[str, int]:
-    """Return the SHA-1 and the size of the content. `copy` registers the SHA-1 as `checksum`."""
+    """Return the SHA-1 of a file's content, and its size in bytes."""
     if isinstance(content, HostFile):
         return content.checksum, content.size
     if isinstance(content, bytes):
@@ -55,7 +55,10 @@ def _file_digest(path: Path, _changed_ns: int, _inode: int) -> str:
 
 
 def refuse_encrypted(content: Content, *, decrypt: bool) -> None:
-    """Raise `TaskError` if a file is encrypted with ansible-vault and ``decrypt`` is set."""
+    """Raise `TaskError` if a task would have to decrypt an ansible-vault file.
+
+    raftfleet cannot decrypt such files. If ``decrypt`` is false, an encrypted file is accepted.
+    """
     if not decrypt or not isinstance(content, Path):
         return
     try:
@@ -71,7 +74,10 @@ def refuse_encrypted(content: Content, *, decrypt: bool) -> None:
 
 
 def small(content: Content, size: int) -> bytes | None:
-    """Return a file's content as bytes, or None if it is too large to send on a command's stdin."""
+    """Return a file's content if it can be sent to the host on a command's stdin, or else None.
+
+    Content cannot be sent this way if it exceeds 64 KiB or is a file that is already on the host.
+    """
     if size > _SMALL or isinstance(content, HostFile):
         return None
     return content if isinstance(content, bytes) else content.read_bytes()

@@ -48,9 +48,10 @@ class Tree(Record, frozen=True):
 
 
 def local_tree(source: Path, *, follow: bool) -> Tree:
-    """Scan a directory on the controller. With ``follow``, symlinks are dereferenced.
+    """List a directory tree on the controller, so that it can be copied to a host.
 
-    A symlink to one of its own parent directories is skipped, because it would form a loop.
+    With ``follow``, each symlink is replaced by its target. A symlink to one of its own parent
+    directories is then skipped, because it would form a loop.
     """
     paths = list(_walk(source, follow=follow, ancestors=(source.resolve(),)))
     links = [path for path in paths if path.is_symlink() and (not follow or not path.exists())]
@@ -76,7 +77,7 @@ def _walk(directory: Path, *, follow: bool, ancestors: tuple[Path, ...]) -> Iter
 
 
 def remote_tree(host: OnHost, top: RemoteFile) -> Tree:
-    """Scan a directory on the host."""
+    """List a directory tree on the host, so that it can be copied to another path on that host."""
     path = top.path
     listing = find_files(host, path, EVERYTHING)
     if listing.skipped:
@@ -113,10 +114,10 @@ def _target(host: OnHost, path: str) -> str:
 
 
 def copy_tree(host: OnHost, tree: Tree, arguments: Mapping[str, Any]) -> Result:
-    """Copy a tree to the host without removing any existing files.
+    """Copy a directory tree to the task's `dest`. Other files in `dest` are kept.
 
-    For a source on the controller, `mode` applies to the files. For a source on the host, it
-    applies only to the top directory and the contents keep their modes, as in Ansible.
+    If the source is on the controller, the task's `mode` applies to every file. If the source is on
+    the host, `mode` applies only to the top directory, as in Ansible.
     """
     reject_recursive_context(host, arguments)
     root = host.path(arguments["dest"]).rstrip("/") or "/"
@@ -167,7 +168,6 @@ def copy_tree(host: OnHost, tree: Tree, arguments: Mapping[str, Any]) -> Result:
 
 
 def _attributes(arguments: Mapping[str, Any], tree: Tree, name: str) -> Attributes:
-    """Return the attributes that a task sets on a file of the tree."""
     wanted = Attributes.of(arguments)
     if tree.on_host:
         return Attributes(None, wanted.owner, wanted.group)

@@ -84,14 +84,13 @@ def read_text(host: OnHost, path: str, *, encoding: str = "utf-8") -> Original |
 
 
 def _error_handler(encoding: str) -> str:
-    """Return the `errors` argument for decoding a file. Only UTF-8 tolerates invalid bytes."""
     return (
         "surrogateescape" if encoding.lower().replace("_", "-") in {"utf-8", "utf8"} else "strict"
     )
 
 
 def missing(path: str, hint: str) -> Result:
-    """Return the failed result for a file that does not exist."""
+    """Return a failed task result that reports that the file to edit does not exist."""
     return Result(Status.FAILED, f"{path} does not exist: {hint}", {"rc": _IS_MISSING})
 
 

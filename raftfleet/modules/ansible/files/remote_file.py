@@ -111,7 +111,10 @@ def stat_path(
 
 
 def stat_script(*, follow: bool, checksum: str | None) -> str:
-    """Return shell code that prints the metadata of the path in ``$p``, for `parse_stat_output`."""
+    """Return shell code that prints the metadata of the file named in the shell variable ``$p``.
+
+    `parse_stat_output` parses the printed text.
+    """
     option, unless_link = ("-L ", "") if follow else ("", ' && [ ! -L "$p" ]')
     lines = f"stat {option}-c '{FORMAT}' -- \"$p\" || exit 1"
     lines += '; [ ! -L "$p" ] || readlink -n -- "$p"; printf "\\0"'
@@ -121,7 +124,7 @@ def stat_script(*, follow: bool, checksum: str | None) -> str:
 
 
 def parse_stat_output(path: str, output: bytes) -> RemoteFile:
-    """Parse the output of `stat_script`."""
+    """Return a file's metadata, parsed from the output of the shell code from `stat_script`."""
     stat_line, _, rest = output.decode("utf-8", "surrogateescape").partition("\n")
     target, _, checksum = rest.partition("\0")
     checksum = checksum.partition(" ")[0].strip()

@@ -51,7 +51,11 @@ class FoundFiles(Record, frozen=True):
 
 
 def find_files(host: OnHost, path: str, criteria: Filter) -> FoundFiles:
-    """Return the metadata of the files below a directory that pass the find(1) tests."""
+    """List the files below a directory on the host, with their metadata.
+
+    The host applies only some of the ``criteria``. To apply all of them, pass each file to
+    `criteria.accepts`.
+    """
     mark = secrets.token_hex(8)
     levels = "" if criteria.levels is None else f" -maxdepth {criteria.levels}"
     option = "-L " if criteria.follow else ""
@@ -100,7 +104,10 @@ def _read(output: str, mark: str, stderr: str, path: str) -> FoundFiles:
 def checksums(
     host: OnHost, files: Sequence[RemoteFile], algorithm: str
 ) -> dict[str, dict[str, str]]:
-    """Return the checksums of the given files by path, skipping all but regular files."""
+    """Compute the checksums of files on the host. Return {path: {"checksum": digest}}.
+
+    Only readable regular files are included.
+    """
     regular = [file.path for file in files if file.is_file]
     sums: dict[str, dict[str, str]] = {}
     for start in range(0, len(regular), _CHECKSUM_BATCH):
@@ -251,7 +258,10 @@ def _reaches(value: float, threshold: int | None) -> bool:
 
 
 class Contents(Record, frozen=True):
-    """The `contains` criterion of `find`. Without a pattern, every file matches."""
+    """Filters files by content, for the `contains` argument of the `find` module.
+
+    If ``pattern`` is None, every file matches.
+    """
 
     pattern: re.Pattern[str] | None
     whole: bool
@@ -266,7 +276,10 @@ class Contents(Record, frozen=True):
         return cls(pattern, arguments["read_whole_file"], arguments["encoding"])
 
     def match(self, host: OnHost, file: RemoteFile) -> bool:
-        """Fetch a file and return whether its content matches. An unreadable file never does."""
+        """Return whether the content of a file on the host matches the `contains` pattern.
+
+        The file is downloaded to the controller. Return False if it cannot be read.
+        """
         if self.pattern is None:
             return True
         with tempfile.TemporaryDirectory(prefix="raftfleet-") as directory:

@@ -36,7 +36,6 @@ done)" ] || exit 0
 
 
 def _given(arguments: Mapping[str, Any]) -> dict[str, str]:
-    """Return the SELinux arguments that a task sets."""
     parts = {name: arguments.get(name) for name in SELINUX}
     return {name: part for name, part in parts.items() if part and part != _BY_POLICY}
 
@@ -72,7 +71,7 @@ def sets_context(run: Run) -> Run:
 
 
 def _set(host: OnHost, path: str, wanted: Mapping[str, str], arguments: Mapping[str, Any]) -> bool:
-    """Set the SELinux context if it differs, and return whether it did."""
+    """Set a path's SELinux context, and return whether the context had to be changed."""
     recurse = arguments.get("recurse")
     options = " ".join(f"-{_OPTIONS[name]} {quote(part)}" for name, part in wanted.items())
     flags = "-hR" if recurse else "-h"

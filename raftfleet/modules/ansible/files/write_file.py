@@ -119,7 +119,7 @@ def _require(checksum: str | None, sha1: str) -> None:
 
 
 def _can_write_unchecked(host: OnHost, path: str, safeguards: BackupAndValidate) -> bool:
-    """Return whether a write can skip the separate command that first inspects the destination."""
+    """Return whether a file can be written without first inspecting it with a separate command."""
     inspect_first = (
         host.context.check_mode or host.fenced is not None or safeguards.validate is not None
     )
@@ -138,7 +138,6 @@ def _target(
     name: str | None,
     directory_attributes: Attributes,
 ) -> tuple[str, RemoteFile | None]:
-    """Return the path of the file to write, and its current metadata."""
     if path.endswith("/") or (current is not None and current.is_directory):
         if name is None:
             raise TaskError(
@@ -247,13 +246,14 @@ def _replace_file(
     before: RemoteFile | None = None,
     overwrite: bool = False,
 ) -> tuple[bool, RemoteFile | None]:
-    """Write a small file with one command. Return whether it was written, and its metadata.
+    """Write a small file with one shell command. Return (whether it was written, its metadata).
 
-    An existing file is replaced only if ``overwrite`` is set. Otherwise its metadata and SHA-1 are
-    returned, or None if it is a dangling symlink.
+    If the path exists and ``overwrite`` is false, nothing is written. The metadata then describes
+    the existing file and includes its SHA-1. For a dangling symlink, the metadata is None.
 
-    ``before`` is the metadata of the old file. Its owner and group are kept if the task sets none
-    and the user is permitted to keep them. Raise `TaskError` if the write fails.
+    ``before`` describes the file that is being replaced. Unless the task sets an owner or group,
+    the new file gets those of ``before``, where permissions allow it. Raise `TaskError` if the
+    write fails.
     """
     line = f"export LC_ALL=C; p={word(path)}"
     if not overwrite:
@@ -293,7 +293,6 @@ def missing_directory(path: str) -> TaskError:
 
 
 def _attribute_commands(wanted: Attributes, mode: int, before: RemoteFile | None) -> str:
-    """Return shell code that sets a new file's ownership and mode before it is installed."""
     uid, gid = (before.uid, before.gid) if before is not None else (None, None)
     lines = [_ownership_command("chown", "$o", "$u", wanted.owner, uid)]
     lines.append(_ownership_command("chgrp", "$h", "$g", wanted.group, gid))
@@ -306,7 +305,10 @@ def _attribute_commands(wanted: Attributes, mode: int, before: RemoteFile | None
 def _ownership_command(
     tool: str, name: str, number: str, wanted: str | None, old_id: int | None
 ) -> str:
-    """Return shell code that sets the requested owner or group, or tries to keep the old one."""
+    """Return a chown or chgrp command that gives a new file the owner or group ``wanted``.
+
+    If ``wanted`` is None, the command tries to set ``old_id`` instead, and ignores a failure.
+    """
     if wanted is not None:
         quoted = quote_name(wanted)
         already_set = f'[ "{name}" = {quoted} ] || [ "{number}" = {quoted} ]'
@@ -317,11 +319,11 @@ def _ownership_command(
 
 
 def install_file(host: OnHost, content: Content, target: str, mode: int) -> None:
-    """Write content of any size to a path on the host.
+    """Write a file of any size on the host, with the permission bits ``mode``.
 
-    Some writes are allowed only while this run holds the cluster lock, which keeps two runs from
-    changing one cluster. Such a file is uploaded under a temporary name, and renamed only if the
-    lock is still held after the upload.
+    If ``host.fenced`` is set, the write requires the lock that keeps other raftfleet runs from
+    changing the cluster. The file is then uploaded under a temporary name, and renamed to
+    ``target`` only if this run still holds the lock.
     """
     if isinstance(content, HostFile):
         part = word(f"{target}.part")

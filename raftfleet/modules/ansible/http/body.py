@@ -88,8 +88,8 @@ def _form(body: Any, _find: Callable[[str, str], Path]) -> tuple[str, bytes]:
 def _multipart(body: Any, find: Callable[[str, str], Path]) -> tuple[str, bytes]:
     """Encode a mapping as multipart form data.
 
-    Each value is a string, or a mapping with filename (searched for in `files`), content and
-    mime_type.
+    Each value is a string, or a mapping with filename (looked up in the `files` directory), content
+    and mime_type.
     """
     from urllib3.fields import RequestField  # noqa: PLC0415 - only where it is used
     from urllib3.filepost import encode_multipart_formdata  # noqa: PLC0415

@@ -50,7 +50,7 @@ _UNAUTHORIZED: Final = 401
 
 
 class HttpClient(Record):
-    """Sends a task's HTTP requests from its host."""
+    """An HTTP client whose connections originate on a task's host, through an SSH tunnel."""
 
     host: OnHost
     arguments: Mapping[str, Any]
@@ -59,7 +59,7 @@ class HttpClient(Record):
 
     @classmethod
     def plain(cls, host: OnHost, url: str, *, validate_certs: bool = True) -> HttpClient:
-        """Return a client for a URL with default options."""
+        """Return a client that requests ``url`` with default headers and a 10-second timeout."""
         defaults = {name: argument.default for name, argument in WEB_ARGUMENTS.items()}
         login = {"url_username": None, "url_password": None}
         overrides = {"url": url, "validate_certs": validate_certs, "timeout": _SECONDS}
@@ -67,7 +67,7 @@ class HttpClient(Record):
 
     @property
     def cookies(self) -> dict[str, str]:
-        """The cookies that the responses have set."""
+        """The cookies that this client has received so far, by name."""
         return {cookie.name: cookie.value or "" for cookie in self._jar}
 
     @contextlib.contextmanager
@@ -166,7 +166,6 @@ class HttpClient(Record):
         return replace(request, headers={**request.headers, "Authorization": f"Basic {token}"})
 
     def _authenticated(self, request: Request, challenges: list[str]) -> Request | None:
-        """Return the request with Basic or Digest credentials, as the server's challenge demands."""
         for challenge in challenges:
             scheme, _, rest = challenge.partition(" ")
             if scheme.lower() == "basic":

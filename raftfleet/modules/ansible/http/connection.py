@@ -48,7 +48,10 @@ class Proxies(Record, frozen=True):
 def pass_through(
     tunnel: Tunnel, authority: str, headers: Mapping[str, str], seconds: float
 ) -> None:
-    """Open a tunnel to the server through a proxy, with an HTTP CONNECT request."""
+    """Send an HTTP CONNECT request, so that a proxy forwards ``tunnel`` to a server.
+
+    ``tunnel`` is an open connection to the proxy, and ``authority`` is the server's HOST:PORT.
+    """
     header_lines = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
     head = f"CONNECT {authority} HTTP/1.1\r\nHost: {authority}\r\n{header_lines}\r\n"
     tunnel.sendall(head.encode("latin-1"), timeout=seconds)
@@ -69,7 +72,6 @@ def authorization(proxy: urllib.parse.SplitResult) -> dict[str, str]:
 
 
 def _basic(parts: urllib.parse.SplitResult) -> str:
-    """Return the Basic authentication value for the credentials in a URL."""
     user = urllib.parse.unquote(parts.username or "")
     password = urllib.parse.unquote(parts.password or "")
     return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()

@@ -47,7 +47,11 @@ def require_checksum(local_path: Path, algorithm: str, digest: str) -> None:
 
 
 def wanted_checksum(client: HttpClient, arguments: Mapping[str, Any]) -> tuple[str, str]:
-    """Return the algorithm and digest from `checksum`, or two empty strings if it is not set."""
+    """Return the algorithm and digest that the `checksum` argument of a `get_url` task specifies.
+
+    If the argument has the URL of a checksum file, that file is downloaded. Return two empty
+    strings if the argument is not set.
+    """
     given = arguments["checksum"].strip()
     if not given:
         return "", ""
@@ -96,7 +100,10 @@ def _digest_from_file(client: HttpClient, url: str, name: str) -> str:
 
 
 def file_name(response: HttpResponse) -> str:
-    """Return the file name from Content-Disposition, or else the last segment of the URL."""
+    """Return the file name under which to save an HTTP response.
+
+    The name comes from the Content-Disposition header, or else from the end of the URL's path.
+    """
     head = email.message.Message()
     head["Content-Disposition"] = response.headers.get("Content-Disposition", "")
     given = head.get_param("filename", header="content-disposition")
@@ -105,7 +112,6 @@ def file_name(response: HttpResponse) -> str:
 
 
 def _url_file_name(url: str) -> str:
-    """Return the last part of a URL's path."""
     name = posixpath.basename(urllib.parse.unquote(urllib.parse.urlsplit(url).path))
     return name if name not in {"", ".", ".."} else "index.html"
 

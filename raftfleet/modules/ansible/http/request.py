@@ -65,7 +65,7 @@ class Request(Record, frozen=True, kw_only=True):
 
     @property
     def parts(self) -> urllib.parse.SplitResult:
-        """The parts of the URL."""
+        """The request's URL, split into scheme, host, path, query and fragment."""
         return urllib.parse.urlsplit(self.url)
 
     @property
@@ -177,7 +177,6 @@ def bare_url(url: str) -> str:
 
 @contextlib.contextmanager
 def _translate_errors() -> Iterator[None]:
-    """Turn errors of the connection into a `NoResponseError` with a short reason."""
     try:
         yield
     except ForwardingError as error:

@@ -53,7 +53,7 @@ class Packages:
         ]  # from now on this applies to RPM URLs
 
     def configure(self, conf: Any) -> None:
-        """Apply the settings that are common to all repositories."""
+        """Copy task options such as `installroot` into dnf's configuration object ``conf``."""
         arguments = self.arguments
         if arguments["conf_file"]:
             if not os.access(arguments["conf_file"], os.R_OK):
@@ -99,7 +99,7 @@ class Packages:
     # --- marking packages ------------------------------------------------------------
 
     def mark(self) -> None:
-        """Mark the requested packages for installation, upgrade or removal."""
+        """Add the task's package installations, upgrades or removals to the dnf transaction."""
         names, state = self.arguments["name"], self.arguments["state"]
         if names == ["*"] and state == "latest":
             self.base.upgrade_all()
@@ -122,7 +122,7 @@ class Packages:
             self.base.autoremove()
 
     def mark_files(self, files: list[str]) -> None:
-        """Mark RPM files and URLs for installation."""
+        """Add the installation of RPM files, given as paths or URLs, to the dnf transaction."""
         try:
             for package in self.base.add_remote_rpms(files):
                 installed = (
@@ -140,7 +140,10 @@ class Packages:
         self.results += [f"Installed {file}" for file in files]
 
     def mark_stream(self, name: str, state: str) -> bool:
-        """Mark a dnf module for installation or removal. Return False if it is not a module."""
+        """Add the installation, upgrade or removal of a dnf module stream to the transaction.
+
+        Return False if no dnf module has this name.
+        """
         modules = dnf.module.module_base.ModuleBase(self.base)
         matches, named = modules.get_modules(name)
         if not matches:
@@ -159,7 +162,7 @@ class Packages:
         return True
 
     def mark_group(self, name: str, state: str) -> None:
-        """Mark a dnf package group or environment group for installation, upgrade or removal."""
+        """Add the installation, upgrade or removal of a package group to the dnf transaction."""
         self.base.read_comps()
         group = self.base.comps.group_by_pattern(name)
         match = group or self.base.comps.environment_by_pattern(name)
@@ -183,14 +186,14 @@ class Packages:
         ] * bool(group)
 
     def mark_removed(self, name: str) -> None:
-        """Mark a package for removal."""
+        """Add the removal of a package to the dnf transaction."""
         try:
             self.base.remove(name)
         except dnf.exceptions.MarkingError as error:
             self.results.append(f"{error.value}: {name}")
 
     def mark_installed(self, name: str, *, latest: bool) -> None:
-        """Mark a package or glob for installation.
+        """Add the installation of a package to the dnf transaction. ``name`` can be a glob.
 
         An unavailable package fails the task unless `skip_broken` is set.
         """
@@ -209,11 +212,11 @@ class Packages:
             self.failures.append(f"{name} {error}")
 
     def mark_upgrade(self, name: str, *, upgrade: bool) -> bool | None:
-        """Handle a package that might be installed already, and upgrade it if ``upgrade`` is set.
+        """Check whether a package is installed, and mark it for an upgrade if ``upgrade`` is set.
 
-        Return True if the request is fully handled. Otherwise the caller has to install the
-        package. None means that it is not installed, and False that ``name`` is a glob or an
-        allowed downgrade.
+        Return True if the installed package needs no further action. Return None if the package is
+        not installed. Return False if the caller has to request an installation anyway, because
+        ``name`` is a glob or an allowed downgrade.
         """
         subject = dnf.subject.Subject(name)
         if dnf.util.is_glob_pattern(name):
@@ -243,7 +246,7 @@ class Packages:
     # --- running the transaction ------------------------------------------------------------
 
     def change(self) -> dict[str, Any]:
-        """Resolve and run the transaction, and return the task's result."""
+        """Apply the pending package changes with dnf, and return the task's result."""
         erase = self.arguments["allowerasing"] or self.arguments["state"] == "absent"
         if not self.base.resolve(allow_erasing=erase):
             self.fail_if_any()
@@ -280,7 +283,10 @@ class Packages:
             raise FailedError("Failed to install some of the specified packages", *self.failures)
 
     def check_signature(self, package: Any) -> None:
-        """Reject a package unless it is signed by a known key or by its repository's key."""
+        """Raise `FailedError` unless a package has a valid GPG signature.
+
+        If the signing key is not known yet, it is imported from the package's repository.
+        """
         verdict, reason = self.base.package_signature_check(package)
         try:
             if verdict == 1:  # the key might not be imported yet
@@ -320,7 +326,7 @@ def described(package: Any) -> dict[str, str]:
 
 
 def work(arguments: dict[str, Any]) -> dict[str, Any]:
-    """Carry out the task and return its result."""
+    """Carry out a `dnf` task with the given arguments, and return the task's result."""
     if os.geteuid() and not (arguments["download_only"] or arguments["list"]):
         raise FailedError("This command has to be run under the root user.")
     try:
@@ -340,7 +346,10 @@ def work(arguments: dict[str, Any]) -> dict[str, Any]:
 
 
 def main() -> None:
-    """Run the task. Other output goes to stderr, so that stdout carries only the JSON result."""
+    """Read a `dnf` task's arguments from stdin, run the task, and print its result as JSON.
+
+    All other output is redirected to stderr, so that stdout carries only the JSON.
+    """
     result_file = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)
     try:

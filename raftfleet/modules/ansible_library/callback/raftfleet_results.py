@@ -23,17 +23,17 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
             file.write(f"{line}\n")
 
     def v2_runner_on_ok(self, result: Any) -> None:
-        """Record a successful result."""
+        """Append the result of a successful task to the results file that raftfleet reads."""
         self._write("ok", result)
 
     def v2_runner_on_failed(self, result: Any, ignore_errors: bool = False) -> None:  # noqa: ARG002, FBT001, FBT002 - Ansible's own signature
-        """Record a failed result."""
+        """Append the result of a failed task to the results file that raftfleet reads."""
         self._write("failed", result)
 
     def v2_runner_on_skipped(self, result: Any) -> None:
-        """Record a skipped task, such as a module that does not support check mode."""
+        """Append the result of a skipped task to the results file that raftfleet reads."""
         self._write("skipped", result)
 
     def v2_runner_on_unreachable(self, result: Any) -> None:
-        """Record that the host was unreachable."""
+        """Append the result for an unreachable host to the results file that raftfleet reads."""
         self._write("unreachable", result)
