@@ -24,7 +24,6 @@ _SUFFIXES: Final = ("", ".yml", ".yaml", ".json")
 
 
 def _load_variables(path: Path) -> dict[str, Any]:
-    """Read a variables file. Raise `SourceError` if it is neither empty nor a mapping."""
     document = load_yaml(path)
     if document is None:
         return {}
@@ -85,7 +84,10 @@ class VarsFolder:
         return list(_inside(path)) if path.is_dir() else [path]
 
     def _entries(self, kind: str) -> dict[str, str]:
-        """Return a directory's entries by name. `all.YML` can also be looked up as `all.yml`."""
+        """Return the file names in `group_vars` or `host_vars`, as a table for looking them up.
+
+        A file with an upper-case extension, such as `all.YML`, is also listed under `all.yml`.
+        """
         if kind not in self._listed:
             folder = self.root / kind
             names = [entry.name for entry in folder.iterdir()] if folder.is_dir() else []

@@ -24,7 +24,10 @@ __all__ = ["GroupNode", "Tree"]
 
 
 class GroupNode(Record):
-    """An inventory group with its variables, and its direct children and hosts in file order."""
+    """An inventory group as it was parsed: its variables, direct child groups and direct hosts.
+
+    Child groups and hosts keep the order that they have in the inventory file.
+    """
 
     name: str
     children: list[str] = field(default_factory=list)
@@ -80,7 +83,7 @@ class Tree(Record):
         self.group(group).hosts[name] = None
 
     def add_variables(self, group: str, variables: Mapping[str, Any]) -> None:
-        """Merge variables into an inventory group."""
+        """Add variables to an inventory group. They override earlier variables of the same name."""
         node = self.group(group)
         node.variables = self.combine(node.variables, variables)
 
@@ -97,7 +100,7 @@ class Tree(Record):
             children.append(child)
 
     def note_source(self, source: Path) -> None:
-        """Record ``source`` as the inventory file of every host that has no file recorded yet."""
+        """Record ``source`` as the inventory file of the hosts added since the last call."""
         self.sources = dict.fromkeys(self.hosts, source) | self.sources
 
     def join(self, host: str, groups: Sequence[str], variables: Mapping[str, Any]) -> None:

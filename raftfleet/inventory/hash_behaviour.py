@@ -1,4 +1,4 @@
-"""Ansible's `hash_behaviour`: replace or merge a dict that is defined at several levels."""
+"""Combine variables from two sources according to Ansible's `hash_behaviour` setting."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The hosts and groups of an inventory, with their variables merged."""
+"""The `Host` and `Group` records of a loaded Ansible inventory."""
 
 from __future__ import annotations
 

@@ -53,7 +53,10 @@ def looks_like_ini(text: str, *, called_yaml: bool = False) -> bool:
 
 
 def add_ini(tree: Tree, text: str, file: str) -> None:
-    """Add an INI inventory to the tree. Raise `SourceError` for an invalid line."""
+    """Parse an INI inventory and add its hosts and groups to ``tree``.
+
+    Raises `SourceError` for an invalid line.
+    """
     reader = _Reader(tree, text, file)
     for number, line in enumerate(Mark(file, 1, 1, text).lines, start=1):
         reader.line(line, number)
@@ -165,7 +168,6 @@ def _names_hosts(word: str) -> bool:
 
 
 def _literal(value: str, mark: Mark) -> Any:
-    """Parse a value as a Python literal, as Ansible does, falling back to a string."""
     if _NUMBER.fullmatch(value):
         return int(value)
     if _WORD.fullmatch(value) and value not in _CONSTANTS:

@@ -53,10 +53,11 @@ class Inventory:
         return listed or self.implicit(name)
 
     def select(self, pattern: str, limit: str | None = None) -> list[Host]:
-        """Return the hosts that match both a pattern and a limit, in the pattern's order.
+        """Return the hosts that match both the host pattern and the `--limit` value ``limit``.
 
-        An unknown name matches nothing (see `unmatched`). Raises `UsageError` for an empty pattern,
-        an invalid regular expression, a subscript out of range or an unreadable limit file.
+        The hosts are in the order in which the pattern names them. An unknown name matches nothing.
+        Raises `UsageError` for an empty pattern, an invalid regular expression, a subscript out of
+        range or an unreadable limit file.
         """
         chosen = patterns.evaluate(self, patterns.split(pattern))
         return chosen if limit is None else apply_limit(self, chosen, limit)
@@ -77,12 +78,14 @@ class Inventory:
     def with_host(
         self, name: str, groups: Sequence[str], parents: Sequence[str], variables: Mapping[str, Any]
     ) -> Inventory:
-        """Return a new inventory with a host added to groups, for `add_host` and `group_by`.
+        """Return a new inventory in which the host ``name`` is a member of ``groups``.
 
-        The host also receives ``variables``. Missing hosts and groups are created. Each of
-        ``parents`` becomes a parent of all ``groups``.
+        This implements `add_host` and `group_by`. The host also receives ``variables``. Missing
+        hosts and groups are created. Each group in ``parents`` becomes a parent of every group in
+        ``groups``.
 
-        The old and the new inventory share mutable state. Therefore make the first call on the
-        private copy that `Inventory.beside` returns, and each later call on the previous result.
+        The call also modifies data that the old inventory uses. To keep a loaded inventory intact,
+        copy it with `Inventory.beside` first. Make each further call on the most recently returned
+        inventory.
         """
         return self.joined(self, name, groups, parents, variables)

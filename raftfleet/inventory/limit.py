@@ -23,7 +23,7 @@ _COMMENT: Final = re.compile(r"(?:^|\s)#.*")
 
 
 def apply_limit(inventory: HostsAndGroups, hosts: Iterable[Host], limit: str) -> list[Host]:
-    """Return the hosts that also match the limit, keeping their order."""
+    """Return the hosts in ``hosts`` that match the `--limit` value, in their original order."""
     allowed = {identity(inventory, host) for host in evaluate(inventory, split_limit(limit))}
     return [host for host in hosts if identity(inventory, host) in allowed]
 
@@ -44,7 +44,7 @@ def check_limit(inventory: HostsAndGroups, limit: str) -> None:
 
 
 def split_limit(limit: str) -> list[str]:
-    """Split a limit into patterns, replacing `@FILE` with the patterns in that file."""
+    """Split a `--limit` value into host patterns. `@FILE` expands to the patterns in that file."""
     parts: list[str] = []
     # A file name can contain spaces and colons, which would otherwise split the pattern.
     alone = limit.startswith("@") and Path(limit[1:]).is_file()

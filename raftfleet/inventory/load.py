@@ -37,9 +37,9 @@ def load_inventory(
     """Load and merge inventory sources. Variables from later sources take precedence.
 
     Each path is a file, a directory (read in sorted order), or a comma-separated host list such as
-    `n1,n2,`. The `group_vars` and `host_vars` next to each source are read, as are those in
-    ``playbook_dir``. With ``merge``, a dict that is defined at several levels is merged instead of
-    replaced. Raises `UsageError` or `SourceError`.
+    `n1,n2,`. The directories `group_vars` and `host_vars` are read next to each source and in
+    ``playbook_dir``. If ``merge`` is true, several definitions of the same dict variable are
+    merged, as with Ansible's `hash_behaviour = merge`. Raises `UsageError` or `SourceError`.
     """
     combine = merged if merge else replaced
     tree = Tree(combine=combine)

@@ -15,8 +15,9 @@ __all__ = ["MarkedDict", "MarkedList", "MarkedStr", "Octal", "mark_of", "plain"]
 class MarkedStr(str):
     """A string that was read from a playbook or variables file, with its position in that file.
 
-    Only strings of this class are evaluated as templates, which keeps output from a host from being
-    run as Jinja code. Every string operation returns a plain `str`.
+    Only strings of this class are evaluated as templates. Command output from a host is a plain
+    `str`, so it can never run as Jinja code. String methods of this class also return a plain
+    `str`.
     """
 
     __slots__ = ("mark",)

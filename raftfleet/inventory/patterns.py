@@ -82,7 +82,10 @@ def evaluate(inventory: HostsAndGroups, parts: Sequence[str]) -> list[Host]:
 
 
 def identity(inventory: HostsAndGroups, host: Host) -> str:
-    """Return the host's inventory name, or `localhost` for any alias of the implicit localhost."""
+    """Return a key for comparing hosts, so that the aliases of localhost count as one host.
+
+    The key is the host's name if the inventory lists the host, and `localhost` otherwise.
+    """
     return host.name if host.name in inventory.hosts else "localhost"
 
 
@@ -99,7 +102,6 @@ def unmatched(inventory: HostsAndGroups, parts: Iterable[str]) -> list[str]:
 
 
 def _match(inventory: HostsAndGroups, part: str) -> list[Host]:
-    """Return the hosts that match a single pattern, given without its `&` or `!` prefix."""
     if not part:
         return []
     if part in inventory.hosts:
@@ -142,10 +144,10 @@ def _groups(inventory: HostsAndGroups, name: str) -> list[str]:
 
 
 def _named(inventory: HostsAndGroups, name: str) -> list[Host]:
-    """Return the hosts that a name, glob or regular expression selects, by group or by host name.
+    """Return the hosts that a name, glob or regular expression selects.
 
-    A plain name that matches an inventory group is not also tried as a host name. A host in several
-    matching groups appears several times, and a subscript such as `[2]` counts each occurrence.
+    If a group and a host have the same name, that name selects only the group. A host that is in
+    two matching groups is returned twice, which affects subscripts such as `web*[2]`.
     """
     groups = _groups(inventory, name)
     hosts = [inventory.hosts[host] for group in groups for host in inventory.groups[group].hosts]

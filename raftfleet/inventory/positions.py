@@ -25,7 +25,10 @@ _CONTINUED: Final = re.compile(r"\\(?:\r\n|[\r\n])[ \t]*")
 
 
 def mark_at_offset(text: MarkedStr, offset: int) -> Mark | None:
-    """Return the source position of ``text[offset]``, or of the string's start if unknown."""
+    """Return the file position of the character ``text[offset]``.
+
+    If that character cannot be located in the file, return the position at which ``text`` starts.
+    """
     mark = text.mark
     if mark is None or mark.source is None:
         return mark
@@ -90,10 +93,10 @@ class _Walk(Record):
         return self.index
 
     def _step(self, at: int) -> int | None:
-        """Advance in the YAML file by one character, escape sequence or run of line breaks.
+        """Move the cursor past the next character, escape sequence or line break in the YAML file.
 
-        ``at`` is the corresponding index in the parsed string. Return by how many characters that
-        index advances, or None if the file does not match the parsed string there.
+        Return the number of characters that the skipped text produces in the parsed string. Return
+        None if the skipped text does not match the parsed string at index ``at``.
         """
         if self.quote == '"' and (match := _CONTINUED.match(self.source, self.index)):
             self.index = match.end()
@@ -120,7 +123,10 @@ class _Walk(Record):
         return (_BREAK if self.indent is not None else _BREAKS).match(self.source, self.index)
 
     def _next_lines(self, at: int) -> int:
-        """Move the cursor past blank lines, and return their length in the parsed YAML string."""
+        """Move the cursor to the next line of text, after a line break and any blank lines.
+
+        Return the number of characters that the line breaks produce in the parsed YAML string.
+        """
         ends = 1
         self.indented()
         while match := self._line_end():
@@ -133,7 +139,7 @@ class _Walk(Record):
         return min(ends, breaks)
 
     def indented(self) -> None:
-        """Skip the indentation of a line."""
+        """Move the cursor past the indentation of the current line."""
         limit = len(self.source) if self.indent is None else self.index + self.indent
         while self.index < limit and self.source[self.index : self.index + 1] in {" ", "\t"}:
             self.index += 1

@@ -38,10 +38,10 @@ _PRIORITY = "ansible_group_priority"
 
 
 class InventorySources(Record, frozen=True):
-    """The inputs of an inventory: parsed inventory files, and directories of variables files.
+    """The parsed inventory files and the `group_vars` and `host_vars` that make up an inventory.
 
-    ``inventory_folders`` is in the order of the `-i` options. ``playbook_folders`` has at most one
-    entry.
+    ``inventory_folders`` are the directories of the `-i` sources, in command-line order.
+    ``playbook_folders`` holds the playbook's directory, or is empty.
     """
 
     tree: Tree
@@ -50,7 +50,7 @@ class InventorySources(Record, frozen=True):
     warnings: tuple[str, ...] = ()
 
     def inventory(self) -> Inventory:
-        """Return the inventory with all variables merged."""
+        """Build the inventory, merging each host's variables by Ansible's precedence rules."""
         return _Assembly(self).inventory()
 
     def beside(self, playbook_dir: Path) -> Inventory:
@@ -92,7 +92,6 @@ class _Assembly:
         parents: Sequence[str],
         variables: Mapping[str, Any],
     ) -> Inventory:
-        """Return the inventory with a host added to groups. Missing groups are created."""
         tree, changed_hosts = self._tree, {host}
         tree.join(host, groups, variables)
         for parent, group in itertools.product(parents, groups):

@@ -36,11 +36,11 @@ def shown_variables(variables: Mapping[str, Any]) -> dict[str, Any]:
 
 
 class InventoryPrinter(Record, frozen=True):
-    """Formats an inventory for the `inventory` command.
+    """Formats an inventory for the `raftfleet inventory` command.
 
-    Only the hosts named in ``hosts`` are included. ``extra`` variables override host variables.
-    With ``export``, each variable is shown on the group or host that defines it, and ``extra`` is
-    omitted.
+    Only the hosts named in ``hosts`` are included. By default, each host is shown with all its
+    variables, overridden by the extra vars (`-e`) in ``extra``. If ``export`` is true, each
+    variable is shown on the group or host that defines it, and extra vars are not shown.
     """
 
     inventory: Inventory
@@ -76,8 +76,8 @@ class InventoryPrinter(Record, frozen=True):
     def _below(self, group: Group, shown: set[str]) -> dict[str, Any]:
         """Return an inventory group's hosts, variables and children as in a YAML inventory.
 
-        ``shown`` collects the hosts and groups printed so far. A repeated host or group is listed
-        by name only.
+        ``shown`` collects the names of the hosts and groups that are already in the output. Their
+        variables and members are not repeated.
         """
         children: dict[str, Any] = {}
         for name in group.children:
@@ -94,7 +94,6 @@ class InventoryPrinter(Record, frozen=True):
         return self._body(group, hosts, children)
 
     def _direct(self, group: Group) -> Iterator[str]:
-        """Yield the direct hosts of an inventory group, or nothing if the group is `all`."""
         if group.name != "all":
             yield from (name for name in group.direct if name in self.hosts)
 

@@ -66,7 +66,7 @@ def _tab(mark: Mark) -> Mark | None:
 
 
 def _separates(line: str, space: re.Match[str]) -> bool:
-    """Return whether a space-like character is in a position where YAML needs a real space."""
+    """Return whether a character such as a no-break space stands where YAML needs a plain space."""
     before = line[: space.start()].rstrip(" ")
     return before[-1:] in {"", ":", "-"} or line.startswith(":", space.end())
 
@@ -78,7 +78,10 @@ def name_character(character: str) -> str:
 
 
 def lookalike_space(mark: Mark) -> SourceError | None:
-    """Return an error if the line has a no-break space or similar where YAML needs a plain space."""
+    """Return an error if the line at ``mark`` uses a Unicode space as YAML whitespace, else None.
+
+    An example is a no-break space in the indentation or after a colon.
+    """
     line = _line(mark)
     match = next(
         (space for space in _LOOKALIKE_SPACE.finditer(line) if _separates(line, space)), None

@@ -20,9 +20,10 @@ _SECTIONS: Final = ("hosts", "vars", "children")
 
 
 def add_yaml(tree: Tree, document: Any, mark: Mark) -> None:
-    """Add a YAML inventory to the tree. ``mark`` is the fallback position for errors.
+    """Add the hosts and groups of a parsed YAML inventory to ``tree``.
 
-    Raises `SourceError` for unknown keys, wrong types, invalid host ranges and group cycles.
+    Raises `SourceError` for unknown keys, wrong types, invalid host ranges and group cycles. The
+    error points to ``mark`` if the document has no file position.
     """
     if isinstance(document, MarkedList) and any(
         isinstance(item, MarkedDict) and "hosts" in item for item in document
@@ -61,7 +62,6 @@ def add_yaml(tree: Tree, document: Any, mark: Mark) -> None:
 
 
 def _add_group(tree: Tree, parent: MarkedDict, key: object) -> None:
-    """Add the inventory group that is defined in ``parent[key]`` to the tree."""
     name = _text(parent, key, "a group name")
     tree.group(name)
     body = parent[key]

@@ -1,8 +1,10 @@
 """Load YAML into values that record their position in the file.
 
-The dialect is YAML 1.1 without some of its pitfalls. A duplicate key is an error. Dates and `1:30`
-stay strings. A number with a leading zero keeps its spelling (`Octal`), which error messages about
-file modes use.
+The loader follows YAML 1.1, with three differences that prevent common mistakes:
+
+* A duplicate key is an error.
+* Dates and values such as `1:30` stay strings.
+* A number such as `0644` keeps its original text, so that errors can quote a file mode.
 """
 
 from __future__ import annotations
@@ -144,12 +146,12 @@ def _character(pair: re.Match[str]) -> str:
 
 
 def read_text(path: Path, name: str, *, exact: bool = False) -> str:
-    """Read and decode a text file.
+    """Read and decode a text file. ``name`` is the file name to show in errors.
 
     The encoding is UTF-8 unless a byte order mark (BOM) indicates otherwise. The BOM is stripped.
-    With ``exact``, the file is decoded as UTF-8 and a BOM is kept, for content that is passed on
-    unchanged. Raises `UsageError` if the file is unreadable and `SourceError` if it cannot be
-    decoded.
+    If ``exact`` is true, the file is always decoded as UTF-8 and a BOM is kept, so that the text
+    matches the file byte for byte. Raises `UsageError` if the file is unreadable and `SourceError`
+    if it cannot be decoded.
     """
     encoding = "utf-8"
     try:
@@ -223,7 +225,6 @@ class _Reader:
         return Mark(self._file, mark.line + 1, mark.column + 1, self._text)
 
     def _value(self, event: Any, mark: Mark | None = None) -> Any:
-        """Build the Python value of the YAML node that starts with the parser event ``event``."""
         if isinstance(event, yaml.AliasEvent):
             return self._alias(event)
         mark = mark or self._mark(event.start_mark)
@@ -413,7 +414,6 @@ def _merged(mapping: MarkedDict, others: list[MarkedDict]) -> MarkedDict:
 
 
 def _never_templated(value: Any) -> Any:
-    """Convert marked strings to plain strings, which are never templated."""
     if isinstance(value, MarkedStr):
         return str(value)
     if isinstance(value, MarkedList):

@@ -1,8 +1,10 @@
 """Parse (`syntax`), template (`templating`) and run (`engine`) Ansible playbooks.
 
-Supported features behave as in ansible-core 2.19. An unsupported feature is rejected with its name,
-its position and an alternative. The caller supplies the task modules. This package only implements
-includes, imports and `meta`, and is independent of the product under test.
+Supported features behave as in ansible-core 2.19. An unsupported feature causes an error that names
+the feature, shows its position in the file and suggests an alternative.
+
+The caller supplies the task modules, such as `copy` and `command`. Only includes, imports and
+`meta` are built in. The package does not depend on the product under test.
 """
 
 from __future__ import annotations

@@ -16,11 +16,11 @@ __all__ = ["PlayExtension", "PlayInfo"]
 
 
 class PlayInfo(Record, frozen=True, kw_only=True):
-    """The details of a play that the code behind an extra keyword such as `drill:` receives.
+    """Information about a play, for the implementation of an extra play keyword such as `drill:`.
 
     ``hosts`` are the play's hosts that match `--limit` and have not failed. ``everyone`` holds all
-    hosts that match the play's pattern, ignoring `--limit`. ``variables(host_name)`` returns a
-    host's variables as a task would see them, templated on access.
+    hosts that match the play's pattern, ignoring `--limit`. ``variables(host_name)`` returns the
+    variables that a task would see on that host.
     """
 
     name: str

@@ -69,7 +69,6 @@ def _word(text: str, original: str, at: int) -> Word:
 
 
 def _marked_part(text: str, value: str, at: int) -> str:
-    """Attach a file position to one value of a `key=value` line, if the line came from a file."""
     return MarkedStr(value, _mark(text, at)) if isinstance(text, MarkedStr) else value
 
 

@@ -65,9 +65,9 @@ def list_plays(
     tags: Collection[str] = (),
     skip_tags: Collection[str] = (),
 ) -> list[PlayListing]:
-    """List each play with the hosts and tasks that the limit and the tags select.
+    """Return the hosts and tasks that each play would run, given `--limit` and the tag options.
 
-    Raises `UsageError` if the limit matches no host.
+    Raises `UsageError` if ``limit`` matches no host.
     """
     live_inventory = LiveInventory(inventory, playbook.directory)
     inventory = live_inventory.inventory

@@ -108,7 +108,7 @@ class Result:
     quiet: bool = False
     """Whether to register the result without printing it."""
     acted_on: tuple[str, ...] = ()
-    """The hosts that the module acted on, if it selected them itself."""
+    """The target hosts of a module that chooses its targets instead of using the task's host."""
     timed_out: bool = False
     """Whether the module gave up waiting for a condition. This does not count as a failure."""
 
@@ -118,21 +118,25 @@ class ModuleContext:
     """The connection, variables and task settings that are available to a running module."""
 
     host: Host
-    """The task's host or its `delegate_to` target. For a ``once`` module, the batch's first host."""
+    """The host to act on: the task's host, or its `delegate_to` host.
+
+    A module that runs once per task receives the first host of the current `serial` batch.
+    """
     transport: Transport
     hosts: Sequence[Host]
     """All hosts that are still active in the play."""
     variables: Mapping[str, Any]
     template: Callable[[str], Any]
-    """Renders a string with the task's variables. A single expression keeps its native type.
+    """Renders a template with the task's variables. A lone `{{ expression }}` keeps its type.
 
-    If the string is the entire source of its mark, it is treated as a template file. Jinja's
-    backslash escapes then apply, and errors include the line number.
+    A string that holds the whole content of a file is rendered as a template file. Backslash
+    escapes in Jinja string literals are then decoded, and errors include the line number.
     """
     condition: Callable[[Any], bool]
-    """Evaluates a conditional, or a list of conditionals that must all be true.
+    """Evaluates a `when`-style condition, or a list of conditions that must all be true.
 
-    It raises an error if the result is not a boolean or the conditional is not from a source file.
+    It raises an error if the result is not a boolean. It also rejects a condition that was not read
+    from a playbook or variables file, such as output from a host.
     """
     find: Callable[[str, str], Path]
     """``find(kind, name)`` locates a file on the controller with Ansible's search path.
@@ -160,11 +164,14 @@ class ModuleContext:
     It is only set for modules that have ``can_run_in_background``.
     """
     poll: float | None = None
-    """The polling interval in seconds of an `async` task, which survives a lost connection."""
+    """The interval in seconds at which to poll an `async` task, or None if it is not polled.
+
+    A polled task keeps running if the connection to the host is lost.
+    """
     secret: bool = False
     """Whether the task has `no_log`. If so, its arguments and result must not be logged."""
     run_module: Callable[[str, Mapping[str, Any]], Result] = _no_other
-    """``run_module(name, arguments)`` delegates to another module, with its `module_defaults`."""
+    """``run_module(name, arguments)`` runs the named module with its `module_defaults`."""
 
 
 class Module(Protocol):

@@ -20,9 +20,10 @@ __all__ = ["Counters", "Recap"]
 
 
 class Counters(Record):
-    """The recap counters of one host. Changed and ignored results also count as ok.
+    """The task counts of one host in the play recap. Changed and ignored tasks also count as ok.
 
-    ``timed_out`` counts waits that reached their timeout without failing the task.
+    ``timed_out`` counts the tasks that stopped waiting for a condition at their timeout but did not
+    fail.
     """
 
     ok: int = 0

@@ -13,8 +13,8 @@ __all__ = ["nearest_spelling"]
 def nearest_spelling(word: str, known: Iterable[str]) -> str | None:
     """Return the closest known word, allowing at most one typo per four letters, or None.
 
-    The threshold is strict because many of Ansible's thousands of modules and filters have names
-    that merely resemble a built-in name.
+    A looser limit would report valid Ansible modules and filters as typos, because many of their
+    names resemble a name that raftfleet implements.
     """
     limit = max(1, len(word) // 4)
     close = [
@@ -28,7 +28,7 @@ def nearest_spelling(word: str, known: Iterable[str]) -> str | None:
 def _edit_distance(word: str, other: str, limit: int) -> int:
     """Return the number of typos between two words (their Damerau-Levenshtein distance).
 
-    A result above ``limit`` is not exact.
+    If the distance exceeds ``limit``, the result is only guaranteed to exceed ``limit`` too.
     """
     if abs(len(word) - len(other)) > limit:
         return limit + 1

@@ -48,7 +48,7 @@ def number(value: Any, scope: Scope, *, key: str, default: float = 0.0) -> float
 
 
 def acting_host(host: Host, inherited: Inherited, scope: Scope, variables: Variables) -> Host:
-    """Return the host that a task runs on: its `delegate_to` target, or else its own host."""
+    """Return the host that a task runs on: the `delegate_to` host if set, otherwise ``host``."""
     keyword_value = inherited.value("delegate_to")
     target = scope.template(keyword_value)
     if keyword_value in (None, "") or target is None or isinstance(target, Omit):
@@ -103,7 +103,10 @@ def _variable_or_keyword(variable: str, keyword: str, inherited: Inherited, scop
 
 
 def environment(inherited: Inherited, scope: Scope) -> dict[str, str]:
-    """Return the merged `environment` of a task. The innermost definition wins."""
+    """Return a task's environment variables, merged from all its `environment` keywords.
+
+    A task overrides its block, and a block overrides its play.
+    """
     merged: dict[str, str] = {}
     for part in inherited.settings.environment:
         value = scope.template(part)

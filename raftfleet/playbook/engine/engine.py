@@ -50,18 +50,18 @@ class PlaybookResult(Record, frozen=True):
 
 
 def _no_answer(question: str, *, echo: bool) -> None:
-    """Return no answer to a `vars_prompt` question, as if there were no terminal."""
+    """Return None for a `vars_prompt` question, as if there were no terminal."""
     del question, echo
 
 
 class Engine:
-    """Runs one playbook once.
+    """Runs a playbook against an inventory. Each instance is used for a single run.
 
-    * ``transports`` returns the transport for a host whose connection variables are already
-    templated. It is called for every task and should reuse connections.
-    * ``record`` receives one event at a time, from any thread.
+    * ``transports`` returns a connection to a host. The engine calls it for every task, so it
+      should reuse connections. The host's connection variables are already templated.
+    * ``record`` receives the journal events. It is called from several threads, never concurrently.
     * ``read_inventory`` reloads the inventory for `meta: refresh_inventory`.
-    * ``fact_cache`` carries over facts and added hosts from earlier playbooks.
+    * ``fact_cache`` holds the facts and the `add_host` hosts from earlier playbooks.
     * ``ask`` prompts the user for `vars_prompt`.
     * ``stop`` signals an interruption. Once it is set, no new task starts.
     """
@@ -107,11 +107,11 @@ class Engine:
         return self._recorder.recap
 
     def run(self) -> PlaybookResult:
-        """Run all plays.
+        """Run all plays, and return the recap and the exit code.
 
         Raises `UsageError` before any task runs if `--limit` or `--start-at-task` matches nothing.
-        Raises `InterruptedRun` if the run is interrupted. Exceptions from play extensions
-        propagate.
+        Raises `InterruptedRun` if the run is interrupted. Exceptions from the setup or cleanup of a
+        `drill:` play are not caught.
         """
         options = self._services.options
         self._services.variables.live_inventory.inventory.check_limit(options.limit)

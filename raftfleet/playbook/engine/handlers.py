@@ -34,7 +34,7 @@ def add_handlers(
     *,
     role: str | None = None,
 ) -> None:
-    """Append the handlers of one play or role to the play's handlers."""
+    """Register the handlers that a play or role defines, so that tasks can notify them."""
     source = 1 + max((entry.source for entry in state.handlers), default=0)
     inherited = replace(inherited, in_handler=True, has_rescue=False, always_follows=False)
     for handler in handlers:
@@ -57,11 +57,12 @@ def _name(name: str | None, scope: Scope) -> str | None:
 
 
 def notify(state: PlayState, names: Sequence[str], host: Host, *, flushing: bool) -> None:
-    """Queue the handler names that a task on ``host`` notifies with `notify`.
+    """Queue the names in a task's `notify` keyword, so that those handlers later run on ``host``.
 
-    A name is normally resolved to a handler only when handlers next run, because an included role
-    can still add a handler with that name. If handlers are already running (``flushing``), it is
-    resolved immediately. Raises `SourceError` if a name matches no handler.
+    The handler for each name is chosen when handlers next run, because a role that is included in
+    the meantime can define another handler with that name. If ``flushing`` is true, handlers are
+    already running, and the choice is made immediately. Raises `SourceError` if a name matches no
+    handler.
     """
     for name in names:
         if not list(_notified_by(state, name)):

@@ -1,4 +1,4 @@
-"""Run `include_tasks` and `include_role`, which can resolve differently on each host."""
+"""Run `include_tasks` and `include_role`, whose file or role name can differ between hosts."""
 
 from __future__ import annotations
 
@@ -104,8 +104,8 @@ class Includes:
     def _collect(self, job: Job, host: Host, inclusions: list[_Inclusion]) -> None:
         """Add the files or roles that an include task names on ``host`` to ``inclusions``.
 
-        A task with a loop adds one entry per item. If the task has `register`, its result is
-        stored.
+        A task with a loop adds one entry per item. This method also sets the task's `register`
+        variable.
         """
         scope, loop = job.scope(host), job.task.loop
         if loop is None:
@@ -151,7 +151,7 @@ class Includes:
     def _nodes(
         self, job: Job, inclusion: _Inclusion, inherited: Inherited
     ) -> tuple[Sequence[Node], Inherited]:
-        """Load an included file or role. Return its tasks and the keywords and variables they inherit."""
+        """Load an included file or role. Return (its tasks, the keywords that they inherit)."""
         task = job.task
         passed = {**task.settings.variables, **inclusion.passed}
         loader = job.services.loader
@@ -175,14 +175,16 @@ class Includes:
         return nodes, inner
 
     def _add_roles(self, nodes: Iterable[Node], inherited: Inherited) -> None:
-        """Add the handlers of included roles to the play, and their variables if `public: true`."""
+        """Make the handlers of included roles available to the play.
+
+        The variables of a role also become available if it is included with `public: true`.
+        """
         used_roles = list(imported_by(nodes, inherited))
         scope = self._run.services.variables.of_play(self._state.play.settings.variables)
         add_role_handlers(self._state, used_roles, scope)
         self._state.roles += [use for use, _ in used_roles]
 
     def _fail(self, job: Job, hosts: Sequence[Host], error: RaftfleetError) -> set[str]:
-        """Record that the include task failed on these hosts, and return the failed hosts."""
         return TaskRun(self._run, job, hosts).fail(error)
 
     @staticmethod

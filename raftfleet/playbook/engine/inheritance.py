@@ -23,14 +23,14 @@ _CONNECTION_KEYWORDS = {
 
 
 class Inherited(Record, frozen=True):
-    """The keywords, variables and roles that a task inherits from its enclosing scopes.
+    """The keywords and variables that a task inherits from the play, roles and blocks around it.
 
-    * ``layers`` are the `vars` of blocks, imports and tasks, innermost first.
-    * ``passed`` are include parameters, which take precedence over facts.
-    * ``uses`` are the enclosing roles, innermost last.
-    * ``has_rescue`` and ``always_follows`` mean that an enclosing block has a `rescue` or an
-    `always` section that runs after a failure here.
-    * ``in_handler`` means that the task is a handler or is included by a handler.
+    * ``layers`` holds the `vars` of blocks, imports and tasks, innermost first.
+    * ``passed`` holds the variables given to an include task. They override `set_fact`.
+    * ``uses`` holds the roles that contain the task, innermost last.
+    * ``has_rescue`` is true if a `rescue` section would run after the task fails.
+    * ``always_follows`` is true if an `always` section would run after the task fails.
+    * ``in_handler`` is true if the task is a handler or is included by a handler.
     """
 
     settings: Settings
@@ -47,10 +47,10 @@ class Inherited(Record, frozen=True):
         return replace(self, settings=self.settings.with_inner(_bare(settings)), layers=layers)
 
     def enter_role(self, use: RoleUse) -> Inherited:
-        """Return the keywords and variables that the tasks of the role in ``use`` inherit.
+        """Return the keywords and variables that apply to the tasks inside the role ``use``.
 
-        If role A imports or includes role B, the tasks of B also inherit the parameters of A. Those
-        take precedence over the parameters of B's dependencies.
+        If role A imports or includes role B, the tasks of B also see the parameters of A. A's
+        parameters override parameters of the same name that B passes to its dependencies.
         """
         inner = self.enter(use.settings)
         parent = self.uses[-1].parameters if use.imported and self.uses else {}
@@ -60,7 +60,8 @@ class Inherited(Record, frozen=True):
     def including(self, passed: Mapping[str, Any], apply: Settings | None) -> Inherited:
         """Return the keywords and variables that the tasks of an included file or role inherit.
 
-        The included tasks only inherit the include's variables and the keywords under `apply`.
+        ``passed`` holds the variables of the include task, and ``apply`` holds the keywords under
+        its `apply` option. The other keywords of the include task are not inherited.
         """
         inherited = replace(self, passed=(passed, *self.passed)) if passed else self
         return inherited.enter(apply) if apply else inherited
@@ -88,10 +89,10 @@ class Inherited(Record, frozen=True):
 
     @property
     def role_variables(self) -> Iterator[Mapping[str, Any]]:
-        """The variables of the roles that enclose the task, highest precedence first.
+        """The variables of the roles that contain the task, highest precedence first.
 
-        For the innermost role, the `vars:` of its entry in `roles:` override its `vars/main.yml`.
-        For the roles further out, the order is reversed.
+        In the task's own role, the `vars:` given where the role is used override the role's
+        `vars/main.yml`. In a role that includes the task's role, `vars/main.yml` overrides `vars:`.
         """
         *outer, inner = self.uses or (None,)
         if inner is not None:

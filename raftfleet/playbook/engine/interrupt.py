@@ -1,4 +1,4 @@
-"""Stop an interrupted run before its next step, or during a pause."""
+"""Check whether a playbook run was interrupted, and sleep in a way that an interruption ends."""
 
 from __future__ import annotations
 

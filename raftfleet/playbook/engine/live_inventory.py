@@ -39,7 +39,7 @@ class LiveInventory:
             self.add(placement)
 
     def host(self, name: str) -> Host:
-        """Return a host by name. An implicit host is created for a name that is not listed."""
+        """Return a host by name. For an unlisted name, return a temporary host object."""
         return self.inventory.host(name) or self.inventory.implicit(name)
 
     def add(self, placement: Placement) -> None:

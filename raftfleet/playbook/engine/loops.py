@@ -19,9 +19,10 @@ __all__ = ["ends", "items_of", "iterations"]
 
 
 def items_of(loop: Loop, scope: Scope, conditions: Iterable[Any], action: str) -> list[Any] | None:
-    """Return the items of a loop. Raise `TemplatingError` if they cannot be evaluated.
+    """Evaluate a task's loop and return its items.
 
-    If the evaluation fails but the task's `when` is false anyway, return None instead.
+    If the evaluation fails, raise `TemplatingError`. The exception is a task whose `when`
+    ``conditions`` are false: it would be skipped anyway, so None is returned.
     """
     try:
         return _items(loop, scope, action)

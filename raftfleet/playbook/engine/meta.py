@@ -31,7 +31,7 @@ _UNCONDITIONAL: Final = frozenset({"noop", "reset_connection", "refresh_inventor
 
 
 class Meta:
-    """Runs the actions of `meta`. They do not count as tasks in the recap."""
+    """Runs `meta` tasks, such as `meta: end_play`. The play recap does not count these tasks."""
 
     def __init__(
         self, run: RunState, state: PlayState, run_handlers: Callable[..., set[str]]
@@ -92,7 +92,6 @@ class Meta:
         self._state.ending_role.add(name)
 
     def _clear_facts(self, _name: str) -> None:
-        """Clear the gathered facts of every host in the play."""
         for host in self._state.all_hosts:
             self._run.services.variables.fact_cache[host.name].gathered.clear()
 

@@ -74,7 +74,7 @@ class ModuleCall(Record, frozen=True):
         return call.run_on(acting)
 
     def _complete(self) -> ModuleCall:
-        """Return this call with its module name templated and `module_defaults` applied."""
+        """Return this call with the module name evaluated and `module_defaults` applied."""
         task, defaults = self.job.task, self.job.inherited.settings.module_defaults
         if not defaults and not isinstance(task.module, TemplatedAction):
             return self
@@ -83,7 +83,6 @@ class ModuleCall(Record, frozen=True):
         return replace(self, job=replace(self.job, task=task))
 
     def _delegated(self, acting: Host) -> ModuleCall:
-        """Return this call with the variables of its `delegate_to` host added."""
         target = self.job.scope(acting)
         seen: dict[str, Any] = {"ansible_delegated_vars": {acting.name: target}}
         if (
@@ -204,7 +203,7 @@ class ModuleCall(Record, frozen=True):
         return connection.number(background.seconds, self.scope, key="async") if background else 0
 
     def _leave_after(self) -> float | None:
-        """Return the time limit in seconds of a fire-and-forget task (`async` with `poll: 0`).
+        """Return how many seconds a background task (`async` with `poll: 0`) is allowed to run.
 
         Return None for any other task.
         """
@@ -263,7 +262,6 @@ class ModuleCall(Record, frozen=True):
     def _run_module(
         self, module: Module, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Outcome:
-        """Run the module, and turn an error that it reports into a failed result."""
         shared_call = self.job.shared_call
         try:
             # hasattr is used because isinstance() with a protocol is slow.

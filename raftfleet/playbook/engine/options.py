@@ -34,11 +34,14 @@ class Options(Record, frozen=True, kw_only=True):
     defaults: Mapping[str, Any] = field(default_factory=dict)
     """Default values for play keywords such as `become` and `remote_user`."""
     providers: Mapping[str, Callable[[], object]] = field(default_factory=dict)
-    """Functions that compute variables shared by all hosts. Each runs at most once per task."""
+    """Functions that compute variables shared by all hosts, by variable name.
+
+    Each function is called at most once per task.
+    """
     variables: Mapping[str, Any] = field(default_factory=dict)
     """Variables with the lowest precedence."""
     merge: bool = False
-    """Whether dicts that are defined at several levels are merged (`hash_behaviour`)."""
+    """Whether several definitions of a dict variable are merged (`hash_behaviour = merge`)."""
     gathering: str = "implicit"
     """Ansible's `gathering` setting for plays without `gather_facts`: implicit, explicit or smart."""
     task_deadline: float = 3600.0

@@ -39,13 +39,13 @@ class Outcome(Record):
     secret: bool = False
     """Whether `no_log` applies, so the result must not be shown or recorded."""
     delegated: str = ""
-    """The hosts that the task acted on instead of its own host, separated by commas."""
+    """The comma-separated names of the hosts that the task was delegated to, or an empty string."""
     diff: Any = None
-    """The diff from ``values``, with secrets masked."""
+    """The task's `--diff` output, with secrets masked."""
     quiet: bool = False
     """Whether to omit the result from the terminal output."""
     timed_out: bool = False
-    """Whether the module gave up waiting for a condition without failing."""
+    """Whether the module timed out waiting for a condition. The task does not fail for this."""
     ignored: bool = False
     """Whether `ignore_errors` or `ignore_unreachable` applies to this failure."""
     notify: tuple[str, ...] = ()
@@ -77,7 +77,10 @@ class Outcome(Record):
 
     @classmethod
     def of(cls, result: Result, *, diff: bool) -> Outcome:
-        """Convert a module's result to an outcome."""
+        """Build the outcome of a task from the `Result` that its module returned.
+
+        The module's `--diff` output is kept only if ``diff`` is true.
+        """
         values = plain_data(result.values)
         for stream in ("stdout", "stderr"):
             if isinstance(text := values.get(stream), str):

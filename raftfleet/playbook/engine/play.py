@@ -1,4 +1,4 @@
-"""Run one play: select hosts, split them into batches, gather facts and run the sections."""
+"""Run one play: select its hosts, split them into batches, gather facts and run its tasks."""
 
 from __future__ import annotations
 
@@ -57,9 +57,11 @@ class PlayRun:
         return header_of(play, roles_of(play), self._services.variables, self._services.loader)
 
     def run(self) -> None:
-        """Run the play. If it has raftfleet's `drill:` keyword, also set up and clean up the drill.
+        """Run the play on all its hosts.
 
-        Errors from that setup and cleanup propagate, as does `InterruptedRun`.
+        If the play has raftfleet's `drill:` keyword, the drill is set up before the tasks and
+        cleaned up after them. Errors in that setup or cleanup are raised to the caller. Raises
+        `InterruptedRun` if the run is interrupted.
         """
         options = self._services.options
         inventory = self._services.variables.live_inventory.inventory
@@ -100,7 +102,6 @@ class PlayRun:
         return state
 
     def _force_handlers(self) -> bool:
-        """Return whether handlers run on failed hosts. The play overrides the command line."""
         keyword = self._play.force_handlers
         return self._services.options.force_handlers if keyword is None else bool(keyword)
 
@@ -126,10 +127,11 @@ class PlayRun:
         return self._services.variables.of_task(host, state, state.inherited, search_path, {})
 
     def _read_vars_files(self, state: PlayState, *, facts: bool) -> None:
-        """Load the `vars_files` whose names depend on facts, for each host in the current batch.
+        """Load the play's `vars_files` for each host in the current `serial` batch.
 
-        This does nothing unless ``facts`` is true, which means that facts have been gathered.
-        Raises `SourceError` if a file name still uses an undefined variable.
+        A file name can depend on facts. While ``facts`` is false, facts have not been gathered, so
+        a name with an undefined variable is skipped. Once ``facts`` is true, such a name raises
+        `SourceError`.
         """
         if not self._play.vars_files:
             return
@@ -215,10 +217,10 @@ class PlayRun:
 
 
 def pattern_of(play: Play, header: Scope) -> str:
-    """Return the play's templated host pattern, joining a list with commas.
+    """Evaluate the play's `hosts` keyword, and return it as a single host pattern.
 
-    An empty list matches no host. Raises `SourceError` for an empty string or a value that is not a
-    string.
+    A list of patterns is joined with commas. An empty list matches no host. Raises `SourceError` if
+    a pattern is empty or is not a string.
     """
     value = header.template(play.hosts)
     if value == []:

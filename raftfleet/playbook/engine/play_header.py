@@ -43,10 +43,11 @@ def header_of(
     loader: Loader,
     inherited: Inherited | None = None,
 ) -> Scope:
-    """Return a play's host-independent variables: extra vars, play vars and role vars.
+    """Return the variables of a play that are the same on all hosts, such as play and role vars.
 
-    ``uses`` are the play's roles. `vars_files` are included if their names do not depend on a host.
-    To get the variables of one task, pass its enclosing blocks and roles as ``inherited``.
+    ``uses`` lists the play's roles. Variables from `vars_files` are included if the file name does
+    not depend on a host. If ``inherited`` is given, the variables of the blocks and roles around a
+    task are included too.
     """
     roles = [use.role for use in reversed(uses) if use.public]
     weaker = chain(
@@ -85,7 +86,7 @@ def _of_run(variables: Variables) -> dict[str, Any]:
 
 
 def evaluated(play: Play, scope: Scope) -> Play:
-    """Return the play with the templates in its own keywords evaluated.
+    """Return the play with the templates in keywords such as `serial` and `order` evaluated.
 
     Raises `SourceError` if a template fails or produces a value of the wrong type.
     """

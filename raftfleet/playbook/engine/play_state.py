@@ -52,19 +52,25 @@ class PlayState(Record):
     batch: list[Host] = field(default_factory=list)
     """The hosts of the current `serial` batch, in execution order."""
     left_play: set[str] = field(default_factory=set)
-    """Hosts that run no more tasks: they are unreachable, were ended, or failed earlier."""
+    """Hosts that run no more tasks: they are unreachable, ran `end_host` or failed earlier."""
     failed: set[str] = field(default_factory=set)
     """Hosts that failed and were not rescued. They still run `always` sections."""
     counted_failures: set[str] = field(default_factory=set)
-    """Failures that count for `max_fail_percentage`: no `always` or forced handler follows."""
+    """Failed hosts that count towards `max_fail_percentage`.
+
+    A host does not count if it still has an `always` section or a forced handler to run.
+    """
     errors_cleared: set[str] = field(default_factory=set)
     """Hosts that have not failed since `meta: clear_host_errors`."""
     previously_failed: set[str] = field(default_factory=set)
-    """Hosts whose failure `clear_host_errors` cleared. They stay out of `ansible_play_hosts`."""
+    """Failed hosts that `meta: clear_host_errors` reset. `ansible_play_hosts` still omits them."""
     ending_role: set[str] = field(default_factory=set)
     """Hosts that skip the rest of the current role because of `meta: end_role`."""
     failed_run_once: set[str] = field(default_factory=set)
-    """Hosts that failed because a `run_once` task failed elsewhere. They skip the `rescue`."""
+    """Hosts that count as failed because a `run_once` task failed on another host.
+
+    These hosts skip the `rescue` section of the current block.
+    """
     batch_ended: bool = False
     no_more_batches: bool = False
     ended_by_failure: bool = False
@@ -104,33 +110,37 @@ class PlayState(Record):
         self.active.setdefault(role.path, set()).add(name)
 
     def leave_block(self, failed: set[str]) -> set[str]:
-        """Return the hosts in ``failed`` that must skip the `rescue` of the block that just ended.
+        """Return the hosts in ``failed`` that have to skip the current block's `rescue` section.
 
-        These hosts count as failed only because a `run_once` task failed on another host. Each host
-        is returned only once. Call this at the end of every block, role and play section.
+        A host skips `rescue` if it is marked as failed only because a `run_once` task failed on
+        another host. This method also clears that mark, so that an outer block can rescue the host.
+        Call it at the end of every block, role and play section.
         """
         failed_run_once = self.failed_run_once & failed
         self.failed_run_once -= failed_run_once
         return failed_run_once
 
     def hosts_in_play(self) -> list[str]:
-        """Return the names of all hosts that are still in the play."""
+        """Return the value of `ansible_play_hosts`: the play's hosts that are still active."""
         out = self.left_play | self.failed | self.previously_failed
         return [host.name for host in self.all_hosts if host.name not in out]
 
     def hosts_in_batch(self) -> list[str]:
-        """Return the names of the batch's hosts that are still in the play, in execution order."""
+        """Return the value of `ansible_play_batch`: the active hosts of the `serial` batch."""
         left = set(self.hosts_in_play())
         return [host.name for host in self.batch if host.name in left]
 
     def remaining(self, hosts: Sequence[Host]) -> list[Host]:
-        """Return the given hosts that are still in the play."""
+        """Return the hosts in ``hosts`` that can still run tasks in this play.
+
+        This includes hosts that have just failed, because they can still run `rescue` and `always`.
+        """
         return (
             [] if self.batch_ended else [host for host in hosts if host.name not in self.left_play]
         )
 
     def active_hosts(self) -> list[Host]:
-        """Return the hosts of the batch that are still in the play and have not failed."""
+        """Return the hosts of the current `serial` batch that can run tasks and have not failed."""
         return [host for host in self.remaining(self.batch) if host.name not in self.failed]
 
     def role_names(self) -> list[str]:

@@ -36,9 +36,10 @@ def read_vars_files(play: Play, scope: Scope, loader: Loader) -> tuple[Mapping[s
 def read_known_vars_files(
     play: Play, scope: Scope, loader: Loader
 ) -> tuple[tuple[Mapping[str, Any], ...], bool]:
-    """Return the variables of the `vars_files` that can be read before facts are gathered.
+    """Read the play's `vars_files`, skipping files whose names use an undefined variable.
 
-    The second return value is False if a file was left out because its name depends on facts.
+    A name can use a fact that has not been gathered yet. Return a pair: the variables of each file
+    that was read, and whether no file was skipped.
     """
     layers: list[Mapping[str, Any]] = []
     for entry in play.vars_files:

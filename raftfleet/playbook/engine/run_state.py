@@ -40,10 +40,10 @@ class Transports(Protocol):
     """A function that returns a connected transport for a host."""
 
     def __call__(self, host: Host, *, timeout: float = math.inf) -> Transport:
-        """Return the host's transport. Raise `UnreachableError` if connecting fails or times out.
+        """Return a connection to the host. Raise `UnreachableError` if connecting fails.
 
-        ``timeout`` is the task's total time limit in seconds. The host's own connection timeout can
-        be shorter.
+        Connecting is limited to ``timeout`` seconds or the host's configured connection timeout,
+        whichever is shorter.
         """
         ...
 
@@ -100,9 +100,9 @@ class RunState(Record):
 
 
 class Job(Record, frozen=True, kw_only=True):
-    """A task that is ready to run, with its hosts, inherited keywords and the play's state.
+    """A task together with the state needed to run it: hosts, inherited keywords and play state.
 
-    ``shared_call`` coordinates modules that handle all hosts in a single call.
+    ``shared_call`` is used by modules that handle all hosts in a single call.
     """
 
     number: int

@@ -24,8 +24,9 @@ __all__ = ["masked", "masked_diff", "secret_values"]
 def secret_values(scope: Scope, hidden: Collection[str] = ()) -> tuple[str, ...]:
     """Return the values of all secrets among a task's variables, longest first.
 
-    A value is secret if its variable name or dict key suggests so, or if its variable is listed in
-    ``hidden``. Very short values are omitted, because masking them would corrupt unrelated text.
+    A value is secret if it is stored under a name such as `password` or `token`, or if its variable
+    is listed in ``hidden``. Very short values are omitted, because masking them would corrupt
+    unrelated text.
     """
     secrets: set[str] = set()
     for name in scope:
@@ -37,7 +38,10 @@ def secret_values(scope: Scope, hidden: Collection[str] = ()) -> tuple[str, ...]
 
 
 def masked(value: Any, secrets: Collection[str]) -> Any:
-    """Mask secrets in a string or in all strings of a value. Pass ``secrets`` longest first."""
+    """Return a copy of ``value`` with the given secrets masked in all its strings.
+
+    Sort ``secrets`` longest first, because one secret can contain another.
+    """
     if isinstance(value, Mapping):
         return {key: masked(part, secrets) for key, part in value.items()}
     if isinstance(value, list | tuple):

@@ -20,7 +20,7 @@ _POLL: Final = 0.2  # seconds between checks for an interruption
 
 
 class _Call(Record, eq=False):
-    """The module call of one host, and its result."""
+    """The arguments, context and result of a module call for one host."""
 
     module: RunsForAllHosts
     arguments: Mapping[str, Any]
@@ -47,7 +47,11 @@ class SharedCall:
 
     @contextmanager
     def host(self) -> Iterator[None]:
-        """Register a host's thread during a `with` block, so that the batch waits for its call."""
+        """Return a context manager that marks the current thread as running the task for one host.
+
+        The combined module call for all hosts does not start until this thread has called `run` or
+        left the `with` block.
+        """
         with self._changed:
             self._expected -= 1
             self._present += 1
@@ -61,7 +65,11 @@ class SharedCall:
     def run(
         self, module: RunsForAllHosts, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Add the module call of one host to the combined call, and wait for its result."""
+        """Run the module for one host as part of a single `run_all` call, and return its result.
+
+        This blocks until the threads of the other hosts are ready and the module has finished this
+        host.
+        """
         call = _Call(module, arguments, context)
         with self._changed:
             self._waiting.append(call)
@@ -85,13 +93,13 @@ class SharedCall:
         return call.result
 
     def finish(self) -> None:
-        """Wait until the module has cleaned up after returning its result for the last host."""
+        """Wait until all `run_all` calls have ended, including their cleanup."""
         for work in self._work:
             work.join()
 
     @property
     def _complete(self) -> bool:
-        """Whether the batch can start, because no further host can add a module call to it."""
+        """Whether the combined `run_all` call can start, because no further host can join it."""
         full = not self._expected or self._present >= self._max_parallel
         return full and len(self._waiting) == self._present
 

@@ -1,8 +1,8 @@
 """Ansible's linear strategy: each task finishes on all hosts before the next task starts.
 
-The methods that run tasks return the names of the hosts that failed and were not rescued. The
-caller decides what happens to those hosts. A block's `rescue` runs on the hosts that failed while
-the other hosts wait. Its `always` runs on all hosts.
+Each method that runs tasks returns the names of the hosts that failed and were not rescued. When a
+task in a block fails on some hosts, those hosts run the block's `rescue` section while the other
+hosts wait. All hosts then run the `always` section.
 """
 
 from __future__ import annotations
@@ -96,9 +96,9 @@ class LinearStrategy:
         return self._any_selected((task,), inherited.settings.tags)
 
     def _always_runs(self, inherited: Inherited) -> bool:
-        """Return whether `--tags` and `--skip-tags` would select a task that is tagged `always`.
+        """Return whether a task tagged `always` would run under `--tags` and `--skip-tags`.
 
-        The task is assumed to also have the tags in ``inherited``.
+        Such a task is skipped if, for example, `--skip-tags` names a tag that it inherits.
         """
         return self.run.services.options.selection.takes(inherited.settings.tags | _ALWAYS)
 
@@ -156,7 +156,8 @@ class LinearStrategy:
     def role(self, use: RoleUse, hosts: Sequence[Host], inherited: Inherited) -> set[str]:
         """Run a role and its dependencies. Return the names of the hosts that failed.
 
-        As in Ansible, a host can skip a role that it already ran with the same parameters.
+        As in Ansible, a host skips a role that it already ran with the same parameters, unless the
+        role allows duplicates.
         """
         done = self.state.done_roles.setdefault(use.identity, set())
         running = [host for host in hosts if not (use.once and host.name in done)]
@@ -175,10 +176,11 @@ class LinearStrategy:
         return failed
 
     def flush(self, among: Sequence[Host], *, has_rescue: bool = False) -> set[str]:
-        """Run the notified handlers in the order of their definition.
+        """Run the notified handlers on these hosts. Return the names of the failed hosts.
 
-        A handler that is notified by a later handler waits for the next flush. ``has_rescue`` means
-        that the flush is inside a block whose `rescue` catches handler failures.
+        Handlers run in the order of their definition. If a handler notifies a handler that is
+        defined before it, the notified handler runs in the next call. ``has_rescue`` is true if the
+        handlers run inside a block that has a `rescue` section.
         """
         failed: set[str] = set()
         if self.state.too_many_failed:
@@ -196,6 +198,5 @@ class LinearStrategy:
         return failed
 
     def _eligible(self, among: Sequence[Host], failed: set[str]) -> list[Host]:
-        """Return the hosts that can run handlers. Failed hosts can only with `force_handlers`."""
         out = failed if self.state.force_handlers else failed | self.state.failed
         return [host for host in self.state.remaining(among) if host.name not in out]

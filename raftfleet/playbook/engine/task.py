@@ -82,8 +82,8 @@ def in_check_mode(job: Job, host: Host) -> bool:
 def result_hosts(run: RunState, state: PlayState, host: Host, *, once: bool) -> list[str]:
     """Return the names of the hosts that receive the facts and the `register` result of a task.
 
-    Normally that is only ``host``. If the task ran once for all hosts (``once``, as with
-    `run_once`), it is every host of the current `serial` batch that is not unreachable.
+    If ``once`` is false, only ``host`` receives them. If ``once`` is true, as with `run_once`, all
+    reachable hosts of the current `serial` batch receive them.
     """
     all_hosts = (member.name for member in state.batch if member.name not in run.unreachable)
     return list(all_hosts) if once else [host.name]
@@ -152,7 +152,7 @@ class TaskRun:
         return self._mark_failed([results[host.name] for host in hosts])
 
     def fail(self, error: RaftfleetError) -> set[str]:
-        """Record that the task could not be started on any host. Return the failed hosts."""
+        """Fail the task with ``error`` on all its hosts without running it. Return their names."""
         results = [HostResult(host, Outcome.failed(str(error))) for host in self._hosts]
         for result in results:
             result.outcome.secret = bool(self._job.inherited.value("no_log"))
@@ -177,7 +177,6 @@ class TaskRun:
         )
 
     def _store_result(self, result: HostResult) -> None:
-        """Store new facts and the `register` result on the host, or on all with `run_once`."""
         fact_cache = self._run.services.variables.fact_cache
         outcome = result.outcome
         hosts = result_hosts(self._run, self._state, result.host, once=self._once)
@@ -210,7 +209,6 @@ class TaskRun:
                 fact_cache[name].gathered |= part.gathered
 
     def _mark_failed(self, results: Sequence[HostResult]) -> set[str]:
-        """Mark failed and unreachable hosts in the play's state, and return the failed hosts."""
         failed = {result.host.name for result in results if _has_status(result, Status.FAILED)}
         lost = {result.host.name for result in results if _has_status(result, Status.UNREACHABLE)}
         self._run.unreachable |= lost
@@ -264,7 +262,6 @@ class TaskRun:
         return failed
 
     def _too_many(self) -> bool:
-        """Whether more hosts of the batch failed than `max_fail_percentage` allows."""
         allowed = self._state.play.max_fail_percentage
         if allowed is None:
             return False

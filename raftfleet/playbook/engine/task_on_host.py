@@ -64,14 +64,13 @@ class HostTask:
         return HostResult(self._host, outcome, self._clock.monotonic() - began)
 
     def _run_and_finish(self, work: Callable[[], Outcome], scope: Scope) -> Outcome:
-        """Call ``work``, and apply keywords such as `ignore_errors` and `notify` to its result.
-
-        An error in ``work`` becomes a failed result.
-        """
         return self._apply_keywords(self._errors_as_results(work, scope), scope)
 
     def _apply_keywords(self, outcome: Outcome, scope: Scope) -> Outcome:
-        """Apply `ignore_errors`, `notify` and similar keywords. An error in them fails the task."""
+        """Apply keywords such as `ignore_errors` and `notify` to a task's result.
+
+        If a keyword cannot be evaluated, a failed result is returned instead.
+        """
         register = self._job.task.register
         after = scope.over({register: outcome.values}) if register else scope
         inherited, status = self._job.inherited, outcome.status
@@ -108,7 +107,7 @@ class HostTask:
         return ModuleCall(self._job, self._host, scope, self._secret(scope)).run()
 
     def _secret(self, scope: Scope) -> bool:
-        """Return whether `no_log` is set. If it cannot be evaluated, assume that it is."""
+        """Return the task's `no_log` setting, or True if its template cannot be evaluated."""
         value = self._job.inherited.value("no_log")
         try:
             return value is not None and connection.flag(value, scope, key="no_log")
@@ -133,7 +132,6 @@ class HostTask:
         return outcome
 
     def _add_display_values(self, outcome: Outcome, scope: Scope) -> None:
-        """Add the `delegate_to` host and the diff, with secrets masked, to a result for display."""
         inherited, variables = self._job.inherited, self._job.services.variables
         if outcome.delegated == self._host.name:
             outcome.delegated = ""

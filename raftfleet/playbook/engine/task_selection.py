@@ -42,7 +42,10 @@ class Selection(Record, frozen=True):
     skip: frozenset[str] = frozenset()
 
     def takes(self, tags: frozenset[str]) -> bool:
-        """Return whether a task with these tags, including inherited tags, is selected."""
+        """Return whether `--tags` and `--skip-tags` allow a task with these tags to run.
+
+        ``tags`` has to include the tags that the task inherits.
+        """
         tags = tags or _UNTAGGED
         return self._wanted(tags) and not self._skipped(tags)
 
@@ -104,7 +107,6 @@ def _node(node: _NodeT, scope: Callable[[], Scope]) -> _NodeT:
 def _changed(
     parts: dict[str, tuple[Node, ...]], scope: Callable[[], Scope]
 ) -> dict[str, tuple[Node, ...]]:
-    """Evaluate templated tags in several task lists, and return the lists that had such tags."""
     done = {name: evaluate_tags(nodes, scope) for name, nodes in parts.items()}
     return {
         name: nodes
@@ -114,7 +116,10 @@ def _changed(
 
 
 def evaluate_own_tags(settings: Settings, scope: Scope) -> Settings:
-    """Return the settings with their templated tags evaluated. Raises `SourceError`."""
+    """Return a copy of a play's, block's or task's keywords with the templates in `tags` evaluated.
+
+    Raises `SourceError` if a template fails.
+    """
     tags = {tag for original in sorted(settings.tags) for tag in _evaluated(original, scope)}
     return replace(settings, tags=frozenset(tags))
 
@@ -139,7 +144,10 @@ def _flat(value: Any) -> Iterable[Any]:
 
 
 def starts_at(wanted: str, title: str, role: str | None) -> bool:
-    """Return whether a task matches `--start-at-task` by name or glob, with or without its role."""
+    """Return whether a task matches ``wanted``, the name or glob given to `--start-at-task`.
+
+    A task in a role matches both as `title` and as `role : title`.
+    """
     names = (title, f"{role} : {title}") if role else (title,)
     return any(wanted == name or fnmatchcase(name, wanted) for name in names)
 

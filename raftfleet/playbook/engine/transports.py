@@ -19,7 +19,7 @@ __all__ = ["LoggedTransport", "NoLogTransport", "NoTransport"]
 
 
 class NoTransport:
-    """The transport of modules that need no connection. Any use of it raises `TaskError`."""
+    """A placeholder connection for modules that need no connection. Any use raises an error."""
 
     def __init__(self, host: str) -> None:
         self.host = host

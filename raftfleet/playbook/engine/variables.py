@@ -124,7 +124,10 @@ def _dependency_names(state: PlayState) -> list[str]:
 
 
 def _without_prefix(gathered: Mapping[str, Any]) -> dict[str, Any]:
-    """Strip the `ansible_` prefix for `ansible_facts`. `ansible_local` keeps its name."""
+    """Return gathered facts with the key names of `ansible_facts`, which have no `ansible_` prefix.
+
+    The key `ansible_local` keeps its prefix.
+    """
     return {
         name if name == "ansible_local" else name.removeprefix("ansible_"): value
         for name, value in gathered.items()
@@ -250,7 +253,6 @@ class Variables:
         return Scope((Lazy(magic_of_host(host, self)), *self._combined(layers)))
 
     def _combined(self, layers: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
-        """Merge dicts of variables into one, but only if `hash_behaviour` is `merge`."""
         return (_Merged(layers),) if self.options.merge else layers
 
     def include(self, host: str, variables: Mapping[str, Any]) -> None:

@@ -41,7 +41,10 @@ _MORE: Final = "_variable_params"  # the key for an `args` keyword that is a sin
 
 
 class TemplatedAction:
-    """A placeholder for a module whose name or `args` is a template, resolved on each host."""
+    """A placeholder for the module of a task whose module name or `args` keyword is a template.
+
+    The template is evaluated on each host just before the task runs.
+    """
 
     arguments: Mapping[str, Argument] = MappingProxyType({ANY: Argument("raw")})
     free_form: str | None = _TEXT
@@ -87,9 +90,10 @@ class ActionReader:
             self._defaults += settings.module_defaults
 
     def read(self, reader: Reader, key: str, background: Background | None) -> Action:
-        """Return the module that ``key`` names in a task, with its arguments.
+        """Parse a task's module and arguments. ``key`` is the task's key that names the module.
 
-        If the arguments are invalid, the module is an `InvalidCall` that fails when the task runs.
+        If the arguments are invalid, a placeholder module (`InvalidCall`) is returned. It reports
+        the error when the task runs.
         """
         try:
             return self._read(reader, key, background)
@@ -128,9 +132,11 @@ class ActionReader:
     def complete(
         self, task: Task, layers: Iterable[MarkedDict], template: Callable[[Any], Any]
     ) -> Task:
-        """Return the task with its templated module resolved and `module_defaults` applied.
+        """Return a copy of the task with its module name evaluated and `module_defaults` applied.
 
-        ``template`` evaluates templates with the host's variables. Raises `SourceError`.
+        ``layers`` holds the `module_defaults` of the task and of the blocks and play around it.
+        ``template`` evaluates a template with the host's variables. Raises `SourceError` if the
+        module or its arguments are invalid.
         """
         module, arguments = task.module, MarkedDict(task.arguments, task.mark)
         if isinstance(module, TemplatedAction):
@@ -183,11 +189,11 @@ class ActionReader:
     def _for_background(
         self, module: Module, background: Background | None, mark: Mark | None
     ) -> Module:
-        """Return a module that can run in the background if the task has `async` with `poll: 0`.
+        """Return ``module``, or a replacement if it cannot run a background task.
 
-        This is ``module`` itself if it supports that, or else the module of the same name from the
-        installed Ansible. Raises `SourceError` if neither can be used. For any other task,
-        ``module`` is returned unchanged.
+        A task runs in the background if it has `async` with `poll: 0`. The replacement is the
+        module of the same name from the installed Ansible. Raises `SourceError` if a replacement is
+        needed but not available.
         """
         if not _may_detach(background) or getattr(module, "can_run_in_background", False):
             return module
@@ -203,7 +209,7 @@ class ActionReader:
 
 
 def _may_detach(background: Background | None) -> bool:
-    """Return whether the task could be fire-and-forget: `async` with a zero or templated `poll`."""
+    """Return whether the task might run in the background: `async` with a 0 or templated `poll`."""
     if background is None or background.seconds == 0 or background.poll is None:
         return False
     return is_text_template(background.poll) or float(background.poll) == 0

@@ -35,7 +35,7 @@ _FLAGS = {
     "False": ("no", "off", "false", "n", "f", "0"),
     "True": ("yes", "on", "true", "y", "t", "1"),
 }
-"""The choices that YAML parses as a boolean if they are not quoted."""
+"""The spellings of each boolean, used to map an unquoted `yes` or `off` back to a string choice."""
 
 
 def convert(value: Any, argument: Argument) -> Any:
@@ -74,7 +74,10 @@ def _number(value: Any) -> float:
 
 
 def to_flag(value: Any) -> bool:
-    """Convert a value to a boolean, accepting YAML 1.1 spellings. Raises `WrongKindError`."""
+    """Convert a value such as `yes`, `off` or `1` to a boolean.
+
+    Raises `WrongKindError` if the value is not a recognised spelling of true or false.
+    """
     if isinstance(value, bool):
         return value
     word = str(value).strip().lower() if isinstance(value, str | int) else ""

@@ -1,4 +1,4 @@
-"""Parse a task's arguments in all of Ansible's forms, and validate them against the module."""
+"""Parse a task's arguments (YAML mapping, `key=value` or free-form string) and validate them."""
 
 from __future__ import annotations
 
@@ -53,7 +53,6 @@ class ArgumentSpec(Protocol):
 
 
 def _names_of(module: ArgumentSpec) -> set[str]:
-    """Return all argument names and aliases of a module."""
     declared = module.arguments.items()
     return {word for name, argument in declared for word in (name, *argument.aliases)} - {ANY}
 
@@ -127,9 +126,10 @@ def _command_line(module: ArgumentSpec, key: str, text: str, mark: Mark | None) 
 def read_arguments(
     module: ArgumentSpec, value: Any, more: MarkedDict, mark: Mark | None
 ) -> MarkedDict:
-    """Return a task's arguments under their canonical names. Raises `SourceError`.
+    """Parse a task's arguments, and replace aliases with the canonical argument names.
 
-    ``more`` is the value of the `args` keyword. A plain string becomes the module's free-form
+    ``value`` is the mapping or string that follows the module name. ``more`` holds additional
+    arguments from the task's `args` keyword. Raises `SourceError` for invalid syntax or an unknown
     argument.
     """
     if value is None:
@@ -198,10 +198,11 @@ def _unknown(module: ArgumentSpec, key: str, mark: Mark | None) -> SourceError:
 def check_arguments(
     module: ArgumentSpec, given: MarkedDict, mark: Mark | None, *, complete: bool = True
 ) -> None:
-    """Validate a task's arguments before the run, except for the values of templates.
+    """Validate a task's arguments before the playbook runs. Raise `SourceError` if one is invalid.
 
-    ``mark`` is the position of the module name. If ``complete`` is false, `module_defaults` can add
-    arguments later, so required arguments are not checked.
+    For an argument that contains a template, the template is checked but the argument's type is
+    not. Pass ``complete=False`` to allow missing required arguments, which `module_defaults` can
+    supply later. ``mark`` is the position of the module name.
     """
     if complete:
         _require(module, given, mark)
@@ -234,10 +235,11 @@ def decimal_mode_warnings(
 def finish_arguments(
     module: ArgumentSpec, given: Mapping[str, Any], original: Any
 ) -> dict[str, Any]:
-    """Convert templated arguments to their declared types, and fill in defaults.
+    """Convert a task's evaluated arguments to their declared types, and fill in defaults.
 
-    An argument whose value is `omit` counts as not given. ``original`` supplies the source
-    positions for errors. Raises `SourceError`.
+    An argument whose value is `omit` counts as not given. ``original`` holds the arguments as
+    written in the playbook, so that errors can point to the file. Raises `SourceError` for a
+    missing or invalid argument.
     """
     kept = {name: value for name, value in given.items() if value is not OMIT}
     mark = find_mark(original)

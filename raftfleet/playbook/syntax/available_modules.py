@@ -83,7 +83,7 @@ class AvailableModules:
         return module
 
     def of_ansible(self, name: str) -> Module | None:
-        """Return Ansible's own module with this name as a fallback, or None without Ansible."""
+        """Return the module of this name from the installed Ansible, or None if unavailable."""
         module = self._others.get(_BUILTIN + name)
         return None if module is None or missing_requirement(module) else module
 

@@ -20,8 +20,9 @@ __all__ = ["without_broken_templates"]
 def without_broken_templates(reader: Reader, *, but: Collection[str]) -> Reader:
     """Return a task without the keywords that contain invalid templates, so that it can be parsed.
 
-    A `when` list is only cut at its first invalid condition. The conditions before it can still
-    skip the task, in which case Ansible reports no error either.
+    The keys in ``but`` are always kept. In a `when` list, the conditions before the first invalid
+    condition are kept. If one of them is false, the task is skipped without an error, as in
+    Ansible.
     """
     data = reader.data
     kept = {}

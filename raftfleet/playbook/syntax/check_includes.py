@@ -1,4 +1,7 @@
-"""Validate included files, roles and `vars_files` before the run, unless names are templated."""
+"""Validate included task files, roles and `vars_files` before the playbook runs.
+
+A file or role whose name contains a template cannot be located yet, so it is not checked.
+"""
 
 from __future__ import annotations
 
@@ -41,9 +44,10 @@ _INCLUDES: Final = ("include_tasks", "include_role")
 
 
 class Reached(enum.IntEnum):
-    """Whether a task always runs, runs as a handler or rescue, has a `when`, or ignores errors.
+    """A classification of a task by how certain it is to run and to fail the play if it is invalid.
 
-    This decides whether an invalid task stops the playbook before it starts.
+    An invalid task that always runs stops the playbook before it starts. An invalid task that has a
+    `when` or `ignore_errors` does not.
     """
 
     SURELY = 0
@@ -53,7 +57,7 @@ class Reached(enum.IntEnum):
 
 
 class ModuleUse(Record, frozen=True):
-    """One task's module, with the task's source position and how certain the task is to run."""
+    """The module that a task uses, the task's file position, and whether the task always runs."""
 
     module: Module
     mark: Mark
@@ -76,11 +80,11 @@ class ModuleUse(Record, frozen=True):
 def check_includes(
     plays: Iterable[Play], loader: Loader, playbook_dir: Path
 ) -> tuple[ModuleUse, ...]:
-    """Validate included task files and roles before the run, and return the module of each task.
+    """Validate the included task files and roles, and list the modules that all tasks use.
 
-    Invalid arguments raise `SourceError` before any host is touched. Includes whose name is a
-    template, and missing files, are left for run time. An unsupported feature in a task with `when`
-    only causes a warning, because the condition might never be true.
+    This runs before any host is contacted. Invalid arguments raise `SourceError`. An include is not
+    checked if its name is a template or its file is missing. An unsupported feature in a task with
+    `when` only causes a warning, because the condition might never be true.
     """
     check = _Check(loader, playbook_dir)
     for play in plays:
@@ -95,10 +99,10 @@ def check_includes(
 
 
 def _raise_argument_errors(uses: Iterable[ModuleUse]) -> None:
-    """Raise `SourceError` if a task that does not depend on a `when` has invalid arguments.
+    """Raise `SourceError` if a task without a `when` condition has invalid arguments.
 
-    Conditional tasks are exempt, because Ansible only checks arguments when it reaches a task.
-    Working roles therefore often have outdated arguments in branches for other operating systems.
+    Tasks with `when` are exempt, because Ansible only checks arguments when it runs a task. Roles
+    that work with Ansible often contain invalid arguments in tasks for other operating systems.
     """
     errors: dict[str, SourceError] = {}  # a file can be checked twice
     for use in uses:
@@ -113,10 +117,6 @@ def _raise_argument_errors(uses: Iterable[ModuleUse]) -> None:
 
 
 def _reachability(settings: Settings, outer: Reached) -> Reached:
-    """Classify a task, block or role as certain to run, conditional, or allowed to fail.
-
-    ``outer`` is the classification of the enclosing block or role.
-    """
     return Reached.IF_A_CONDITION_HOLDS if settings.conditions else outer
 
 
@@ -208,7 +208,11 @@ class _Check:
             yield _Place(dependency, None, reached)
 
     def _included(self, task: Task, location: Location, reached: Reached) -> tuple[Node, ...]:
-        """Return the included tasks or role, or nothing if it is missing or was already checked."""
+        """Load the tasks or role that an include task names.
+
+        Return an empty tuple if the file or role does not exist, or if the file was already
+        checked.
+        """
         if task.action == "include_tasks":
             path = location.existing_tasks_file(str(task.arguments["file"]))
             if path is None or (path, location, reached) in self._seen:

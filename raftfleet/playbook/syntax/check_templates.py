@@ -1,7 +1,7 @@
 """Detect invalid templates and conditionals while a playbook is parsed.
 
-Filter and test names are only checked in templates that are certain to be evaluated. An unused
-variable can hold any syntactically valid template.
+Templates under `vars` are only checked for syntax. An unknown filter or test is allowed there,
+because the variable might never be used.
 """
 
 from __future__ import annotations
@@ -28,9 +28,9 @@ def check_keywords(data: MarkedDict, *, but: Collection[str] = ()) -> None:
 
 
 def check_value(value: Any, *, names: bool = True) -> None:
-    """Raise `TemplatingError` for an invalid template anywhere in a value.
+    """Raise `TemplatingError` if a string, list or dict contains an invalid template.
 
-    With ``names``, unknown filters and tests are errors too.
+    If ``names`` is true, an unknown Jinja filter or test is also an error.
     """
     if isinstance(value, MarkedDict):
         for key, item in value.items():
@@ -46,9 +46,10 @@ def check_value(value: Any, *, names: bool = True) -> None:
 
 
 def check_raw(value: Any) -> None:
-    """Validate a module argument that is passed on without templating.
+    """Check the syntax of a module argument that the module evaluates itself, such as a condition.
 
-    Such an argument is a conditional, a list of conditionals, or a mapping of task keywords.
+    The argument can be a condition, a list of conditions, or a mapping of task keywords. Raises
+    `TemplatingError` if it is invalid.
     """
     if isinstance(value, MarkedDict):
         check_keywords(value)

@@ -35,7 +35,7 @@ _KEYWORDS = (INHERITED | {"delegate_to", "delegate_facts"}) - {"environment"}
 
 
 def read_settings(reader: Reader) -> Settings:
-    """Return the common keywords of a play, block, role entry or task."""
+    """Parse keywords such as `when`, `tags` and `vars` of a play, block, role entry or task."""
     return Settings(
         values={key: _value(reader, key) for key in sorted(_KEYWORDS & reader.data.keys())},
         variables=_variables(reader),
@@ -80,7 +80,6 @@ def _variables(reader: Reader) -> MarkedDict:
 
 
 def _tags(reader: Reader) -> frozenset[str]:
-    """Return the `tags`, which can be templates. A string can hold several, separated by commas."""
     # Ansible accepts a number as a tag only inside a list.
     if isinstance(reader.data.get("tags"), int):
         raise reader.wrong("tags", "a string or a list of strings", hint="quote it")

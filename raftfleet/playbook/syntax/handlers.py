@@ -41,9 +41,9 @@ class HandlerReader:
         self._errors = errors
 
     def handlers(self, value: Any, location: Location, mark: Mark | None = None) -> HandlerList:
-        """Parse a list of handlers, flattening imports and blocks.
+        """Parse a list of handlers. Imported files and blocks are replaced by the handlers in them.
 
-        The keywords of an import or a block apply to each handler in it.
+        The keywords of an import or a block apply to each handler that it contains.
         """
         handlers: list[Handler] = []
         for item, at in items(value, "handlers", mark):
@@ -83,7 +83,6 @@ class HandlerReader:
 
 
 def _handler(node: object, reader: Reader) -> Handler:
-    """Convert a task to a handler. Raise `SourceError` for a role or a disallowed `meta` action."""
     if not isinstance(node, Task) or node.action == "include_role":
         key = next(word for word in reader.data if short_name(word) in _ROLES)
         raise SourceError("a role cannot be a handler", reader.key_at(key), hint=_NO_ROLE)
@@ -115,7 +114,7 @@ def walk(nodes: Iterable[Node]) -> Iterator[Node]:
 
 
 def _walk(nodes: Iterable[Node], *, skipped: bool = False) -> Iterator[tuple[Node, bool]]:
-    """Yield each node recursively, together with whether a `when` could skip it."""
+    """Yield each task, block and role recursively, paired with whether a `when` applies to it."""
     for node in nodes:
         conditional = skipped or bool(node.settings.conditions)
         yield node, conditional
@@ -157,7 +156,7 @@ def check_notifications(play: Play, warnings: PlaybookWarnings) -> None:
 
 
 def unknown_handler(name: str, known: Iterable[str], mark: Mark | None) -> SourceError:
-    """Return the error for a notified name that no handler has."""
+    """Return the error for a name in `notify` that matches no handler."""
     close = nearest(name, known)
     hint = (
         f"did you mean {close!r}?" if close else f"handlers: {', '.join(sorted(known)) or 'none'}"

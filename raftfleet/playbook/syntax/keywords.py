@@ -90,7 +90,7 @@ _MOVED: Final = {"ansible.posix.sysctl": "sysctl"}
 
 
 def is_loop(word: object) -> bool:
-    """Return whether a keyword is `loop`, or `with_` plus a built-in or Ansible lookup."""
+    """Return whether a keyword defines a loop: `loop`, or `with_NAME` for an existing lookup."""
     if word in LOOPS or not isinstance(word, str) or not word.startswith("with_"):
         return word in LOOPS
     name = word.removeprefix("with_")
@@ -98,7 +98,10 @@ def is_loop(word: object) -> bool:
 
 
 def short_loop(word: str) -> str:
-    """Strip the collection from a built-in loop: `with_ansible.builtin.items` to `with_items`."""
+    """Remove the collection name from a loop keyword that raftfleet implements itself.
+
+    For example, `with_ansible.builtin.items` becomes `with_items`.
+    """
     short = f"with_{word.rpartition('.')[2]}"
     known_collection = word.startswith(("with_ansible.builtin.", "with_community.general."))
     return short if known_collection and short in LOOPS else word

@@ -39,10 +39,10 @@ __all__ = [
 class Settings(Record, frozen=True):
     """The keywords that plays, blocks, role entries and tasks have in common.
 
-    ``values`` holds single-valued keywords such as `become` and `no_log`. For these and for
-    ``notify``, a task overrides its block and its play. For the other fields, such as tags, the
-    values of the play, the blocks and the task are combined. Tags can contain templates, which are
-    evaluated when their play or include starts.
+    ``values`` holds single-valued keywords such as `become` and `no_log`. For ``values`` and
+    ``notify``, a task's setting overrides that of its block and its play. The other fields, such as
+    ``tags``, accumulate from the play down to the task. Templates in tags are evaluated when the
+    play or the included file starts.
     """
 
     values: Mapping[str, Any] = field(default_factory=dict)
@@ -54,7 +54,7 @@ class Settings(Record, frozen=True):
     module_defaults: tuple[MarkedDict, ...] = ()
 
     def with_inner(self, inner: Settings) -> Settings:
-        """Combine these settings with those of a nested block or task, which win conflicts."""
+        """Merge these keywords with the keywords of a nested block or task, which override them."""
         return Settings(
             {**self.values, **inner.values},
             {**self.variables, **inner.variables},
@@ -91,7 +91,7 @@ class Loop(Record, frozen=True):
 
 
 class Retry(Record, frozen=True):
-    """`retries`, `until` and `delay` of a task."""
+    """The retry settings of a task: its `retries`, `until` and `delay` keywords."""
 
     until: tuple[Any, ...] = ()
     retries: Any = None
@@ -99,7 +99,11 @@ class Retry(Record, frozen=True):
 
 
 class Background(Record, frozen=True):
-    """A task's `async` time limit in seconds and its `poll` interval. `poll: 0` does not wait."""
+    """The `async` and `poll` keywords of a task that runs in the background.
+
+    ``seconds`` is the time limit, and ``poll`` is the interval between status checks. With `poll:
+    0`, the play continues without waiting for the task.
+    """
 
     seconds: Any
     poll: Any = None
@@ -108,8 +112,9 @@ class Background(Record, frozen=True):
 class Task(Record, frozen=True):
     """A parsed task. ``module`` is None for built-in actions such as `meta` and `include_tasks`.
 
-    ``action_key`` is the action as written, for example with the prefix `ansible.builtin.`.
-    ``arguments`` uses canonical names. ``directory`` contains the task's file.
+    ``action_key`` is the module name as written, such as `ansible.builtin.copy`. In ``arguments``,
+    aliases are replaced by the canonical argument names. ``directory`` is the directory of the file
+    that defines the task.
     """
 
     name: str | None
@@ -162,11 +167,11 @@ HandlerList: TypeAlias = tuple[Handler, ...]
 
 
 class Role(Record, frozen=True):
-    """A role as loaded from its directory. Its ``dependencies`` run before it.
+    """An Ansible role as loaded from its directory. The roles in ``dependencies`` run before it.
 
-    ``checks_arguments`` means that the first task was generated to validate the role's
-    `argument_specs`. ``dependency_defaults`` and ``dependency_variables`` come from the role's
-    dependencies.
+    ``checks_arguments`` is true if the role starts with a generated task that validates its
+    parameters against `argument_specs`. ``dependency_defaults`` and ``dependency_variables`` hold
+    the merged defaults and variables of the role's dependencies.
     """
 
     name: str
@@ -185,10 +190,11 @@ class Role(Record, frozen=True):
 class RoleUse(Record, frozen=True):
     """One use of a role: an entry in `roles:`, a dependency, an import or an include.
 
-    * ``parameters`` take precedence over facts. The entry's ``variables`` do not.
-    * ``imported`` means that a task imports or includes the role.
-    * ``once`` means that a repeated use with the same `identity` is skipped.
-    * ``public`` exposes the role's defaults and variables to the whole play.
+    * ``parameters`` are the role parameters. They override variables from `set_fact`.
+    * ``variables`` come from the `vars:` keyword. They do not override `set_fact`.
+    * ``imported`` is true if the role is used through `import_role` or `include_role`.
+    * ``once`` is true if a host skips the role after it has run it with the same parameters.
+    * ``public`` is true if the role's defaults and variables are visible to the whole play.
     """
 
     role: Role
@@ -265,5 +271,8 @@ class Play(Record, frozen=True):
 
     @property
     def sections(self) -> tuple[tuple[Node, ...], ...]:
-        """`pre_tasks`, roles plus `tasks`, and `post_tasks`. Handlers are flushed after each."""
+        """The play's three task lists in order: `pre_tasks`, roles with `tasks`, and `post_tasks`.
+
+        Notified handlers run after each list.
+        """
         return (self.pre_tasks, (*self.roles, *self.tasks), self.post_tasks)

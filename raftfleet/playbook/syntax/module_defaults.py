@@ -24,7 +24,10 @@ _GROUP: Final = "group/"
 
 
 def read_module_defaults(reader: Reader) -> tuple[MarkedDict, ...]:
-    """Return the `module_defaults` mappings from module names to arguments. Later ones win."""
+    """Parse the `module_defaults` keyword into mappings from module names to default arguments.
+
+    The keyword can hold a list of mappings. A later mapping overrides an earlier mapping.
+    """
     layers = []
     for layer, mark in reader.items("module_defaults"):
         if not isinstance(layer, MarkedDict):

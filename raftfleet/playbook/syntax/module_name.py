@@ -43,7 +43,10 @@ class ModuleNames:
         self._short = {name.rpartition(".")[2]: hint for name, hint in alternatives.items()}
 
     def module_key(self, reader: Reader, keywords: frozenset[str]) -> str:
-        """Return the task's key that names a module. Raise `SourceError` unless there is just one."""
+        """Return the key that names the module in a task, such as `copy`.
+
+        Raises `SourceError` if the task has no module, several modules or an unknown key.
+        """
         modules, unknown = [], []
         for key in reader.data:
             if key in keywords or is_loop(key):
@@ -82,7 +85,7 @@ class ModuleNames:
         return self.no_module(word, mark, keywords)
 
     def _misplaced(self, word: str, key: str, reader: Reader) -> str | None:
-        """Return a hint if the word is a module argument that is not indented below the module."""
+        """Return a hint if ``word`` is a module argument that is written as a task keyword."""
         declared = self._actions[short_name(key)].arguments
         if word not in declared and not any(word in a.aliases for a in declared.values()):
             return None
@@ -165,7 +168,7 @@ def _included(reader: Reader) -> Reader:
 
 
 def _named(reader: Reader, word: str) -> tuple[str, object, Mark | None]:
-    """Split `action` or `local_action` into the module name, its arguments and their position."""
+    """Parse `action` or `local_action` into (module name, arguments, position of the arguments)."""
     value = reader.data[word]
     if isinstance(value, MarkedDict) and [*value] == ["module"]:
         value = value["module"]

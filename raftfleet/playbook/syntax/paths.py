@@ -31,10 +31,11 @@ _FOLDER: Final = re.compile(r"\{\{-?\s*(playbook_dir|role_path)\s*-?\}\}")
 
 
 class Location(Record, frozen=True):
-    """The directories against which a task file resolves relative paths.
+    """The directories in which relative paths in a task file are looked up.
 
-    These are the file's own directory, the playbook's directory, and its role's directory if any.
-    ``opened`` is the chain of files and roles that led here, which is used to detect import cycles.
+    These are the file's own directory, the playbook's directory, and the role's directory if the
+    file belongs to a role. ``opened`` lists the files and roles that are currently being imported,
+    so that import cycles can be detected.
     """
 
     directory: Path
@@ -68,7 +69,10 @@ class Location(Record, frozen=True):
         return MarkedStr(_FOLDER.sub(folder, name), name.mark)
 
     def inside(self, file: Path, mark: Mark | None) -> Location:
-        """Return the `Location` for resolving paths in an imported file. Reject import cycles."""
+        """Return the directories in which relative paths in the imported ``file`` are looked up.
+
+        Raises `SourceError` if the file imports itself or imports are nested too deeply.
+        """
         if len(self.opened) > _DEEPEST:
             raise SourceError(
                 f"imports are nested deeper than {_DEEPEST} files",
@@ -85,7 +89,7 @@ class Location(Record, frozen=True):
 
 
 def exists(path: Path, kind: Callable[[Path], bool]) -> bool:
-    """Apply a test such as `Path.is_file` to a path. Return False if the path is invalid."""
+    """Return the result of a path test such as `Path.is_file`, or False if it raises `OSError`."""
     try:
         return kind(path)
     except OSError:
@@ -93,13 +97,13 @@ def exists(path: Path, kind: Callable[[Path], bool]) -> bool:
 
 
 def vars_file_places(folder: Path, name: str) -> tuple[Path, Path]:
-    """Return the candidate paths of a `vars_files` entry: in `vars`, then beside the playbook."""
+    """Return the paths to try for a `vars_files` entry: `FOLDER/vars/NAME`, then `FOLDER/NAME`."""
     path = Path(name).expanduser()
     return folder / "vars" / path, folder / path
 
 
 def short_path(path: Path) -> str:
-    """Return a path for messages, relative to the working directory if it is inside it."""
+    """Format a path for messages. A path below the working directory is made relative."""
     here = Path.cwd()
     return str(path.relative_to(here)) if path.is_relative_to(here) else str(path)
 
@@ -131,9 +135,10 @@ def _names_beside(paths: Iterable[Path]) -> list[str]:
 def static_name(
     name: str, what: str, mark: Mark | None, alternative: str, location: Location | None = None
 ) -> str:
-    """Return the name in a static import. Raise `SourceError` if it is a template.
+    """Return the file or role name of an import, such as `import_tasks`, as a plain string.
 
-    The only templates allowed are `{{ playbook_dir }}` and, inside a role, `{{ role_path }}`.
+    Imports are resolved before variables exist, so a template in the name raises `SourceError`. The
+    exceptions are `{{ playbook_dir }}` and `{{ role_path }}`, which are expanded from ``location``.
     """
     if location is not None:
         name = location.resolved(name)

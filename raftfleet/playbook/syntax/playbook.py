@@ -59,7 +59,7 @@ class Playbook(Record, frozen=True):
 
     @property
     def blocking_errors(self) -> list[SourceError]:
-        """The errors of all tasks that are certain to be reached but cannot run on this controller."""
+        """The errors that prevent unconditional tasks from running, such as a missing Ansible."""
         return [error for use in self.uses if not use.reached and (error := use.blocking_error)]
 
     @property
@@ -162,6 +162,5 @@ def _imported(
 
 
 def _with_import_settings(import_settings: Settings, play: Settings) -> Settings:
-    """Combine an import's settings with a play's. The import's variables take precedence."""
     combined = import_settings.with_inner(play)
     return replace(combined, variables={**play.variables, **import_settings.variables})

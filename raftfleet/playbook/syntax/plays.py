@@ -1,4 +1,4 @@
-"""Parse plays."""
+"""Parse and validate the plays of an Ansible playbook."""
 
 from __future__ import annotations
 
@@ -110,9 +110,9 @@ class PlayReader:
         return wanted
 
     def _extended(self, reader: Reader) -> dict[str, object]:
-        """Parse a play's non-Ansible keywords, such as `drill:`, and return their values by keyword.
+        """Parse a play's non-Ansible keywords, such as `drill:`, into a dict by keyword.
 
-        Raises `SourceError` if the play also has a keyword that cannot be combined with them.
+        Raises `SourceError` if such a keyword conflicts with another keyword of the play.
         """
         parsed: dict[str, object] = {}
         for key, extension in self._extensions.items():

@@ -18,10 +18,10 @@ MAY_BE_SKIPPED: Final = "this is only a warning, because a condition may skip th
 
 
 class ErrorCollector:
-    """Collects parse errors, so that parsing continues with the next task, play or playbook.
+    """Collects the errors in a playbook, so that parsing can continue after an invalid task.
 
-    After `raise_all`, errors are no longer collected. A file that is loaded at run time therefore
-    raises its first error immediately.
+    Collection ends when `raise_all` is called. An error in a file that is included later, while the
+    playbook runs, is raised immediately.
     """
 
     def __init__(self) -> None:
@@ -41,15 +41,14 @@ class ErrorCollector:
             self._fatal = True
 
     def note(self, error: SourceError) -> None:
-        """Store an error in a task that might never run.
+        """Store a non-fatal error, which was found in a task that might never run.
 
-        Such an error does not stop the playbook from loading. It is only shown together with other
-        errors that do.
+        The error is reported only if another error prevents the playbook from loading.
         """
         self._errors.append(error)
 
     def raise_all(self) -> None:
-        """Raise the collected errors, unless all are in tasks that might never run."""
+        """Raise the collected errors as one `SourceError`, if at least one of them is fatal."""
         self._raised = True
         if not self._fatal:
             return

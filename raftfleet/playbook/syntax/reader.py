@@ -48,7 +48,10 @@ def non_string_key(key: object, mark: Mark | None) -> SourceError:
 
 
 class Reader:
-    """Typed access to one mapping of a playbook. ``what`` names it in errors, such as "a play"."""
+    """Reads and type-checks the values of one YAML mapping in a playbook, such as a play or task.
+
+    ``what`` describes the mapping in error messages, for example "a play".
+    """
 
     def __init__(self, value: Any, what: str, mark: Mark | None = None) -> None:
         if not isinstance(value, MarkedDict):
@@ -85,7 +88,10 @@ class Reader:
         return SourceError(f"{key}: must be {wanted}, not {_kind(item)}", mark, hint=hint)
 
     def renamed(self, key: str, new: str, value: Any = None) -> Reader:
-        """Return a reader for this mapping with one key renamed, and optionally a new value."""
+        """Return a reader for a copy of this mapping in which ``key`` is renamed to ``new``.
+
+        If ``value`` is given, it replaces the value of that key.
+        """
         data = self.data
         names = {name: new if name == key else name for name in data}
         given = {names[name]: item for name, item in data.items()}
@@ -114,7 +120,7 @@ class Reader:
         raise self.wrong(key, "a string")
 
     def word(self, key: str) -> str | None:
-        """Return a key's value as a variable name. Templates are not allowed."""
+        """Return a key's value, checking that it is a valid variable name and not a template."""
         value = self.text(key)
         if is_text_template(value):
             raise SourceError(
@@ -160,7 +166,10 @@ class Reader:
         return value
 
     def items(self, key: str) -> list[tuple[Any, Mark | None]]:
-        """Return the items of a key's list with their positions. A single value is one item."""
+        """Return the list under ``key`` as (item, file position) pairs.
+
+        A value that is not a list is treated as a list with one item.
+        """
         value = self.data.get(key)
         if value is None:
             return []
@@ -169,7 +178,7 @@ class Reader:
         return [(item, value.item_mark(index)) for index, item in enumerate(value)]
 
     def texts(self, key: str) -> tuple[str, ...]:
-        """Return a key's value as a tuple of strings. A single string is one item."""
+        """Return the list of strings under ``key``. A single string counts as one item."""
         for item, mark in self.items(key):
             if not isinstance(item, str):
                 raise self.wrong_item(key, item, mark, "a string or a list of strings")

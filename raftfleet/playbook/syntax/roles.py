@@ -40,7 +40,10 @@ _COPY: Final = "copy the role into roles/"
 
 
 class RoleFiles(Record, frozen=True):
-    """The file to load from each directory of a role (`tasks_from` etc.). The default is `main`."""
+    """The names of the files to load from a role's tasks, vars, defaults and handlers directories.
+
+    Each name is `main` unless an option such as `tasks_from` overrides it.
+    """
 
     tasks: str = "main"
     vars: str = "main"
@@ -49,7 +52,7 @@ class RoleFiles(Record, frozen=True):
 
     @classmethod
     def of(cls, arguments: Mapping[str, Any]) -> RoleFiles:
-        """Read `tasks_from`, `vars_from`, `defaults_from` and `handlers_from`."""
+        """Read the file names from a role's options, such as `tasks_from` and `vars_from`."""
         names = ("tasks", "vars", "defaults", "handlers")
         given = {name: arguments.get(f"{name}_from") for name in names}
         return cls(
@@ -78,7 +81,6 @@ def _file_named(folder: Path, name: str) -> Path | None:
 
 
 def _no_role(name: str, folders: list[Path], mark: Mark | None) -> SourceError:
-    """Return the error for a role that was not found."""
     if str(name).count(".") > 1 and "/" not in name:
         message = f"roles of collections are not supported: {name}"
         return SourceError(message, mark, hint=_COPY, unsupported=True)
@@ -94,7 +96,7 @@ def _no_role(name: str, folders: list[Path], mark: Mark | None) -> SourceError:
 
 
 def _require_unless_main(folder: Path, name: str, mark: Mark | None) -> None:
-    """Raise `SourceError` for a role file that was not found. A missing `main.yml` is allowed."""
+    """Report a missing role file as a `SourceError`, unless it is the optional `main.yml`."""
     if is_text_template(name):
         message = f"{folder.name}_from: the name cannot be a template"
         raise SourceError(message, find_mark(name, mark), hint="use include_role", unsupported=True)
@@ -111,7 +113,7 @@ _VALIDATION: Final = "validate_argument_spec"
 
 
 class RoleReader:
-    """Parses roles, and caches each one by its name, path and entry files."""
+    """Loads and parses Ansible roles, and caches the results."""
 
     def __init__(
         self,
@@ -301,9 +303,9 @@ class RoleReader:
 
 
 def _validated(role: Role, parameters: Mapping[str, Any] | None) -> Role:
-    """Return a copy of the role whose `argument_specs` validation task also checks ``parameters``.
+    """Return a copy of the role that validates ``parameters`` against the role's `argument_specs`.
 
-    If ``parameters`` is None, the validation task is removed instead.
+    If ``parameters`` is None, the copy does not validate any arguments.
     """
     first = role.tasks[0] if role.checks_arguments else None
     if not isinstance(first, Task) or parameters == {}:

@@ -167,8 +167,8 @@ class TaskReader:
     def settings(self, reader: Reader) -> Settings:
         """Parse the keywords that plays, blocks and tasks share, such as `when`, `tags` and `vars`.
 
-        Any `module_defaults` among them are remembered, to validate the tasks that are parsed
-        later.
+        The reader also remembers `module_defaults`, so that later tasks can omit required arguments
+        that have a default.
         """
         settings = read_settings(reader)
         for word, reason in WITHOUT_EFFECT.items():
@@ -195,9 +195,10 @@ class TaskReader:
     def task(
         self, reader: Reader, location: Location, keywords: frozenset[str]
     ) -> Task | RoleUse | ImportedFile:
-        """Parse one task or handler, allowing the given ``keywords``.
+        """Parse one task or handler. ``keywords`` are the keywords that it is allowed to have.
 
-        A task with an invalid template becomes an `InvalidCall`, because it might never be reached.
+        An invalid template does not raise an error here, because the task might never run. The task
+        instead gets a placeholder module that reports the error if the task runs.
         """
         reader = with_module_as_key(reader)
         key = self._module_names.module_key(reader, keywords)

@@ -1,7 +1,10 @@
-"""Ansible-style templating: sandboxed Jinja with strict undefined values and native types.
+"""Evaluate Jinja templates as Ansible does.
 
-Variables are templated lazily, when they are used. Jinja itself is only imported when the first
-template is evaluated.
+Templates run in a sandbox, and using an undefined variable is an error. A template that consists of
+one expression keeps the type of its value, such as a list or a number.
+
+The templates in a variable are evaluated when the variable is used. Jinja itself is only imported
+when the first template is evaluated.
 """
 
 from __future__ import annotations

@@ -82,7 +82,7 @@ def _placed(tokens: Iterator[tuple[int, str, str]], source: str) -> Iterator[tup
 class _ReadingEnvironment(Environment):
     @functools.cached_property
     def lexer(self) -> Lexer:
-        """The lexer that reports character offsets."""
+        """The Jinja lexer, modified to report character offsets instead of line numbers."""
         return _OffsetLexer(self)
 
 
@@ -99,15 +99,15 @@ def _environment() -> _ReadingEnvironment:
 
 
 def check_template(text: MarkedStr, *, names: bool = True) -> None:
-    """Raise `TemplatingError` at the exact position of a syntax error in a template.
+    """Check a template, and raise `TemplatingError` with the file position of any syntax error.
 
-    With ``names``, unknown filters and tests are errors too.
+    If ``names`` is true, an unknown Jinja filter or test is also an error.
     """
     _raise(_first_problem(str(text), names=names), text, 0)
 
 
 def check_expression(text: MarkedStr) -> None:
-    """Raise `TemplatingError` at the exact position of an error in a bare expression (`when`)."""
+    """Raise `TemplatingError` if an expression without braces, as in `when`, is invalid."""
     _raise(_first_problem(f"{_BEFORE}{text} }}}}", names=True), text, len(_BEFORE))
 
 
@@ -151,7 +151,6 @@ def _raise(problem: _Problem | None, text: MarkedStr, before: int) -> None:
 
 @functools.lru_cache(maxsize=_CACHED)
 def _first_problem(text: str, *, names: bool) -> _Problem | None:
-    """Return the first problem in a template, or None."""
     if _SIMPLE.fullmatch(text):
         return None
     try:
@@ -170,7 +169,10 @@ def _plain_message(message: str) -> str:
 
 
 def _alternative(kind: str, name: str) -> tuple[str, bool]:
-    """Return a hint for an unknown filter or test, and whether Ansible might provide it."""
+    """Return a pair for an unknown filter or test: a hint, and whether it counts as unsupported.
+
+    The second value is false if the name looks like a mistake, such as a typo.
+    """
     _, dot, last = name.rpartition(".")
     if last in NOT_SUPPORTED:
         return NOT_SUPPORTED[last], True

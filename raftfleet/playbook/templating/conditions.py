@@ -19,10 +19,11 @@ __all__ = ["expression", "first_false", "holds"]
 
 
 def holds(condition: Any, scope: Scope) -> bool:
-    """Return whether a conditional is true. For a list, all items have to be true.
+    """Evaluate a condition such as a `when` expression. In a list, all conditions have to be true.
 
-    Raises `TemplatingError` if the evaluation fails, the result is not a boolean, or the text is
-    not from a source file. Output from a host is never evaluated as an expression.
+    Raises `TemplatingError` if the evaluation fails or the result is not a boolean. It is also
+    raised if the condition was not read from a playbook or variables file, so that output from a
+    host never runs as code.
     """
     if isinstance(condition, list | tuple):
         return first_false(condition, scope) is None
@@ -63,10 +64,10 @@ def _holds(condition: Any, scope: Scope) -> bool:
 
 
 def _evaluated(condition: str, scope: Scope) -> Any:
-    """Evaluate a conditional that is written as a single template, such as `when: "{{ x }}"`.
+    """Evaluate a condition that is written as a single template, such as `when: "{{ x }}"`.
 
-    If the playbook defines `x` as an expression in a string, such as "a > 1", that expression is
-    evaluated too. A single word such as "abc" is not treated as an expression.
+    If the playbook sets `x` to a string such as "a > 1", that string is then evaluated as an
+    expression. A string that is a single word, such as "abc", is returned unchanged.
     """
     value = scope.evaluate(MarkedStr(condition.strip(), mark_of(condition)))
     word = isinstance(value, str) and value.isidentifier() and value not in {"true", "false"}

@@ -56,7 +56,10 @@ RENDERING: ContextVar[tuple[TemplateVariables, tuple[str, ...]]] = ContextVar("R
 
 
 class _TemplateLoader(BaseLoader):
-    """Finds included templates next to the including template, then on the task's search path."""
+    """Finds the files for Jinja's `{% include %}` and `{% import %}`.
+
+    It searches next to the including template first, then in the task's template directories.
+    """
 
     def get_source(
         self, environment: Environment, template: str
@@ -83,18 +86,18 @@ _LOOKUPS = frozenset({"lookup", "query", "q"})
 
 
 class _EmbeddedTemplates(NodeTransformer):
-    """Evaluates templates that are embedded in string literals, as Ansible does.
+    """Rewrites a Jinja syntax tree so that `{{ }}` inside string literals is evaluated.
 
-    This applies to lookup arguments and, with ``everywhere``, to the whole expression, as in the
-    conditional `when: "'{{ x }}' == 'a'"`. Only literals in the source are affected. A variable's
-    value that looks like a template is not evaluated.
+    By default this applies only to the arguments of lookups, as in `lookup('env', '{{ name }}')`.
+    If ``everywhere`` is true, it applies to all string literals, as in `when: "'{{ x }}' == 'a'"`.
+    Both cases match Ansible. The values of variables are not affected.
     """
 
     def __init__(self, *, everywhere: bool) -> None:
         self._depth = int(everywhere)
 
     def visit_Call(self, node: nodes.Call) -> nodes.Node:  # noqa: N802 - Jinja's name
-        """Visit a function call, and enable `{{ }}` in its string arguments if it is a lookup."""
+        """Visit a function call. If it is a lookup, evaluate `{{ }}` in its string arguments."""
         inside = isinstance(node.node, nodes.Name) and node.node.name in _LOOKUPS
         self._depth += inside
         self.generic_visit(node)
@@ -187,7 +190,6 @@ class _Environment(SandboxedEnvironment):
     conditional = False
 
     def _parse(self, source: str, name: str | None, filename: str | None) -> nodes.Template:
-        """Parse a template, and prepare the templates embedded in its string literals."""
         if name and self.keep_trailing_newline:  # strip an included file's final newline
             source = source.removesuffix("\n")
         tree = super()._parse(source, name, filename)
@@ -196,9 +198,10 @@ class _Environment(SandboxedEnvironment):
         return tree
 
     def call(self, context: Context, function: Any, /, *arguments: Any, **options: Any) -> Any:
-        """Call a function from a template, or return an undefined value if the call uses one.
+        """Call a function from a template. If an argument is undefined, the result is undefined.
 
-        This lets `undefined_variable.split(',') | default([])` evaluate to `[]`.
+        The same applies to a method of an undefined value. For example,
+        `undefined_variable.split(',') | default([])` evaluates to `[]`.
         """
         work = functools.partial(super().call, context)
         if isinstance(function, Macro):  # a macro can have a default for an undefined argument
@@ -229,9 +232,9 @@ class _Environment(SandboxedEnvironment):
 
 
 def _output_frame(template: types.GeneratorType[Any, Any, Any]) -> types.FrameType | None:
-    """Return the Python stack frame of the template that produced the latest output.
+    """Return the Python stack frame of the template that is currently being rendered.
 
-    This can be a template that ``template`` includes or extends.
+    This is ``template`` itself, or a template that it includes or extends.
     """
     while True:
         frame = template.gi_frame
@@ -245,9 +248,9 @@ def _output_frame(template: types.GeneratorType[Any, Any, Any]) -> types.FrameTy
 def with_literal_backslashes(
     tokens: Iterator[tuple[int, str, str]],
 ) -> Iterator[tuple[int, str, str]]:
-    """Double the backslashes in string literals inside `{{ }}`, so that they stay literal.
+    """Double the backslashes in string literals inside `{{ }}`, so that Jinja does not decode them.
 
-    Inside `{% %}`, Jinja's escapes apply even in playbooks.
+    String literals inside `{% %}` are left unchanged, as in Ansible.
     """
     inside = False
     for at, kind, text in tokens:
@@ -273,7 +276,7 @@ class _LiteralBackslashes(Lexer):
 class _InlineEnvironment(_Environment):
     @functools.cached_property
     def lexer(self) -> Lexer:
-        """The lexer for templates in a playbook."""
+        """The Jinja lexer for playbooks, which does not decode backslash escapes inside `{{ }}`."""
         return _LiteralBackslashes(self)
 
 
@@ -328,8 +331,8 @@ def _propagating_undefined(work: Callable[..., Any]) -> Callable[..., Any]:
 def _raising_on_error(work: Callable[..., Any]) -> Callable[..., Any]:
     """Wrap a filter or test such as `default` or `defined` so that it does not hide real errors.
 
-    If the input is a variable whose own template failed, that error is raised, unless the cause was
-    only an undefined variable.
+    For example, `x | default(1)` still fails if `x` is defined as a template that divides by zero.
+    It returns 1 if the template of `x` only uses an undefined variable.
     """
 
     @functools.wraps(work)
@@ -374,7 +377,10 @@ _OPTIONS: dict[str, Any] = {
 
 @functools.cache
 def environment_of(kind: str, syntax: Syntax = ()) -> _Environment:
-    """Return the environment for a kind of template (file, inline or condition) and syntax."""
+    """Return the Jinja environment for a ``kind`` of template: file, inline or condition.
+
+    ``syntax`` holds additional Jinja options, such as custom delimiters.
+    """
     return _prepared(_KINDS[kind](**{**_OPTIONS, **dict(syntax)}))
 
 

@@ -1,4 +1,4 @@
-"""`TemplatingError`: a failed template, with its position and the variables that led to it."""
+"""The exception that is raised when a template cannot be evaluated."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class TemplatingError(SourceError):
         return "\n".join([super().__str__(), *map(_link, self.chain)])
 
     def through(self, name: str, mark: Mark | None) -> Self:
-        """Return a copy of this error that names the variable which was being evaluated."""
+        """Return a copy of this error whose message also names the variable being evaluated."""
         return type(self)(
             self.message,
             self.mark or mark,
@@ -63,7 +63,10 @@ def _link(link: tuple[str, Mark | None]) -> str:
 
 
 def mark_of_line(text: str, mark: Mark | None, line: int | None) -> Mark | None:
-    """Return the source position of a line in a YAML string, or of the string if unknown."""
+    """Return the file position of line number ``line`` of a multi-line template.
+
+    If that line cannot be located in the file, return ``mark``, the start of the template.
+    """
     if mark is None or mark.source is None or not line:
         return mark
     if mark.source == text:  # the string is a whole file

@@ -66,5 +66,4 @@ def finalize(value: Any) -> Any:
 
 
 def _simple(values: Iterable[Any]) -> bool:
-    """Return whether all values are scalars that need no conversion."""
     return all(type(value) in _SIMPLE for value in values)

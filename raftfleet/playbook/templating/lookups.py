@@ -188,7 +188,11 @@ _PROPERTIES: Final = "java_properties"
 
 
 def ini(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
-    """Implement the `ini` lookup: return each key's value, or with `re` all matching values."""
+    """Implement Ansible's `ini` lookup: return the values of keys in an INI file.
+
+    With the option `re`, each key is a regular expression, and the values of all matching keys are
+    returned.
+    """
     values: list[Any] = []
     for term in terms:
         key, settings = _split_options("ini", term, options, _INI)
@@ -223,9 +227,10 @@ def ini(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> 
 
 
 def csvfile(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
-    """Implement the `csvfile` lookup: find each key's first row, and return its column `col`.
+    """Implement Ansible's `csvfile` lookup: return one value from a CSV file for each search key.
 
-    If no row has the key, the value of the option `default` is returned instead.
+    The value comes from column `col` of the first row that has the key. If no row has the key, the
+    option `default` is used.
     """
     values: list[Any] = []
     for term in terms:
@@ -253,9 +258,10 @@ _TRUE = frozenset({"yes", "true", "on", "1"})
 def _split_options(
     lookup: str, term: Any, options: Mapping[str, Any], known: Mapping[str, Any]
 ) -> tuple[str, dict[str, Any]]:
-    """Split a lookup term into its value and its options. ``known`` holds the option defaults.
+    """Split a lookup argument such as `port section=web` into `port` and a dict of options.
 
-    Options can be keyword arguments (`section='web'`) or part of the term (`'port section=web'`).
+    The dict also includes the lookup's keyword arguments (``options``) and the defaults in
+    ``known``.
     """
     words = words_of(str(term))
     inside = {word.key: str(word.value) for word in words if word.key and word.key in known}
@@ -435,10 +441,10 @@ def _varnames(scope: TemplateVariables, terms: list[Any], options: dict[str, Any
 
 
 def _subelements(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
-    """Implement the `subelements` lookup: pair each dict with each item of a list inside it.
+    """Implement the `subelements` lookup: pair each dict with each item of a list inside the dict.
 
-    That list is removed from the returned dicts. Dicts that are the registered results of skipped
-    loop items are ignored.
+    The returned dicts no longer contain that list. A dict with `skipped: true`, such as the
+    registered result of a skipped loop item, is ignored.
     """
     del scope, options
     elements, path, *flags = terms
@@ -463,7 +469,7 @@ def _without(element: Mapping[str, Any], path: list[str]) -> dict[str, Any]:
 
 
 def _nested(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
-    """Return the Cartesian product of the lists, flattening each combination by one level."""
+    """Implement the `nested` lookup: return every combination of one item from each list."""
     del scope, options
     return [_flat(list(combination)) for combination in COLLECTIONS["product"](*_lists(terms))]
 
@@ -517,7 +523,6 @@ LOOKUPS: dict[str, Callable[[TemplateVariables, list[Any], dict[str, Any]], list
 
 
 def _lists(terms: list[Any]) -> list[Any]:
-    """Return each term as a list, wrapping single values."""
     return [term if isinstance(term, list | tuple) else [term] for term in terms]
 
 
@@ -588,7 +593,10 @@ def _run(
 
 @pass_context
 def _lookup(context: Context, name: str, *terms: Any, **options: Any) -> Any:
-    """Implement `lookup()`: return a single result as it is, and join several strings with commas."""
+    """Implement Ansible's `lookup()` function.
+
+    A single result is returned unchanged. Several string results are joined with commas.
+    """
     as_list = options.pop("wantlist", False)
     results = _run(context, name, terms, options)
     if results is None:

@@ -30,7 +30,7 @@ class OtherFunctions(Protocol):
         ...
 
     def add_folder(self, folder: Path) -> None:
-        """Add the plugins in the directory of a playbook or role."""
+        """Make the Jinja plugins of a playbook or role available. ``folder`` is its directory."""
         ...
 
     def call(
@@ -65,7 +65,10 @@ def add_plugins(folder: Path) -> None:
 
 
 def known_elsewhere(kind: str, name: str) -> bool:
-    """Return whether the installed Ansible might have this filter, test or lookup."""
+    """Return whether a filter, test or lookup should be passed on to the installed Ansible.
+
+    A true result does not guarantee that Ansible has the plugin.
+    """
     return any(provider.knows(kind, name) for provider in _others)
 
 
@@ -75,9 +78,10 @@ def call_other(kind: str, name: str, arguments: Sequence[Any], options: Mapping[
 
 
 class WithOthers(dict[str, "Callable[..., Any]"]):
-    """A table of Jinja filters or tests that falls back to the installed Ansible for other names.
+    """A dict of Jinja filters or tests that looks up missing names in the installed Ansible.
 
-    ``prepare`` wraps Ansible's functions in the same way as the functions in ``builtin``.
+    Each function from Ansible is wrapped with ``prepare``, so that it treats undefined values like
+    the functions in ``builtin`` do.
     """
 
     def __init__(

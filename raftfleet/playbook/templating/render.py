@@ -1,6 +1,6 @@
 """Render templates, and report errors with their line numbers.
 
-Only this package imports Jinja. This module is imported on first use.
+This module imports Jinja, so it is itself imported only when the first template is rendered.
 """
 
 from __future__ import annotations
@@ -39,10 +39,10 @@ _SHOWN = 60  # the longest list of dict keys to show in a hint, in characters
 
 
 def render(text: str, scope: TemplateVariables) -> Any:
-    """Render a variable's template. A single expression keeps its native type.
+    """Render the template in a variable's value. A lone `{{ expression }}` keeps its type.
 
-    Items inside the result can still be undefined. Raises `TemplatingError` with the text's source
-    position, if it has one.
+    A list or dict in the result can contain undefined items, which raise an error only when they
+    are used. Raises `TemplatingError` if the template fails or the result itself is undefined.
     """
     value = _guarded(_render, text, scope, "inline")
     if isinstance(value, Missing):
@@ -53,7 +53,7 @@ def render(text: str, scope: TemplateVariables) -> Any:
 def finished(
     text: str, scope: TemplateVariables, *, of_file: bool = False, condition: bool = False
 ) -> Any:
-    """Render a template to its final value. Raise `TemplatingError` if any part is undefined."""
+    """Render a template. Raise `TemplatingError` if the result or any item in it is undefined."""
     kind = "file" if of_file else "condition" if condition else "inline"
     return _guarded(lambda *a: finalize(_render(*a)), text, scope, kind)
 

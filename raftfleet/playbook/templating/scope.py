@@ -1,4 +1,4 @@
-"""The variables of a task on one host, templated lazily on access."""
+"""The variables of a task on one host. Templates in a variable are evaluated when it is read."""
 
 from __future__ import annotations
 
@@ -26,10 +26,11 @@ def _nowhere(kind: str, name: str) -> Path:
 
 
 class Scope(TemplateVariables):
-    """Layers of variables, highest precedence first, that are templated on access.
+    """A mapping of Ansible variables that evaluates the templates in a variable when it is read.
 
-    A scope is not thread-safe. It caches the values that it has read, so it does not see later
-    changes to them. ``find(kind, name)`` locates files for lookups.
+    ``layers`` are the sources of the variables, highest precedence first. ``find(kind, name)``
+    locates files for lookups. A scope is not thread-safe. It caches each value that it reads, so it
+    does not see later changes to that variable.
     """
 
     __slots__ = ("_known", "_layers", "_open", "find")
@@ -96,10 +97,11 @@ class Scope(TemplateVariables):
         return self.evaluate(value) if is_text_template(value) else value
 
     def evaluate(self, text: str, *, of_file: bool = False, condition: bool = False) -> Any:
-        """Render a template to its final value.
+        """Render a template. Raise `TemplatingError` if the result or any item in it is undefined.
 
-        Set ``of_file`` for a template file, in which Jinja's backslash escapes apply. Set
-        ``condition`` for a conditional such as `when`, whose string literals can contain templates.
+        Set ``of_file`` if the text is a template file, so that Jinja decodes backslash escapes in
+        string literals. Set ``condition`` for a condition such as `when`, so that `{{ }}` inside
+        string literals is evaluated.
         """
         from .render import finished  # noqa: PLC0415 - import Jinja lazily
 
@@ -124,7 +126,10 @@ class Scope(TemplateVariables):
 def run_lookup(
     name: str, terms: list[Any], scope: Scope, mark: Mark | None = None, **options: Any
 ) -> list[Any]:
-    """Run a lookup by name. ``mark`` is the source position for errors that have none."""
+    """Run a lookup plugin, such as `fileglob`, and return its results.
+
+    An error without a file position is reported at ``mark``.
+    """
     from .finalize import listed  # noqa: PLC0415 - import Jinja lazily
     from .lookups import look_up  # noqa: PLC0415 - import Jinja lazily
 

@@ -46,6 +46,9 @@ class TemplateFile(str):
 
 
 def with_line_ends(value: str, text: str) -> str:
-    """Restore the trailing newlines of the template ``text``, some of which Jinja drops."""
+    """Pad the rendered ``value`` so that it ends with as many newlines as its template ``text``.
+
+    Jinja can drop trailing newlines during rendering.
+    """
     ends = len(text) - len(text.rstrip("\n"))
     return value + "\n" * (ends - len(value) + len(value.rstrip("\n"))) if ends else value

@@ -28,11 +28,11 @@ class TemplateLine(Record, frozen=True):
 
 
 class MissingUsedError(UndefinedError):
-    """A template used an undefined value.
+    """The exception raised when a template uses an undefined value.
 
-    ``name`` is the missing variable, key or attribute. ``known`` lists the keys that do exist, or
-    is None for a missing variable. ``failure`` is set if the value is undefined because its own
-    template failed.
+    ``name`` is the missing variable, key or attribute. For a missing key, ``known`` lists the keys
+    that the dict does have. For a missing variable, ``known`` is None. If the variable exists but
+    its value is a template that failed, ``failure`` holds that error.
     """
 
     name: str
@@ -80,12 +80,15 @@ class Missing(StrictUndefined):
 
     @property
     def failure(self) -> TemplatingError | None:
-        """The template error that made this value undefined, or None if the value does not exist."""
+        """The error from evaluating this variable, or None if the variable is not defined."""
         return self._failure
 
     @property
     def broken(self) -> bool:
-        """Whether the value results from a template error that `default()` must not hide."""
+        """Whether evaluating this variable failed for a reason other than an undefined variable.
+
+        The `default()` filter must not hide such an error.
+        """
         return self._failure is not None and not self._failure.undefined
 
     def error(self, place: TemplateLine | None = None) -> MissingUsedError:

@@ -1,7 +1,7 @@
-"""Decide which values are templated, and define the variables interface of templates.
+"""Decide which values are treated as templates, and define how templates access variables.
 
-Only strings from source files (`MarkedStr`) are templated. Registered output, facts and computed
-values are plain values. They are never templated, even if they contain braces.
+Only strings from playbooks and variables files (`MarkedStr`) are treated as templates. Registered
+output, facts and computed values are never evaluated, even if they contain `{{ }}`.
 """
 
 from __future__ import annotations
@@ -51,7 +51,11 @@ def has_template(value: object) -> bool:
 
 
 def trust_as_template(value: Any) -> Any:
-    """Mark a value as trusted for templating, for user input such as extra vars (`-e`)."""
+    """Return a copy of a value whose strings will be evaluated as templates.
+
+    Use this only for input from the user, such as extra vars (`-e`), and never for output from a
+    host.
+    """
     if isinstance(value, str) and not isinstance(value, MarkedStr):
         return MarkedStr(value)
     if isinstance(value, dict) and not isinstance(value, MarkedDict):
@@ -89,8 +93,9 @@ class TemplateVariables(Mapping[str, Any]):
 
     @abstractmethod
     def evaluate(self, text: str, *, of_file: bool = False, condition: bool = False) -> Any:
-        """Render a template to its final value.
+        """Render a template. Raise `TemplatingError` if the result or any item in it is undefined.
 
-        Set ``of_file`` for a template file, in which Jinja's backslash escapes apply. Set
-        ``condition`` for a conditional such as `when`, whose string literals can contain templates.
+        Set ``of_file`` if the text is a template file, so that Jinja decodes backslash escapes in
+        string literals. Set ``condition`` for a condition such as `when`, so that `{{ }}` inside
+        string literals is evaluated.
         """

@@ -60,7 +60,10 @@ class ParsedAddress(Record, frozen=True):
 
     @property
     def is_network(self) -> bool:
-        """Whether this is the network address of a network with more than one address."""
+        """Whether this address is the first address of a network, as in `10.0.0.0/24`.
+
+        It is false for a single-address network such as a /32.
+        """
         return self.size > 1 and self.ip == self.network.network_address
 
     @property
@@ -72,7 +75,7 @@ class ParsedAddress(Record, frozen=True):
         return int(self.network[0]) + inner, int(self.network[-1]) - inner
 
     def at(self, number: int) -> str:
-        """Format an integer as an address of the same IP version."""
+        """Convert an integer to an IP address string, using the IP version of this address."""
         return shown(type(self.ip)(number))
 
     def near(self, steps: int) -> str | None:
@@ -264,10 +267,10 @@ def _contains(outer: Network, inner: Network) -> bool:
 
 
 def _filter(version: int | None = None, *, keep: bool = False) -> Callable[..., Any]:
-    """Build the `ipaddr` filter, or its variant for one IP ``version``.
+    """Build the Jinja filter `ipaddr`, or `ipv4` or `ipv6` if ``version`` is given.
 
-    With ``keep``, the filter puts IPv6 addresses in brackets and returns values that are not
-    addresses unchanged (`ipwrap`).
+    If ``keep`` is true, build `ipwrap`, which puts IPv6 addresses in brackets and returns all other
+    values unchanged.
     """
 
     def ipaddr(value: Any, query: Any = "") -> Any:
@@ -303,7 +306,7 @@ def _require_address(value: Any, what: str) -> ParsedAddress:
 
 
 def _ipsubnet(value: Any, query: Any = "", index: Any = None) -> Any:
-    """Implement `ipsubnet`: return the network, a subnet count, a subnet, or a subnet's index."""
+    """Implement Ansible's `ipsubnet` filter, which calculates subnets of an IP network."""
     parsed = parse_address(value)
     if parsed is None:
         return False
@@ -377,7 +380,10 @@ def _in_network(value: Any, test: Any) -> bool:
 
 
 def _cidr_merge(values: Any, action: str = "merge") -> Any:
-    """Merge networks into the fewest equivalent networks, or (`span`) into one supernet."""
+    """Implement `cidr_merge`: merge adjacent and overlapping networks.
+
+    With the action `span`, return the smallest single network that contains all the networks.
+    """
     networks: list[Any] = [_require_address(value, "cidr_merge").network for value in values]
     if action == "merge":
         return [str(network) for network in ipaddress.collapse_addresses(networks)]

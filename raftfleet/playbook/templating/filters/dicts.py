@@ -40,7 +40,11 @@ def _flat(values: Any) -> list[Any]:
 def merge_mappings(
     weak: Mapping[Any, Any], strong: Mapping[Any, Any], *, recursive: bool, lists: str
 ) -> dict[Any, Any]:
-    """Merge two dicts. ``strong`` wins conflicts, and ``lists`` is the `list_merge` strategy."""
+    """Merge two dicts. If both have a key, the value from ``strong`` is used.
+
+    ``lists`` selects how two lists are combined, like the `list_merge` option of Ansible's
+    `combine` filter.
+    """
     merged = dict(weak)
     for key, value in strong.items():
         old = merged.get(key)

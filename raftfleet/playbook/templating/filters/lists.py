@@ -1,4 +1,4 @@
-"""Filters for lists. Where Ansible's order is unspecified, the input order is kept."""
+"""Ansible's Jinja filters for lists. Set filters such as `union` keep the order of their input."""
 
 from __future__ import annotations
 
@@ -20,7 +20,6 @@ __all__ = ["FILTERS"]
 
 
 def _list(value: Any, what: str) -> list[Any]:
-    """Convert an iterable to a list. Raise `TypeError` naming the filter for any other value."""
     if isinstance(value, Undefined) or not hasattr(value, "__iter__"):
         raise TypeError(f"{what} needs a list, not a value of type {type(value).__name__}")
     return list(value)
@@ -108,7 +107,7 @@ def _permutations(value: Any, size: int | None = None) -> list[tuple[Any, ...]]:
 
 @pass_environment
 def _extract(environment: Environment, key: Any, container: Any, morekeys: Any = None) -> Any:
-    """Look up a key in a container, then each of ``morekeys`` in the result."""
+    """Implement `extract`: return ``container[key]``, indexed further by ``morekeys``."""
     value = environment.getitem(container, key)
     steps = morekeys if isinstance(morekeys, list) else [morekeys]
     for step in [] if morekeys is None else steps:

@@ -111,7 +111,10 @@ def _over_lists(name: str) -> Callable[..., list[Any]]:
 def _lists_mergeby(
     *lists: Any, recursive: bool = False, list_merge: str = "replace", index: Any = None
 ) -> list[Any]:
-    """Merge the dicts that have the same value for the index key, and sort by that value."""
+    """Implement `lists_mergeby`: merge the dicts that have the same value under the key ``index``.
+
+    The result is sorted by that value.
+    """
     if index is None:
         lists, index = lists[:-1], lists[-1]
     by_index: dict[Any, Any] = {}
@@ -186,7 +189,10 @@ _DURATION: Final = re.compile(r"(-?\d+)([a-z]+)")
 
 
 def _to_unit(text: Any, unit: str = "ms", *, year: float = 365, month: float = 30) -> float:
-    """Convert a duration such as `1h 30min` to a unit. ``year`` and ``month`` are in days."""
+    """Convert a duration such as `1h 30min` to a number in the given ``unit``.
+
+    ``year`` and ``month`` are the lengths of a year and of a month in days.
+    """
     seconds = {**_SECONDS, "mo": month * _SECONDS["d"], "y": year * _SECONDS["d"]}
     if unit not in _UNITS:
         raise ValueError(f"there is no unit {unit!r}; known: {', '.join(_UNITS)}")
@@ -275,7 +281,7 @@ def _at(environment: Environment, node: nodes.Node, value: Any) -> Any:
 
 
 def _to_paths(value: Any, prepend: str | None = None, wantlist: bool = False) -> Any:  # noqa: FBT001, FBT002
-    """Flatten a value into a dict from paths to leaf values."""
+    """Implement `to_paths`: flatten nested data into a dict such as `{"a.b[0]": 1}`."""
     paths = dict(_paths(value, prepend or ""))
     return [paths] if wantlist else paths
 
@@ -326,10 +332,11 @@ def _deep_matcher(how: str) -> Callable[[str, str], bool]:
 
 
 def _deep_keep_keys(data: Any, target: list[str], matching_parameter: str = "equality") -> Any:
-    """Implement `keep_keys`: keep only matching keys, at any depth, and their parents.
+    """Implement `ansible.utils.keep_keys`: keep only the keys in ``target``, in nested data.
 
-    ``matching_parameter`` (such as `starts_with`) selects how keys are compared with the names in
-    ``target``. Keys that hold a list or a dict are always compared for equality.
+    A key is also kept if a kept key is nested below it. ``matching_parameter``, such as
+    `starts_with`, selects how keys are compared with ``target``. A key whose value is a list or a
+    dict has to match exactly.
     """
     matches = _deep_matcher(matching_parameter)
 
@@ -361,7 +368,10 @@ def _deep_keep_keys(data: Any, target: list[str], matching_parameter: str = "equ
 
 
 def _deep_remove_keys(data: Any, target: list[str], matching_parameter: str = "equality") -> Any:
-    """Remove the matching keys at any depth, and drop empty items from lists."""
+    """Implement `ansible.utils.remove_keys`: remove the keys in ``target`` from nested data.
+
+    Empty items are also removed from lists.
+    """
     matches = _deep_matcher(matching_parameter)
 
     def left(value: Any) -> Any:
@@ -381,7 +391,10 @@ def _deep_remove_keys(data: Any, target: list[str], matching_parameter: str = "e
 def _deep_replace_keys(
     data: Any, target: list[dict[str, str]], matching_parameter: str = "equality"
 ) -> Any:
-    """Rename the matching keys at any depth. A renamed key moves to the end of its dict."""
+    """Implement `ansible.utils.replace_keys`: rename keys in nested data.
+
+    A renamed key moves to the end of its dict.
+    """
     matches = _deep_matcher(matching_parameter)
 
     def renamed(value: Any) -> Any:

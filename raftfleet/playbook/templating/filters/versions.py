@@ -16,7 +16,10 @@ _COMPONENT: Final = re.compile(r"(\d+|[a-z]+|\.)")
 
 
 def loose_version(text: Any) -> list[Any]:
-    """Split a version into numbers and words. Comparing a number with a word raises an error."""
+    """Split a version string into a list of numbers and words, for sorting and comparing.
+
+    Ordering two such lists raises `TypeError` if a number has to be compared with a word.
+    """
     parts = (part for part in _COMPONENT.split(str(text)) if part and part != ".")
     return [int(part) if part.isdecimal() else part for part in parts]
 
