@@ -1,8 +1,8 @@
 """Prometheus metrics, computed from a run's journal and from the results of its checks.
 
-`names` defines all metrics. Journals, live cluster state and state files each provide their
-values as `MetricValues`. A `Collector` converts those to Prometheus metric families. It is not
-imported here, because prometheus_client is slow to import.
+The module `names` defines all metrics, and the class `MetricValues` holds their values.
+`collector.Collector` converts the values to Prometheus metric families. This package does not
+import `Collector`, because the prometheus_client library is slow to import.
 """
 
 from __future__ import annotations

@@ -84,8 +84,9 @@ def _seconds(spool: Spool, journal: Journal, seconds: range, offset: float) -> N
 class _LiveSeries:
     """Collects per-second samples of the cluster state, for backfilling into Prometheus.
 
-    Each time series ends with a NaN, which stands in for a staleness marker. The series for a role
-    or process state that a node never had is dropped.
+    Each time series ends with a NaN, because a backfill file cannot contain staleness markers. A
+    node has one series per possible role and process state, and the series that are always 0 are
+    dropped.
     """
 
     def __init__(self, spool: Spool) -> None:
@@ -94,7 +95,7 @@ class _LiveSeries:
         self._held: set[tuple[str, Labels]] = set()
 
     def add(self, name: str, labels: Labels, value: float, second: int) -> None:
-        """Add a sample to a time series, preceded by a NaN if the series had a gap."""
+        """Add a sample to a time series. If samples are missing before it, mark that gap with a NaN."""
         last = self._last.get((name, labels), second)
         if second > last + 1:
             self._mark(name, labels, last + 1)
@@ -104,9 +105,10 @@ class _LiveSeries:
             self._held.add((name, labels))
 
     def end(self) -> None:
-        """Append a NaN to every time series, to mark it as stale.
+        """Append a NaN to every time series, so that Prometheus stops showing its last value.
 
-        The series for a role or process state that a node never had is dropped instead.
+        A series for a role or process state is dropped instead if the node never had that role or
+        state.
         """
         for (name, labels), last in self._last.items():
             if name in _STATES and (name, labels) not in self._held:
@@ -122,7 +124,7 @@ class _LiveSeries:
 def _results(spool: Spool, judgement: Judgement, journal: Journal, seconds: range) -> None:
     """Add the run's results, such as failover times, to ``spool`` at the time each was measured.
 
-    Counters and histograms get an initial sample of 0 at the start of the run.
+    Counters and histograms start with a sample of 0, so that Prometheus sees their first increase.
     """
     live = {sample.metric for sample in live_samples(ClusterState(), DrillProgress(), 0.0)}
     live |= spool.names
@@ -148,7 +150,10 @@ def _results(spool: Spool, judgement: Judgement, journal: Journal, seconds: rang
 
 
 def _snapshot(spool: Spool, metric_values: MetricValues, shown: MetricValues, second: int) -> None:
-    """Write one sample of each time series in ``shown`` to ``spool``, at time ``second``."""
+    """Add a sample at time ``second`` to ``spool`` for each time series that occurs in ``shown``.
+
+    The samples' values are taken from ``metric_values``.
+    """
     for name, values in shown.values.items():
         for labels in values:
             spool.add(name, labels, metric_values.values[name][labels], second)

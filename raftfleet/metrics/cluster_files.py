@@ -14,16 +14,16 @@ __all__ = ["file_name", "file_of_cluster"]
 
 
 def file_name(cluster: str) -> str:
-    """Convert a cluster's name to a valid file name. Different names can map to the same result."""
+    """Convert a cluster's name to a valid file name. Two clusters can get the same file name."""
     return re.sub(r"[^A-Za-z0-9_.-]+", "-", cluster).strip(".-") or "cluster"
 
 
 def file_of_cluster(plain: Path, cluster: str, owner: Callable[[Path], str | None]) -> Path:
-    """Return the path of a cluster's metrics file, which must not collide with another cluster's.
+    """Return a path for a cluster's metrics file that no other cluster uses.
 
-    The result is the default path ``plain``, or that path with a hash suffix if another cluster
-    already uses it. ``owner`` is a function that returns the name of the cluster in a file, or None
-    if the file is missing or unreadable.
+    The result is the default path ``plain``. If another cluster already uses that path, a hash of
+    this cluster's name is added to it. ``owner`` is a function that takes a path and returns the
+    name of the cluster that the file belongs to, or None if the file is missing or unreadable.
     """
     mark = hashlib.sha256(cluster.encode()).hexdigest()[:8]
     beside = plain.with_name(f"{plain.stem}-{mark}{plain.suffix}")

@@ -73,7 +73,10 @@ def make_registry(*sources: Source) -> CollectorRegistry:
 
 
 def make_family(metric: Metric, points: Iterable[Point]) -> Family:
-    """Return a metric family with these samples. The samples of each series must be adjacent."""
+    """Return a Prometheus metric family with the samples ``points``.
+
+    The caller must group the samples by time series.
+    """
     if metric.kind is Kind.HISTOGRAM:
         return _histograms(metric, points)
     if metric.kind is Kind.INFO:

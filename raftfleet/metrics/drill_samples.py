@@ -1,4 +1,4 @@
-"""Compute the metric samples of one drill: failovers, outages, exits, writes and findings."""
+"""Computes one drill's metric samples, such as failover times, outages and write counts."""
 
 from __future__ import annotations
 
@@ -147,9 +147,9 @@ def _phases(timeline: Timeline, outages: Sequence[Outage], labels: Labels) -> It
 
 
 def _first_acknowledgement(timeline: Timeline, outages: Sequence[Outage]) -> Interval | None:
-    """Return the time at which writes were acknowledged again after a failover.
+    """Return the time of the first acknowledged write after a failover.
 
-    Returns None if writes did not resume, or if a gap in monitoring makes the time uncertain.
+    Returns None if writes did not resume, or if a gap in monitoring may hide an earlier write.
     """
     at = min((first.hi for first in timeline.first_writes.values() if first), default=None)
     gaps = (gap for outage in outages if not outage.via for gap in outage.gaps)

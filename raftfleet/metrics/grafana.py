@@ -119,7 +119,7 @@ def _address(url: str) -> str:
 
 
 def _error_text(error: Exception) -> str:
-    """Describe a failed HTTP request in one line, made safe to print whatever the server sent."""
+    """Describe a failed HTTP request in one short line, without unprintable characters."""
     text, response = str(error), getattr(error, "response", None)
     if response is not None:
         try:

@@ -22,7 +22,9 @@ class _Quiet(WSGIRequestHandler):
 
 
 class MetricsServer:
-    """Serves metrics on 127.0.0.1, as OpenMetrics with exemplars if the client accepts that.
+    """An HTTP server for Prometheus scrapes, listening on 127.0.0.1.
+
+    It responds in the OpenMetrics format, with exemplars, if the client accepts that format.
 
     The constructor binds the port, so that a port conflict raises `UsageError` before the run
     changes anything. Port 0 selects a free port. Requests are served after `start` is called.

@@ -28,9 +28,11 @@ _RECENT = 3.0
 
 
 class DrillProgress:
-    """Tracks the running drill, whether it has injected a fault, and counts of node status polls.
+    """Tracks a drill's progress for the live metrics.
 
-    One thread adds events while other threads read, so containers are replaced, never mutated.
+    It stores which drill is running, whether a fault has been injected, and how many status
+    requests each node responded to. One thread updates this object while other threads read it, so
+    its dictionaries are replaced instead of modified.
     """
 
     def __init__(self) -> None:
@@ -39,7 +41,10 @@ class DrillProgress:
         self._broken = False
 
     def take(self, event: Event, cluster_state: ClusterState) -> None:
-        """Update the drill's progress from a journal event. ``cluster_state`` is the state after it."""
+        """Update the drill's progress from a journal event.
+
+        ``cluster_state`` must already include the effect of that event.
+        """
         if isinstance(event, CoverageSampled):
             self.coverage = event
         elif isinstance(event, DrillStarted):
@@ -50,7 +55,11 @@ class DrillProgress:
         self._broken = self._broken or _is_broken(cluster_state)
 
     def phase(self, cluster_state: ClusterState) -> str:
-        """Return "steady" before the first fault, "broken" during a fault, and "healed" afterwards."""
+        """Return the drill's phase, for the `phase` label of the live metrics.
+
+        The phase is "steady" before the first fault, "broken" while a fault is active, and "healed"
+        after all faults are undone.
+        """
         if _is_broken(cluster_state):
             return "broken"
         return "healed" if self._broken else "steady"
@@ -81,7 +90,10 @@ class Live:
 def live_samples(
     cluster_state: ClusterState, progress: DrillProgress, now: float
 ) -> Iterator[Sample]:
-    """Yield metric samples of the cluster state at ``now``. Unresponsive nodes get no Raft metrics."""
+    """Yield metric samples of the cluster state at the time ``now``.
+
+    Raft metrics, such as role and term, are omitted for nodes that are down or not responding.
+    """
     yield Sample("raftfleet_build", (__version__,), 1)
     if cluster_state.cluster is None:
         return

@@ -58,8 +58,10 @@ class Metric(Record, frozen=True):
     """The definition of a Prometheus metric.
 
     ``name`` omits the type's suffix, such as `_total`. ``buckets`` holds a histogram's bucket
-    bounds. A gauge holds a value from the latest run of a drill. If a newer run produces no value,
-    the gauge is removed unless ``kept`` is true.
+    bounds.
+
+    A gauge normally disappears when a newer run of the same drill produces no value for it. If
+    ``kept`` is true, the gauge keeps its old value instead.
     """
 
     name: str

@@ -1,7 +1,8 @@
-"""Regroup samples from time order into series order, using a temporary file to bound memory.
+"""Groups metric samples by time series, using a temporary file to limit memory use.
 
-Samples arrive second by second, but OpenMetrics requires each series to be contiguous. When the
-memory buffer is full, each series' text is appended to the file and only its position is kept.
+Samples arrive in time order, but the OpenMetrics format requires all samples of a series to be
+adjacent. When the memory buffer is full, the samples are written to the temporary file. Only their
+positions in the file stay in memory.
 """
 
 from __future__ import annotations
@@ -33,7 +34,11 @@ _HISTOGRAM = 40
 
 
 class _Series(Record):
-    """The samples of one time series: the newest in memory, and older ones as file offsets."""
+    """The samples of one time series.
+
+    ``held`` has the newest samples. ``spans`` has the (offset, size) of older samples in the
+    temporary file.
+    """
 
     held: list[tuple[float | Histogram, int]] = field(default_factory=list)
     spans: list[tuple[int, int]] = field(default_factory=list)
@@ -61,7 +66,7 @@ class Spool:
 
     @property
     def names(self) -> set[str]:
-        """The names of all metrics that were ever added, even if their series were dropped."""
+        """The names of all metrics added so far, including metrics whose samples were discarded."""
         return set(self._series)
 
     def has(self, name: str, labels: Labels) -> bool:
@@ -111,7 +116,7 @@ class Spool:
 def _rendered(
     name: str, labels: Labels, points: list[tuple[float | Histogram, int]]
 ) -> tuple[bytes, bytes]:
-    """Return a metric's OpenMetrics header, and the lines for these samples of one series."""
+    """Render samples of one time series as OpenMetrics, and return (header lines, sample lines)."""
     from prometheus_client.openmetrics.exposition import generate_latest  # noqa: PLC0415 - slow
 
     from .collector import make_family  # noqa: PLC0415 - slow

@@ -51,8 +51,9 @@ def state_path(project: Path, cluster: str) -> Path:
 class MetricsState:
     """A cluster's metrics, accumulated over all its runs and stored in a file.
 
-    The file is replaced atomically under a lock, so a reader sees either all of a run or none of
-    it, even if the writer is killed. ``lock_timeout`` is the time in seconds to wait for the lock.
+    A writer locks the file and replaces it atomically. The file therefore never contains only part
+    of a run's metrics, even if the writer is killed. ``lock_timeout`` is how many seconds to wait
+    for another process to unlock the file.
     """
 
     def __init__(
@@ -91,10 +92,13 @@ class MetricsState:
             return self.metric_values()
 
     def absorb(self, judgement: Judgement, journal: Journal) -> MetricValues:
-        """Add a run's metrics, unless the run was already counted, and return all metrics.
+        """Add a run's metrics to the file, and return the cluster's accumulated metrics.
 
-        Raises `UsageError` if the file is damaged, belongs to another cluster or stays locked, and
-        `JournalError` if it cannot be written. The file is unchanged in these cases.
+        A run that was added before is not counted again.
+
+        Raises `UsageError` if the file is damaged, belongs to another cluster or stays locked by
+        another process. Raises `JournalError` if it cannot be written. The file is unchanged in
+        these cases.
         """
         described = journal.of(ClusterDescribed)
         if not described or not judgement.run:
@@ -197,10 +201,10 @@ def _sweep(path: Path) -> None:
 
 
 def _is_older_than_remembered(run: str, runs: tuple[str, ...]) -> bool:
-    """Return whether a run is older than all runs in the list of already counted runs.
+    """Return whether a run is too old to tell from the list ``runs`` if it was already counted.
 
-    The list keeps only the newest runs, so it cannot show whether such a run was counted. Run names
-    start with a timestamp, so they sort by age.
+    That list keeps only the names of the newest counted runs. Run names start with a timestamp, so
+    they sort by age.
     """
     return len(runs) >= REMEMBERED and run < runs[0]
 
@@ -213,10 +217,10 @@ _STAMPS = (
 
 
 def add_run(before: MetricValues, run: MetricValues, nodes: Iterable[str]) -> MetricValues:
-    """Merge a run into the accumulated metrics: add its counters and replace the gauges.
+    """Return the accumulated metrics ``before`` with the metrics of one more run merged in.
 
-    Gauges are not replaced if a newer run has already been merged. Time series of nodes that are no
-    longer in ``nodes`` are removed.
+    Counters and histograms are summed. Gauges take the run's values, unless ``before`` already
+    includes a newer run. Time series of nodes that are no longer in ``nodes`` are removed.
     """
     reported = [(name, labels) for name, series in run.values.items() for labels in series]
     scopes = {scope(METRICS[name], labels) for name, labels in reported}
@@ -239,7 +243,10 @@ def add_run(before: MetricValues, run: MetricValues, nodes: Iterable[str]) -> Me
 
 
 def scope(metric: Metric, labels: Labels) -> Labels:
-    """Return a time series' `cluster` label value, and its `drill` label value if any."""
+    """Return the labels that identify whose run a time series describes.
+
+    The result is (cluster, drill) for a metric of a drill, and (cluster,) for any other metric.
+    """
     return labels[: 2 if "drill" in metric.labels else 1]
 
 
@@ -248,8 +255,8 @@ def _values_to_add(
 ) -> dict[Labels, float]:
     """Return the values of one metric that a run contributes to the accumulated metrics.
 
-    Counters always contribute. Gauges contribute only if the run is the newest of its drill or
-    cluster, and timestamps never decrease.
+    All counter values are returned. A gauge value is returned only if no newer run has set that
+    gauge. For a timestamp gauge, the later of the old and the new time is returned.
     """
     metric, series = METRICS[name], run.values[name]
     if metric.kind is Kind.COUNTER:

@@ -63,7 +63,7 @@ class StateFile(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     histograms: tuple[Buckets, ...] = ()
 
     def metric_values(self) -> MetricValues:
-        """Return the stored values, without metrics that this version does not define."""
+        """Return the stored metric values, skipping metrics unknown to this version of raftfleet."""
         metric_values = MetricValues()
         for row in self.values:
             if row.metric in METRICS:
@@ -77,7 +77,7 @@ class StateFile(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
 
 
 class _Head(msgspec.Struct):
-    """The fields that identify a metrics state file, which can be read even if the rest is invalid."""
+    """The fields that identify a metrics state file. They are parsed before the rest of the file."""
 
     format: str = ""
     version: int = 0

@@ -37,12 +37,14 @@ def _exposition(metric_values: MetricValues) -> str:
 def write_shared(
     metric_values: MetricValues, directory: Path, cluster: str, counted_in: Path | None = None
 ) -> Path:
-    """Write a cluster's metrics to its own file in node_exporter's textfile directory.
+    """Write a cluster's metrics to a file in node_exporter's textfile directory.
 
-    Metrics without a `cluster` label are omitted, because node_exporter rejects a series that
-    occurs in two files. ``counted_in`` is the path of the cluster's metrics state file, which
-    identifies the cluster. Raises `UsageError` if another cluster with the same name already uses
-    the textfile.
+    Each cluster has a separate file. Metrics without a `cluster` label are omitted, because
+    node_exporter rejects a series that occurs in two files.
+
+    Raises `UsageError` if a different cluster with the same name already uses the file. Such
+    clusters are told apart by ``counted_in``, the path of the JSON file in which a cluster's
+    metrics accumulate.
     """
     values = {
         name: series for name, series in metric_values.values.items() if name != "raftfleet_build"
@@ -65,10 +67,10 @@ def write_shared(
 
 
 def _with_help_of_other_files(text: str, path: Path) -> str:
-    """Make the HELP lines in ``text`` match those in other clusters' files in the same directory.
+    """Return ``text`` with its HELP lines changed to match the other clusters' textfiles.
 
-    node_exporter drops the series of a file whose help text differs from that of an earlier file.
-    The texts can differ if another version of raftfleet wrote the other files.
+    If two files have different help texts for a metric, node_exporter drops that metric from the
+    second file. The texts can differ if another version of raftfleet wrote the other files.
     """
     existing: dict[str, str] = {}
     for other in sorted(path.parent.glob("raftfleet-*.prom")):

@@ -23,9 +23,9 @@ Labels: TypeAlias = tuple[str, ...]
 class Sample(Record, frozen=True):
     """One value for a time series.
 
-    Several samples of the same series are observations of a histogram, increments of a counter,
-    or successive values of a gauge. ``at`` is the Unix time of the sample, or 0 for the end of
-    the run.
+    The metric's type decides what the value means. It is an observation for a histogram, an
+    increment for a counter, and the new value for a gauge. ``at`` is the Unix time of the sample.
+    If it is 0, the sample is dated at the end of the run.
     """
 
     metric: str
@@ -43,10 +43,10 @@ class Exemplar(Record, frozen=True):
 
 
 class Histogram(Record):
-    """A histogram's observations.
+    """The observations of a Prometheus histogram.
 
-    ``counts`` maps a bucket's upper bound to the number of observations in that bucket alone. Empty
-    buckets are omitted.
+    ``counts`` maps a bucket's upper bound to its number of observations. The counts are not
+    cumulative, and empty buckets are omitted.
     """
 
     counts: dict[float, int] = field(default_factory=dict)
@@ -63,7 +63,7 @@ class Histogram(Record):
             self.exemplars[bound] = Exemplar(run_id, sample.value, sample.at)
 
     def add(self, later: Histogram) -> None:
-        """Add the observations of a later histogram, whose exemplars replace the existing ones."""
+        """Add the observations of the histogram ``later``. Its exemplars replace existing exemplars."""
         for bound, count in later.counts.items():
             self.counts[bound] = self.counts.get(bound, 0) + count
         self.total += later.total
@@ -94,7 +94,7 @@ class MetricValues(Record):
         return metric_values
 
     def add(self, later: MetricValues) -> None:
-        """Merge in newer metrics, summing counters and histograms and replacing the rest."""
+        """Merge in newer metrics. Counters and histograms are summed, and other values are replaced."""
         for name, series in later.values.items():
             for labels, value in series.items():
                 self._put(name, labels, value)

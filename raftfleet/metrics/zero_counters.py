@@ -1,8 +1,11 @@
-"""Initialize counters to 0, so that Prometheus sees their first event as an increase.
+"""Initializes counters to 0, so that Prometheus sees their first event as an increase.
 
-`increase()` and `rate()` ignore the first value of a series, so a first forced exit would not
-raise an alert. Every counter of a drill therefore exists from the start of the drill, for all
-possible label values. Histograms have 80 series each, and appear only with their first observation.
+`increase()` and `rate()` ignore the first value of a series. If a counter first appeared with the
+value 1, no alert would fire for that event. Every counter of a drill is therefore created when the
+drill starts, for all possible label values.
+
+Histograms are not initialized, because each has 80 series. They appear with their first
+observation.
 """
 
 from __future__ import annotations

@@ -30,7 +30,7 @@ __all__ = [
 
 
 def __getattr__(name: str) -> Any:
-    """Import the drill reports on first use, so that runs without a drill need not load the checks."""
+    """Import the drill reports on first use, so that runs without a drill start faster."""
     if name == "show_judgement":
         from .summary import show_judgement  # noqa: PLC0415
 

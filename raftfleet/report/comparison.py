@@ -1,8 +1,9 @@
-"""Compare two runs and report which verdicts, findings and durations got worse or better.
+"""Compares two runs and reports which verdicts, findings and durations got worse or better.
 
 Election timeouts are randomized, so a single slower failover proves nothing. Durations are
-therefore compared with a one-sided permutation test on their ranks, at the 5% level. Two
-durations whose intervals overlap count as a tie.
+therefore compared with a one-sided permutation test on their ranks, at the 5% significance level.
+Each duration is measured as a lower and an upper bound, and two durations count as equal if these
+ranges overlap.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ class Difference(Record, frozen=True):
 
 
 def why_incomparable(old: ClusterDescribed | None, new: ClusterDescribed | None) -> str:
-    """Return why runs on these clusters cannot be compared at all, or "" if they can."""
+    """Return why runs on two clusters cannot be compared, such as different products, or ""."""
     if old is None or new is None:
         return ""
     if old.system != new.system:
@@ -154,10 +155,10 @@ def _median(durations: Sequence[Interval]) -> Interval:
 
 
 def _change(old: Sequence[Interval], new: Sequence[Interval]) -> float:
-    """Test whether the durations ``new`` differ from ``old``, and return a p-value with a sign.
+    """Return the p-value of a permutation test that compares the durations ``new`` and ``old``.
 
-    The sign is positive if ``new`` is longer and negative if it is shorter. The result is 0 if
-    neither is longer. The test is a permutation test on ranks.
+    The p-value is negated if the ``new`` durations tend to be shorter. The result is 0 if neither
+    set of durations ranks higher.
     """
     every = [*new, *old]
     longer = [sum((a.lo > b.hi) - (a.hi < b.lo) for b in every) for a in every]
@@ -170,9 +171,9 @@ def _change(old: Sequence[Interval], new: Sequence[Interval]) -> float:
 
 
 def _splits(values: Sequence[int], size: int) -> list[int]:
-    """Return the sum of every subset of ``size`` values, for a permutation test.
+    """Return the sums of all ways to choose ``size`` of the values, for a permutation test.
 
-    If there are too many subsets, a reproducible random sample of them is used.
+    If there are more than 20,000 ways, a reproducible random sample of them is used.
     """
     if math.comb(len(values), size) <= _MAX_PERMUTATIONS:
         return [sum(group) for group in combinations(values, size)]

@@ -29,10 +29,12 @@ _SHOW_COMMANDS = 3  # the verbosity at which connections and remote commands are
 class LiveConsole:
     """Prints a run's events as they occur. Pass it to `Recorder.subscribe` as a listener.
 
-    Used as a context manager, it prints the play recap on exit. ``verbose`` is the number of
-    ``-v`` options: 1 adds complete results and every wait, 2 adds each task's file and line, and
-    3 adds connections and remote commands. With ``nodes``, an interactive terminal also shows
-    each node's current state during a drill.
+    Used as a context manager, it prints the play recap on exit. If ``nodes`` is true, an
+    interactive terminal also shows each node's current state during a drill.
+
+    ``verbose`` is the number of ``-v`` options. Level 1 adds full task results and how long the
+    drill waited for each condition. Level 2 adds each task's file and line. Level 3 adds
+    connections and remote commands.
     """
 
     def __init__(
@@ -60,7 +62,7 @@ class LiveConsole:
         self.recap()
 
     def __call__(self, event: ev.Event) -> None:
-        """Print an event. Events that have no terminal representation are ignored."""
+        """Print a journal event, if it is of a type that the terminal output shows."""
         self._recap.add(event)
         if self._included is not None and not self._same_inclusion(event):
             self._show_included()
@@ -142,14 +144,13 @@ class LiveConsole:
             self._terminal.line(line, STYLES.get(outcome(event), ""))
 
     def _position(self, task: ev.TaskStarted) -> str:
-        """Return a task's file and line for printing, or "" to avoid printing them twice."""
+        """Return a task's file and line, or "" if they were already printed for this task."""
         if self._verbose >= _SHOW_TASK_PATH or task.task in self._placed:
             return ""
         self._placed.add(task.task)
         return task.where
 
     def _warn(self, event: ev.TaskResult) -> None:
-        """Print the warnings in a module's result, unless they were printed before."""
         warnings = event.result.get("warnings")
         for warning in warnings if isinstance(warnings, list) else []:
             self._warning(str(warning))
@@ -241,7 +242,7 @@ def recap_lines(hosts: Mapping[str, Mapping[str, int]]) -> Iterator[list[tuple[s
 
 
 class ClusterLines:
-    """Prints progress during a drill: node starts and exits, new leaders, waits and lock changes."""
+    """Prints a line for notable events during a drill, such as a node's exit or a new leader."""
 
     def __init__(self, terminal: Terminal, *, verbose: int = 0) -> None:
         self._terminal = terminal
@@ -250,7 +251,7 @@ class ClusterLines:
         self._waits: dict[int, ev.WaitBegan] = {}
 
     def __call__(self, event: ev.Event) -> None:
-        """Print an event. Events that have no terminal representation are ignored."""
+        """Print a journal event, if it is of a type that the terminal output shows."""
         show = _CLUSTER_VIEWS.get(type(event))
         if show is not None:
             show(self, event)

@@ -22,7 +22,8 @@ __all__ = ["JsonLines"]
 class JsonLines:
     """Prints a run's events as JSON lines. Pass it to `Recorder.subscribe` as a listener.
 
-    A closed pipe is ignored. `finish` writes the last line: ``{"event": "recap", "hosts": {HOST:
+    If the reader closes the output pipe, the remaining lines are discarded without an error.
+    `finish` writes the last line, which has the form ``{"event": "recap", "hosts": {HOST:
     counters}, "exit_code": N}``.
     """
 
@@ -36,7 +37,7 @@ class JsonLines:
         self._finished = False
 
     def __call__(self, event: Event) -> None:
-        """Print one event."""
+        """Print a journal event as one line of JSON."""
         self._recap.add(event)
         if isinstance(event, RunError):
             self._errors.add((event.message, event.where))
@@ -48,7 +49,7 @@ class JsonLines:
             self(error)
 
     def more(self, kind: str, **fields: Any) -> None:
-        """Print an object that is not a journal event, such as the output of `--list-tasks`."""
+        """Print a JSON line for output that is not a journal event, such as that of `--list-tasks`."""
         line = {"event": kind, **fields}
         self._write(json.dumps(line, ensure_ascii=False, default=str, separators=(",", ":")))
 

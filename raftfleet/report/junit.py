@@ -1,10 +1,10 @@
 """JUnit XML reports for CI servers, computed from a run's journal.
 
-Each play is a test suite, with a test case for each task on each host and for each drill's
-verdict. A task's class name is its file and line. Errors outside of tasks get their own suite.
-Each drill is also a suite, with a test case for each check.
+Each play becomes a test suite. It has one test case per task and host, plus one for the verdict if
+the play is a drill. The JUnit class name of a task is its file and line. Each drill gets a second
+suite, with one test case per check. Errors outside of tasks are collected in a separate suite.
 
-A failed task or a violation is a JUnit failure. An unreachable host or an inconclusive drill is
+A failed task or a failed check is a JUnit failure. An unreachable host or an inconclusive drill is
 a JUnit error, because the test could not be carried out.
 """
 
@@ -263,7 +263,8 @@ def _judged_case(name: str, seconds: float, verdict: Verdict, findings: Sequence
 def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> _Suite:
     """Return a drill's JUnit test suite, with a test case for each check.
 
-    A check that the drill does not declare is included only if it did not pass.
+    Every check listed under the drill's `expects:` or `forbids:` is included. Any other check is
+    included only if it failed or was inconclusive.
     """
     suite = _Suite(f"drill {drill.drill}", drill.start, started.wall, drill.end)
     kinds = {severity: (kind, verdict) for verdict, (kind, severity) in _BAD.items()}

@@ -25,7 +25,8 @@ _STATES = {ProcessState.ALIVE: "up", ProcessState.UNKNOWN: "no response"}
 class LiveNodes:
     """Shows each node's state at the bottom of the terminal while a drill runs.
 
-    There is no timer. Events trigger the redraws, and a drill produces several per second.
+    The display is redrawn when a journal event arrives. It needs no timer, because a drill produces
+    several events per second.
     """
 
     def __init__(self, terminal: Terminal) -> None:
@@ -91,7 +92,7 @@ class LiveNodes:
         )
 
     def _step(self, now: float) -> str:
-        """Return the bottom line of the display: what the drill is waiting for, or else its current task."""
+        """Return the display's last line, which shows the awaited condition or the running task."""
         drill = self._cluster_state.drill
         head = f"{one_line(drill.drill)}, {now - drill.t:.0f} s" if drill else ""
         if self._waits:

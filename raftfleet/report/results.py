@@ -68,7 +68,7 @@ def result_lines(
 
 
 def outcome(result: TaskResult) -> str:
-    """Return a task result's status, or `timed_out` if the task gave up waiting without failing."""
+    """Return a task result's status, or `timed_out` for a wait that expired without failing."""
     waited = result.timed_out and result.status in {"ok", "changed"}
     return "timed_out" if waited else result.status
 
@@ -104,7 +104,10 @@ def _of_debug(values: dict[str, Any]) -> dict[str, Any]:
 
 
 def _everything(values: dict[str, Any], *, wide: bool) -> str:
-    """Return a task result as JSON, omitting `diff`, `failed` and `skipped`, which are shown elsewhere."""
+    """Return a task result as JSON, without the keys `diff`, `failed` and `skipped`.
+
+    Other lines of the task's output already show that information.
+    """
     shown = {key: value for key, value in values.items() if key not in _SHOWN_ELSEWHERE}
     for key in _OUTPUTS & shown.keys():  # the journal omits the derived *_lines keys
         shown[f"{key}_lines"] = str(shown[key]).splitlines()

@@ -95,8 +95,8 @@ class Spread(Record, frozen=True):
 def spread(series: Series, what: str) -> Iterator[Spread]:
     """Yield table rows with the percentiles and the maximum of a duration over repeated runs.
 
-    ``what`` selects the duration and is ``failover`` or ``outage``. Only the longest value of each
-    run is used.
+    ``what`` is "failover" or "outage". Each run contributes one value, which is its longest
+    failover or outage.
     """
     for percentile in series.percentiles(what):
         name, limit = f"p{percentile.percent:g}", _limit(series, what, percentile)
@@ -134,7 +134,10 @@ def _limit(series: Series, what: str, percentile: Percentile) -> str:
 
 
 def problems(series: Series) -> list[tuple[Severity, str]]:
-    """Return the findings of all runs, most severe first, merging repeats of the same check."""
+    """Return (severity, message) for the problems found in repeated runs, most severe first.
+
+    If a check reports a problem in several runs, they share one message that gives their number.
+    """
     described = [(finding.severity, _in_words(finding)) for finding in series.findings]
     first: dict[tuple[Severity, str], tuple[str, Finding]] = {}
     runs: Counter[tuple[Severity, str]] = Counter()

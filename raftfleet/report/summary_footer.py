@@ -1,4 +1,4 @@
-"""The closing lines of a run's terminal output, printed with or without drills."""
+"""The last lines of a run's terminal output, which show the cluster, duration and run directory."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ __all__ = ["show_closing"]
 
 
 def show_closing(out: Terminal, journal: Journal, folder: Path | None) -> None:
-    """Print the cluster, the run's duration and the path of the run directory."""
+    """Print the cluster's product and nodes, the run's duration and the run directory's path."""
     _show_cluster(out, journal)
     _show_source(out, journal)
     if folder is not None:

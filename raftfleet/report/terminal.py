@@ -59,7 +59,11 @@ class Terminal:
 
     @property
     def live(self) -> bool:
-        """Whether to show a live display: the output is a terminal, and NO_COLOR and CI are unset."""
+        """Whether a display that updates in place can be shown.
+
+        This needs an interactive terminal. Setting the environment variable NO_COLOR or CI turns it
+        off.
+        """
         return self.interactive and not (os.environ.get("NO_COLOR") or os.environ.get("CI"))
 
     @property
@@ -99,8 +103,8 @@ class Terminal:
     def below(self, lines: Sequence[str]) -> None:
         """Show temporary lines below the cursor, which the next output erases.
 
-        The cursor stays on an empty line above them, so that text which other programs print
-        remains readable.
+        The cursor stays on an empty line above them, so that a prompt or message from another
+        program is not mixed into the first line.
         """
         if not self.live:
             return
@@ -121,7 +125,6 @@ class Terminal:
             self._shown = 0
 
     def _styled(self, text: str, style: str) -> str:
-        """Return text with ANSI codes for a style such as "bold red", or unchanged if colours are off."""
         if not (style and text and self._coloured):
             return text
         words = set(style.split())

@@ -95,9 +95,11 @@ def seconds(interval: Interval | None) -> str:
 
 
 def duration_range(bounds: Interval, digits: int = 1) -> str:
-    """Return a duration such as ``2.5 s``, ``2.8-13.9 s``, ``> 2.8 s``, ``< 5.1 s`` or ``unknown``.
+    """Format a duration that is known to lie between two bounds, such as ``2.8-13.9 s``.
 
-    A range is rounded outwards, so that it still contains the true value.
+    Equal bounds give ``2.5 s``. If a bound is unknown, the result is ``> 2.8 s``, ``< 5.1 s`` or
+    ``unknown``. The lower bound is rounded down and the upper bound up, so that the range still
+    contains the true value.
     """
     if bounds.lo == bounds.hi:
         return f"{bounds.lo:.{digits}f} s"

@@ -41,9 +41,9 @@ _CODES = {
 
 
 class ResultRow(NamedTuple):
-    """One line of a run's results, such as `failover`: its label, its text and its verdict.
+    """One line of the results printed after a run, such as the `failover` line.
 
-    The verdict determines the line's colour.
+    ``about`` is the line's label. ``verdict`` determines its colour.
     """
 
     about: str
@@ -52,7 +52,11 @@ class ResultRow(NamedTuple):
 
 
 def format_verdict(drill: DrillSummary) -> str:
-    """Return a drill's verdict as text, such as "FAIL" or "PASS, 3 writes lost as configured"."""
+    """Return a drill's verdict as text, such as "FAIL" or "PASS, 3 writes lost as configured".
+
+    "As configured" means that the cluster's settings, such as asynchronous replication, allow the
+    loss.
+    """
     text, lost = str(drill.verdict).upper(), max(drill.lost.values(), default=0)
     if drill.verdict is Verdict.FAIL or not lost + drill.lost_as_configured:
         return text
@@ -107,7 +111,7 @@ def _simulated(summary: VerdictSummary) -> Iterator[ResultRow]:
 
 
 def _upgrade(upgrades: Upgrades) -> Iterator[ResultRow]:
-    """Yield the `upgrade` line: nodes upgraded, longest outage, and time with mixed versions."""
+    """Yield the result line of an upgrade drill, or nothing if no upgrade was attempted."""
     steps = upgrades.steps
     if not steps:
         return
@@ -174,9 +178,9 @@ def _why_none(whole: DrillSummary) -> str:
 
 
 def _expected(whole: DrillSummary) -> tuple[str, Verdict]:
-    """Return a text and a verdict that state whether the slowest failover was fast enough.
+    """Return (text, verdict) for the result line that rates the duration of the slowest failover.
 
-    Its duration is compared with the range that the election timeouts predict, and with the user's
+    The duration is compared with the range that the election timeouts predict, and with the user's
     `max_failover` limit.
     """
     slowest = whole.slowest
@@ -208,9 +212,9 @@ def _expected(whole: DrillSummary) -> tuple[str, Verdict]:
 
 
 def _with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, Verdict]:
-    """Append to a result line whether the user's time limit was met, and update its verdict.
+    """Return a result line's text and verdict, updated with whether the user's time limit was met.
 
-    Time during which the drill itself had broken the quorum does not count towards the limit.
+    Time during which the drill's own faults had broken the quorum does not count towards the limit.
     """
     if limit is None:
         return text, verdict

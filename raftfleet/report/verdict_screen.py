@@ -126,9 +126,9 @@ def _lines(answer: ResultRow, *, most: int = 2) -> list[ResultRow]:
 
 
 def _look_at(findings: Sequence[Finding], room: int) -> list[ResultRow]:
-    """Return the screen's "look at" section: the most important findings, in at most ``room`` lines.
+    """Return the lines that show the most important findings, at most ``room`` of them.
 
-    At most one finding per check is shown.
+    The screen labels these lines "look at". At most one finding per check is shown.
     """
     firsts = {finding.check: finding for finding in reversed(findings)}
     chosen = [finding for finding in findings if finding is firsts[finding.check]][:_FINDINGS]
@@ -151,7 +151,7 @@ def _look_at(findings: Sequence[Finding], room: int) -> list[ResultRow]:
 
 
 def _shorten_finding(finding: Finding, most: int) -> str:
-    """Shorten a finding's text to ``most`` lines. The end is kept, because it names the fault."""
+    """Shorten a finding's message to ``most`` lines, keeping its last words, which name the fault."""
     text = one_line(f"{finding.check}: {finding.message}")
     ending = one_line(finding.during)
     begin, room = text.removesuffix(ending), most * _TEXT - cells(ending)
@@ -188,9 +188,9 @@ def _again(argv: Sequence[str]) -> list[ResultRow]:
 
 
 def _table(drills: Sequence[DrillSummary], room: int) -> list[tuple[str, Verdict]]:
-    """Return the lines of the table of drills, in at most ``room`` lines.
+    """Return a table with one line per drill, as (text, verdict) pairs, in at most ``room`` lines.
 
-    If not all drills fit, those that passed are omitted first.
+    If not all drills fit, drills that passed are omitted first.
     """
     order = (Verdict.FAIL, Verdict.INCONCLUSIVE, Verdict.PASS)
     room -= 2

@@ -197,17 +197,17 @@ def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSumma
 
 
 def is_clean(exit_: Exit) -> bool:
-    """Return whether a node's process exit was expected.
+    """Return whether a node's process ended in a way that is no cause for concern.
 
-    A graceful shutdown is expected, and so is an exit that the drill caused by SIGKILL or by
-    removing the member.
+    That is the case after a graceful shutdown, after a SIGKILL from the drill, and after the drill
+    removed the node from the cluster.
     """
     killed = exit_.kind is ExitClass.KILLED and exit_.signal == "KILL"
     return exit_.kind is ExitClass.GRACEFUL or killed or exit_.process.ended_by_removal
 
 
 def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSummary:
-    """Combine the results of all drills: take the worst of each measurement and sum the counts."""
+    """Combine all drills into one summary, with the worst of each duration and the sum of each count."""
     failovers = tuple(failover for drill in drills for failover in drill.failovers)
     lost: dict[str, int] = {}
     for drill in drills:
@@ -281,7 +281,10 @@ def _longest(outages: Iterable[Outage | None]) -> Outage | None:
 
 
 def _limit(drill: DrillJudgement, declared: DrillStarted, name: str, check: str) -> Limit | None:
-    """Return the user's ``failover`` or ``outage`` limit and whether it was met, or None if unset."""
+    """Return the user's time limit with the result of checking it, or None if no limit is set.
+
+    ``name`` is "failover" or "outage". ``check`` is the name of the check that tests this limit.
+    """
     if name not in declared.stated:
         return None
     about = [finding for finding in drill.findings if finding.stated and finding.check == check]
@@ -310,10 +313,10 @@ def _worst_limit(limits: Iterable[Limit | None]) -> Limit | None:
 
 
 def _without_consequences(drill: DrillJudgement) -> Iterator[Finding]:
-    """Yield a drill's findings, omitting those that are only consequences of an abort.
+    """Yield the findings of an aborted drill, with only the first finding about missing evidence.
 
-    An aborted drill misses many of its required minimums, such as the number of acknowledged
-    writes. Only the first such finding is kept.
+    An abort makes a drill miss many required minimums, such as the number of acknowledged writes.
+    Listing all of them would hide the cause.
     """
     first = next(iter(drill.of(Severity.GAP)), None)
     yield from (

@@ -48,7 +48,7 @@ class _Run(Record, frozen=True):
 
 
 def all_runs_page(runs: Path) -> str:
-    """Return the HTML index of all runs that had drills, newest first."""
+    """Return an HTML page that lists the drill runs in the directory ``runs``, newest first."""
     rows = [_run(row) for row in reversed(run_rows(runs)) if row.verdict]
     return render("index.html", "all_runs.js", runs=rows, points=[asdict(row) for row in rows])
 

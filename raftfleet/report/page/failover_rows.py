@@ -42,7 +42,7 @@ class FailoverRow(Record, frozen=True):
 
     @property
     def until(self) -> float:
-        """The end of this failover's chart, in seconds after the leader was lost."""
+        """The time span that the chart needs for this failover, in seconds since the leader was lost."""
         expected = self.failover.predicted.hi if self.failover.predicted else 0.0
         known = [phase.end for phase in self.phases] + [expected, _elected(self.failover)]
         return max(end for end in known if math.isfinite(end))
@@ -63,7 +63,6 @@ def _elected(failover: Failover) -> float:
 
 
 def _phases(failover: Failover, timelines: Sequence[Timeline]) -> Iterator[Phase]:
-    """Yield a failover's phases. Each phase begins where the previous one ended."""
     for timeline in timelines:
         if (timeline.victim, timeline.gone) == (failover.victim, failover.counted_from):
             moved = next(group for group in timeline.groups if group.group == failover.group)

@@ -1,7 +1,8 @@
-"""The data model of the HTML timeline: horizontal lanes, and the bars and points (marks) on them.
+"""The data model of the HTML report's timeline.
 
-The page's script draws all lanes in the same way. A mark's meaning is conveyed only by its
-``kind``, which is a CSS class, and by its text.
+The timeline consists of horizontal lanes (`Lane`), which contain bars and points (`Mark`). The
+page's JavaScript draws all of them in the same way. They differ only in their text and in their
+``kind``, which is a CSS class.
 """
 
 from __future__ import annotations
@@ -16,10 +17,10 @@ __all__ = ["Lane", "Mark", "in_rows"]
 class Mark(msgspec.Struct, frozen=True, omit_defaults=True):
     """A bar on the HTML timeline from ``start`` to ``end``, or a single point if ``end`` is None.
 
-    Each time is given as a lower and an upper bound on the controller's clock. ``end`` is infinite
-    if the end was not observed. ``text`` is the tooltip. ``label`` is drawn on the bar, or the
-    shorter ``brief`` if ``label`` does not fit. If ``group`` names a Raft group, the bar is hidden
-    while the page shows only another Raft group.
+    Each time is given as a lower and an upper bound on the controller's clock. The upper bound of
+    ``end`` is infinite if the end was not observed. ``text`` is the tooltip. ``label`` is drawn on
+    the bar, and ``brief`` replaces it if it does not fit. If ``group`` names a Raft group, the bar
+    is hidden when the user filters the page to a different Raft group.
     """
 
     kind: str

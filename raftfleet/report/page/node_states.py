@@ -98,7 +98,7 @@ def _life(process: NodeProcess, following: NodeProcess | None, over: Interval) -
 
 
 def _gone(process: NodeProcess) -> Interval | None:
-    """Return the earliest and latest possible exit time of a process, or None if unobserved."""
+    """Return the range of time in which a process exited, or None if no exit was observed."""
     if process.exited is not None:
         return process.exited.at
     if process.vanished is not None:

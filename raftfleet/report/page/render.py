@@ -15,7 +15,11 @@ __all__ = ["render"]
 
 
 def render(template: str, script: str, **values: object) -> str:
-    """Render a template with the style sheet, D3 and ``script`` inlined. Values are escaped."""
+    """Return an HTML page rendered from a Jinja template, with ``values`` HTML-escaped.
+
+    The style sheet, the D3 library and the JavaScript file named ``script`` are embedded in the
+    page.
+    """
     environment = Environment(loader=FunctionLoader(_asset), autoescape=True)
     environment.filters |= {"allowed": _allowed, "seconds": seconds}
     environment.policies["json.dumps_function"] = _json

@@ -27,7 +27,10 @@ _COLOURS: Final = 8
 
 
 def leader_kind(position: int) -> str:
-    """Return the CSS classes that colour a leader's bar. ``position`` is the node's index."""
+    """Return the CSS classes for a leader's timeline bar, with a different colour for each node.
+
+    ``position`` is the node's index in the list of nodes.
+    """
     return f"leader by-{position % _COLOURS}"
 
 
@@ -87,10 +90,10 @@ class Roles(Record):
             terms.append((term, node, changed))
 
     def finish(self) -> None:
-        """Finish tracking at the end of the journal.
+        """Record the nodes that were still not responding when the journal ended.
 
-        A node that is still not responding gets a gap without an end time, and its roles end where
-        that gap begins.
+        Each such node gets an open-ended period of no response. Its role bars end at its last
+        response.
         """
         for node, silent in self._silent.items():
             self.silences.append((node, silent, None))
@@ -117,7 +120,8 @@ class Roles(Record):
     def of_group(self, group: str, over: Interval) -> Iterator[Mark]:
         """Yield a timeline bar for each leader of a Raft group, and a point for each new term.
 
-        A stale leader that returns with an older term is not shown as leader.
+        A deposed leader gets no new bar if it comes back and still claims its old term. ``over`` is
+        the end of the run.
         """
         leaders: list[_HeldRole] = []
         for held in self.held:
@@ -143,7 +147,6 @@ class Roles(Record):
             yield Mark(kind="term", start=seen, text=f"election: term {term}, first seen at {node}")
 
     def _kind(self, held: _HeldRole) -> str:
-        """Return the CSS classes of a role's timeline bar. Each node has its own colour as leader."""
         if held.role is not Role.LEADER or held.node not in self.nodes:
             return str(held.role)
         return leader_kind(self.nodes.index(held.node))

@@ -42,7 +42,7 @@ _LEGEND: Final = (
 
 
 def run_page(judgement: Judgement, journal: Journal) -> str:
-    """Return the HTML report of a run, computed only from its journal and the results of its checks."""
+    """Return the HTML report of a run, given its check results (``judgement``) and its journal."""
     summary = summarize_verdict(judgement, journal)
     drawn = timeline(judgement, journal)
     rows = failover_rows(judgement)

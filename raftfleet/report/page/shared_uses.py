@@ -1,7 +1,7 @@
-"""Timeline lanes for the client operations around a linearizability or lock violation.
+"""Timeline lanes that show client operations when a linearizability or mutual exclusion check fails.
 
-Each operation on the shared key or lock is drawn from its request to its response, which shows
-the operations that were concurrent.
+In these checks, several clients use the same key or the same distributed lock. Each operation is
+drawn as a bar from its request to its response, so that concurrent operations overlap.
 """
 
 from __future__ import annotations
@@ -34,9 +34,10 @@ _OUTCOMES: Final = {
 
 
 def shared_uses(findings: Iterable[Finding], journal: Journal) -> Iterator[Lane]:
-    """Yield timeline lanes with the client operations around each linearizability or lock violation.
+    """Yield timeline lanes with the client operations near a failed check of a shared key or lock.
 
-    There is one lane for each affected key or lock and each node through which it was accessed.
+    The checks test that a key is linearizable and that a distributed lock has only one holder. Each
+    affected key or lock gets one lane per node that clients sent requests to.
     """
     wrong = {(finding.node, finding.t) for finding in findings if finding.check in _CHECKS}
     if not wrong:

@@ -32,9 +32,10 @@ _LOGS: Final = "logs-clean"
 class Timeline(msgspec.Struct, frozen=True):
     """The data from which `timeline.js` draws the timeline in the HTML report.
 
-    Times are in seconds since the start of the first drill. ``zero`` is that instant on the
-    controller's clock, and ``wall`` is that instant in Unix time. ``whole`` is the time range of
-    the run, and ``drills`` is the time range of its drills.
+    Times are in seconds since the start of the first drill. ``zero`` is that start on the
+    controller's monotonic clock, and ``wall`` is the same start in Unix time. ``whole`` is the
+    (start, end) of the run. ``drills`` extends from the start of the first drill to the end of the
+    last.
     """
 
     zero: float
@@ -69,7 +70,7 @@ def timeline(judgement: Judgement, journal: Journal) -> Timeline:
 
 
 def _traffic(journal: Journal, nodes: list[str]) -> tuple[Roles, WriteRuns]:
-    """Return the nodes' roles and the client writes, reading a possibly large journal only once."""
+    """Collect the nodes' roles and the client writes in one pass, because journals can be large."""
     roles, writes = Roles(nodes), WriteRuns()
     for event in journal.events:
         match event:
@@ -141,7 +142,11 @@ def _drill(drill: DrillJudgement) -> Mark:
 
 
 def _failover(failover: Failover, drill_end: float) -> Iterator[Mark]:
-    """Yield timeline bars for a failover: the time without a leader, and the predicted election time."""
+    """Yield two timeline bars for a failover: the time without a leader, and the expected range.
+
+    The second bar shows when the election timeouts predict a new leader. It is omitted if there is
+    no prediction.
+    """
     cause = f"{failover.cause} of {failover.victim}"
     if failover.outcome is Outcome.ELECTED and failover.elected is not None:
         took, end = failover.elected, _later(failover.counted_from, failover.elected)
@@ -173,7 +178,10 @@ def _failover(failover: Failover, drill_end: float) -> Iterator[Mark]:
 
 
 def _later(start: Interval, passed: Interval) -> Interval:
-    """Add the duration ``passed`` to the time ``start``, as the inverse of `Interval.minus`."""
+    """Return the time that is ``passed`` seconds after ``start``.
+
+    The bounds are combined so that ``result.minus(start)`` equals ``passed``.
+    """
     return Interval(passed.lo + start.hi, passed.hi + start.lo)
 
 

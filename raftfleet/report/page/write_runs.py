@@ -41,7 +41,7 @@ class _Run(Record):
 
 
 class WriteRuns(Record):
-    """Collects the writes of a journal by the node that they were sent to."""
+    """Groups a run's client writes by the node that received them, for the HTML timeline."""
 
     _writes: dict[str, list[tuple[float, float, str, str, int]]] = field(default_factory=dict)
 
