@@ -130,7 +130,7 @@ def demo_variables(era: str) -> Mapping[str, str]:
 
 
 def read_recording(folder: Path) -> Recording:
-    """Load a drill from the directory in which another tool recorded it, for `raftfleet import`.
+    """Load a failover drill that another tool recorded in ``folder``, for `raftfleet import`.
 
     Raises `UsageError` if no adapter recognises the format.
     """

@@ -74,7 +74,7 @@ class Needs(Record, frozen=True):
 
 
 class _HostFacts(Record, frozen=True):
-    """The facts about a host that the preflight shell script printed, as a list of values per key."""
+    """The parsed output of the preflight shell script that inspects a host."""
 
     values: dict[str, list[str]]
 

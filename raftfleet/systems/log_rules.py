@@ -30,7 +30,7 @@ LEVELS = ("TRACE", "DEBUG", "INFO", "WARN", "ERROR")
 _KEYS = tuple(field.name for field in msgspec.structs.fields(LogRule))
 _LISTS = {"levels": LEVELS, "during": tuple(LogWindow)}
 _OBSOLETE_KEYS = ("before", "after", "after_cut", "by", "most")
-"""Keys of earlier releases that restricted when a line was harmless. They are now ignored."""
+"""Log rule keys that earlier releases supported. They are still accepted, but have no effect."""
 
 
 @cache

@@ -1,7 +1,7 @@
 """Summarises a node's log by counting similar lines and recording when they occurred.
 
-A leader can log over a thousand lines while a peer is down. The checks only need each kind of
-message, the node that logged it, its time range and its count.
+This keeps a drill's records small, because a leader can log over a thousand similar lines while a
+peer is down.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ class Line(NamedTuple):
 
 
 def template_of(message: str) -> str:
-    """Return a log message with its variable parts replaced by placeholders.
+    """Replace the variable parts of a log message with placeholders, so that similar lines match.
 
     The variable parts are quoted strings and words that contain a digit, such as addresses and ids.
     """
@@ -113,7 +113,10 @@ class _RuleFinder:
         self._candidates: dict[tuple[str, str], list[tuple[LogRule, re.Pattern[str]]]] = {}
 
     def rule_of(self, line: Line) -> tuple[str, str]:
-        """Return the name of the first log rule that matches a line, and any peer that it names."""
+        """Return the name of the first rule that matches a log line, and the peer it mentions.
+
+        Each value is "" if there is none.
+        """
         key = (line.level, line.target)
         candidates = self._candidates.get(key)
         if candidates is None:

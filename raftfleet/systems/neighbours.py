@@ -31,9 +31,9 @@ _MAX_PORT = 0xFFFF
 class Neighbour(Record, frozen=True):
     """The ports and directories that a node uses, for detecting conflicts on a shared machine.
 
-    Each port and directory comes with the name of the setting that configures it. ``home_setting``
-    is the setting for the node's installation directory, which is allowed to contain other nodes'
-    directories.
+    Each port and directory is paired with the name of the setting that configures it.
+    ``home_setting`` names the setting for the installation directory. Only that directory is
+    allowed to contain another node's directories.
     """
 
     node: Node
@@ -99,10 +99,7 @@ def _check_ports(first: Neighbour, second: Neighbour, neighbours: Sequence[Neigh
 
 
 def _offset_hint(neighbour: Neighbour, neighbours: Sequence[Neighbour]) -> str:
-    """Return a hint that suggests a `raft_port_offset` which resolves a node's port conflicts.
-
-    It is the smallest multiple of 1000 that avoids the ports of the other nodes on its machine.
-    """
+    """Return a hint that suggests a `raft_port_offset` to resolve a node's port conflicts."""
     machine = neighbour.node.identity.machine
     taken = {
         use

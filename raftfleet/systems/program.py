@@ -32,9 +32,10 @@ _MACHINES = {
 
 
 def existing_file(path: str, setting: str, digest: str = "") -> Path:
-    """Return the file that a setting refers to, after verifying its SHA-256 ``digest`` if given.
+    """Check that a file exists on the controller, and return its path.
 
-    Raises `UsageError` if the file is missing or the digest does not match.
+    Raises `UsageError` if the file is missing, or if ``digest`` is given and is not the file's
+    SHA-256. ``setting`` is the variable name to show in the error.
     """
     file = Path(path).expanduser()
     if not file.is_file():
@@ -54,7 +55,7 @@ def existing_file(path: str, setting: str, digest: str = "") -> Path:
 
 
 def program_artifact(path: Path, target: PurePosixPath, hint: str) -> Artifact:
-    """Return the upload description (`Artifact`) for installing the binary ``path`` at ``target``.
+    """Return an `Artifact` that installs the local binary ``path`` on a host as ``target``.
 
     Raises `UsageError`, with the advice in ``hint``, if the file is not a Linux executable.
     """

@@ -1,9 +1,9 @@
 """The interface that an adapter implements so that raftfleet can test a product.
 
 An adapter derives from `System` and implements `ports` and `status`. That is enough for raftfleet
-to observe a cluster. Optional components, called parts, are attributes of the adapter: `writes`,
-`store`, `logs` and so on. Each enables more actions and checks. An action or check that needs a
-missing part is skipped or is inconclusive, and the report names the part.
+to observe a cluster. The adapter can also provide optional components as attributes, such as
+`writes` and `logs`. If a component is missing, the checks that need it are skipped or inconclusive,
+and the report names the component.
 
 docs/examples/my_etcd.py is a minimal adapter. `raftfleet.testing.system_contract` tests that an
 adapter conforms to this interface.
@@ -78,18 +78,18 @@ MARKER = ".raftfleet"
 """The file that marks a directory as managed by raftfleet. Unmarked directories are never wiped."""
 
 JOINS = PurePosixPath("config/joins")
-"""A flag file under a node's home, created when a wiped node is added back to its cluster.
+"""A flag file that makes a node without data join its cluster instead of bootstrapping a new one.
 
-If the file exists, a node that starts without data must join the existing cluster instead of
-bootstrapping a new one. The next wipe removes it. `Deploy.command` tests for the file if the
-product needs a start option to join.
+The path is relative to the node's installation directory. raftfleet creates the file when it adds a
+wiped node back to the cluster, and removes it at the next wipe. If the product needs a start option
+to join, the adapter's start command must test for this file.
 """
 
 UNUSED_KEY = "raftfleet-nothing"
 """A key that is never written. It is used to test permissions."""
 
 OUTPUT = "(output)"
-"""A value for `Logs.files` that means the process's stdout and stderr, as kept by its supervisor."""
+"""A special log file path that stands for the stdout and stderr of the node's process."""
 
 
 class AccessError(Exception):
@@ -200,10 +200,11 @@ class Access(Protocol):
         ...
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return the next responses to queries that a poller repeats on the node's host.
+        """Wait for the next responses to queries that a helper process repeats on the node's host.
 
-        The call blocks, and the first call starts the poller. It reports every change, and repeats
-        unchanged responses a few times per second. The responses are in the order of the queries.
+        The first call starts the helper. The helper reports a changed response immediately, and an
+        unchanged response a few times per second. The result has one response per query, in the
+        same order.
 
         Raises `AccessError` if the first query in ``questions`` failed or nothing arrived within
         ``timeout`` seconds. A failure of any other query is reported in its `Response.error`.
@@ -213,12 +214,13 @@ class Access(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Artifact:
-    """A file to install under a node's home, such as the server binary.
+    """A file to upload to a node's installation directory, such as the server binary.
 
-    ``source`` is a path on the controller or the content itself, and ``digest`` is its SHA-256 in
-    hex. ``architecture`` is the required output of ``uname -m`` on the host, or None for any
-    architecture. ``interpreted`` is true for a script, whose /proc/PID/exe points to the
-    interpreter instead of this file.
+    Attributes:
+        source: A path on the controller, or the file's content.
+        digest: The file's SHA-256 in hex.
+        architecture: The CPU architecture that the host must have (``uname -m``), or None for any.
+        interpreted: Whether the file is a script instead of a compiled binary.
     """
 
     source: Path | bytes
@@ -265,12 +267,14 @@ class Recording(Protocol):
 
 
 class System(Protocol):
-    """Base class for adapters. Implement `ports` and `status`, then optional features.
+    """Base class for adapters, which connect raftfleet to a product such as etcd.
+
+    A subclass must implement `ports` and `status`. Everything else is optional.
 
     Methods that take an `Access` call a node's API, and must finish all their requests within
-    ``timeout`` seconds. A single adapter instance serves all nodes and is called from several
-    threads concurrently. All other methods are pure functions of their arguments. They may read
-    files on the controller, but never contact a host.
+    ``timeout`` seconds. All other methods are pure functions of their arguments. They are allowed
+    to read files on the controller, but never contact a host. A single adapter instance serves all
+    nodes and is called from several threads concurrently.
     """
 
     name: str
@@ -280,11 +284,11 @@ class System(Protocol):
     `status` returns the Raft groups that a running node really has.
     """
     vote_order: VoteOrder = VoteOrder.TERM
-    """How the Raft implementation orders votes, which decides if a term can have several leaders."""
+    """How the Raft library compares votes. Some libraries allow several leaders in one term."""
     answers_alone: bool = True
     """Whether a started node responds to status requests even without a quorum."""
     logs_when_idle: bool = True
-    """Whether an idle node logs every minute. If so, a log that ends early is incomplete."""
+    """Whether even an idle node logs every minute, so that a long gap means missing log lines."""
     log_rules_in: str = ""
     """The place, shown in hints, where users can add a rule that marks a log line as harmless."""
     reads_environment: bool = True
@@ -296,7 +300,7 @@ class System(Protocol):
     stop_signal: str = "TERM"
     """The signal that stops a node gracefully, used unless a stop command is configured."""
     begins: bool = False
-    """Whether one node must bootstrap a fully stopped cluster before the rest start (`may_begin`)."""
+    """Whether a fully stopped cluster can only be restarted by bootstrapping one node first."""
     inapplicable: tuple[str, ...] = ()
     """Optional components that do not apply to the product. Checks that need them are omitted.
 
@@ -308,17 +312,17 @@ class System(Protocol):
     The binary that the node's service starts comes first.
     """
     discards: bool = False
-    """Whether a node can roll back entries that it reported as applied, to follow a new leader."""
+    """Whether a node can roll back already applied entries when it follows a new leader."""
     why_lacking: Mapping[str, str] = MappingProxyType({})
-    """An explanation for each optional component that is not implemented, by its name.
+    """Maps the name of each unimplemented optional component to an explanation for the user.
 
-    The entry ``timing`` also explains how to configure the timing if `Timings.elections` returns
-    None.
+    The explanation for ``timing`` is also shown if that component exists but cannot determine a
+    node's election timing.
     """
     choosers: tuple[str, ...] = ()
-    """The products that can elect this product's leader, such as etcd for Patroni."""
+    """The external coordination services that can elect the leader, such as etcd for Patroni."""
     uses_watchdog: bool = False
-    """A node may open a kernel watchdog device when it becomes leader; see `watchdog_device`."""
+    """Whether a node might open a Linux watchdog device when it becomes leader."""
     watchers_in: str = ""
     """The inventory variable that lists the addresses of external voters, such as Sentinels."""
 
@@ -347,17 +351,17 @@ class System(Protocol):
     def ports(self, node: Node) -> Sequence[Port]:
         """Return all ports of the node, including those of sidecars such as a Redis Sentinel.
 
-        A running node must listen on all of its own ports. A network partition fault blocks every
-        returned port.
+        A running node must listen on every returned port except the sidecar ports. A network
+        partition blocks all returned ports.
         """
         ...
 
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
-        """Return the node's local view of each Raft group, never a view forwarded from a peer.
+        """Return the status of each Raft group as this node sees it, without asking its peers.
 
-        Nodes are identified by the ids that `node_id` returns. Drills call this up to 50 times per
-        second for each node. An index that decreases, or a ``last_applied`` above ``last_log``, is
-        reported as a fault of the node. Raises `AccessError`.
+        The status must refer to nodes by the ids that `node_id` returns. Drills call this up to 50
+        times per second for each node. They report a product bug if a log index decreases, or if
+        ``last_applied`` exceeds ``last_log``. Raises `AccessError` if the node does not respond.
         """
         ...
 
@@ -374,9 +378,9 @@ class System(Protocol):
             self.writes.read(at, [UNUSED_KEY], timeout=max(0.001, until - time.monotonic()))
 
     def latest_status(self, at: Access, *, timeout: float) -> SeenStatus | None:
-        """Wait for and return the node's next status from a poller that runs on the node's host.
+        """Wait for the node's next status report from a polling process on the node's host.
 
-        Implement this with `Access.latest`. The default returns None, which makes the caller poll
+        Implement this with `Access.latest`. The default returns None, and raftfleet then polls
         `status` from the controller instead. Raises `AccessError`.
         """
         del at, timeout
@@ -391,9 +395,10 @@ class System(Protocol):
         return ""
 
     def is_simulated(self, at: Access, *, timeout: float) -> bool:
-        """Return whether a node runs a simulator instead of the real product; by default False.
+        """Return whether a node runs a simulator instead of the real product. The default is False.
 
-        Reports and metrics mark such nodes. The node may be down, so this never raises.
+        Reports and metrics label simulated nodes. Implementations must not raise, even if the node
+        is down.
         """
         del at, timeout
         return False
@@ -401,8 +406,9 @@ class System(Protocol):
     def watchdog_device(self, config: Mapping[str, object]) -> str:
         """Return the path of the Linux watchdog device that a node opens as leader, or "" if none.
 
-        ``config`` is the node's parsed YAML configuration, read from the path in its last
-        command-line argument. It is empty if that path cannot be read.
+        ``config`` is the node's parsed YAML configuration file, or is empty if the file cannot be
+        read. raftfleet assumes that the last argument of the node's command line is that file's
+        path.
         """
         del config
         return ""
@@ -423,8 +429,9 @@ class System(Protocol):
     def allow_way_back(self, at: Access, version: str, *, timeout: float) -> str:
         """Prepare a fully upgraded cluster for a downgrade to ``version``.
 
-        Returns the reason why the node is not ready for the downgrade yet, or "" (the default) when
-        it is ready. The call is repeated for each node until it returns "". Raises `AccessError`.
+        Returns "" if the node is ready to be downgraded, and otherwise the reason why it is not.
+        raftfleet repeats the call until each node is ready. The default implementation returns "".
+        Raises `AccessError`.
         """
         del at, version, timeout
         return ""
@@ -451,8 +458,8 @@ class System(Protocol):
     def clean_up(self, at: Access, *, timeout: float) -> WriteOutcome:
         """Remove the objects that were created to hold test writes, such as a database table.
 
-        This is called after all test keys have been removed. Objects that are still in use must be
-        kept. The default implementation does nothing.
+        raftfleet calls this after it has removed its test keys. An object that still contains other
+        data must be kept. The default implementation does nothing.
         """
         del at, timeout
         return Ack()
@@ -477,23 +484,27 @@ class System(Protocol):
         return None
 
     def begin_command(self, node: Node, service: str) -> str:
-        """Return the shell command that starts a systemd service so that it bootstraps the cluster."""
+        """Return the shell command that starts the first node of a fully stopped cluster.
+
+        ``service`` is the name of the node's systemd unit.
+        """
         del node, service
         return ""
 
     def may_lose(self, node: Node) -> MayLose | None:
-        """Return which acknowledged writes a failover may lose. None means no loss is allowed.
+        """Return which acknowledged writes the product is allowed to lose in a failover.
 
         This depends on the node's configuration, for example on whether replication is
-        asynchronous.
+        asynchronous. None means that no loss is allowed.
         """
         del node
         return None
 
     def may_forget(self, node: Node) -> MayLose | None:
-        """Return which acknowledged writes a power cut may lose. None means no loss is allowed.
+        """Return which acknowledged writes the product is allowed to lose in a power failure.
 
         This depends on the node's configuration, for example on whether writes are flushed to disk.
+        None means that no loss is allowed.
         """
         del node
         return None
@@ -550,11 +561,14 @@ class System(Protocol):
 
 
 PARTS = ("writes", "store", "digests", "listing", "peers", "membership", "logs", "timing", "deploy")
-"""The names of the optional parts that are reported when an adapter does not implement them."""
+"""The optional adapter components that raftfleet lists as missing if they are not implemented."""
 
 
 def needed(part: Part | None, name: str, system: System) -> Part:
-    """Return an optional adapter component, such as `system.deploy`, or raise `TaskError` if None."""
+    """Return ``part``, an optional adapter component that a task requires.
+
+    Raises `TaskError` if ``part`` is None, which means that the adapter does not implement it.
+    """
     if part is None:
         raise TaskError(
             f"the adapter of {system.name} does not implement `{name}`, which this task needs",
@@ -579,13 +593,14 @@ class Writes(Protocol):
     def write(self, at: Access, kind: str, key: str, value: str, *, timeout: float) -> WriteOutcome:
         """Write a value to a key through this node. Implementations must not retry or raise.
 
-        A follower may forward the write, or refuse it and name the leader. If no response arrives,
-        return `Unknown`. If nothing was sent (`UnsentError`), return `Refused`.
+        A follower is allowed to forward the write, or to refuse it and report the leader. Return
+        `Unknown` if no response arrives, and `Refused` if the request was never sent
+        (`UnsentError`).
         """
         ...
 
     def remove(self, at: Access, kind: str, key: str, *, timeout: float) -> WriteOutcome:
-        """Delete a key that `write` created. Return `Ack` if the key does not exist."""
+        """Delete a test key. Deleting a key that does not exist must succeed and return `Ack`."""
         ...
 
     def read(self, at: Access, keys: Sequence[str], *, timeout: float) -> Mapping[str, str | None]:
@@ -619,8 +634,8 @@ class Reads(Protocol):
 class Swaps(Protocol):
     """An optional adapter component for atomic compare-and-swap, for systems that guarantee it.
 
-    If the adapter also offers linearizable reads (`Reads`), drills verify the results of reads and
-    of failed swaps as well as those of successful swaps.
+    Drills always verify the results of successful swaps. They verify failed swaps only if the
+    adapter also implements linearizable reads (`Reads`).
     """
 
     @property
@@ -677,10 +692,10 @@ class Store(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class StoreDigest:
-    """A digest of a node's local data over the revisions from ``since`` to ``until``.
+    """A hash of a node's local data over the revisions from ``since`` to ``until``.
 
-    ``since`` is where the node's retained history starts. Two digests are comparable only if they
-    cover the same range.
+    ``since`` is the oldest revision that the node has not compacted away. The hashes of two nodes
+    can be compared only if they cover the same revisions.
     """
 
     since: int
@@ -689,7 +704,7 @@ class StoreDigest:
 
 
 class Digests(Protocol):
-    """An optional adapter component that hashes all of a replica's data, including application keys."""
+    """An optional adapter component that hashes a replica's whole data set, not only test keys."""
 
     def reached(self, at: Access, *, timeout: float) -> int:
         """Return the latest revision that the node has applied. Raises `AccessError`."""
@@ -712,10 +727,10 @@ class Listing(Protocol):
 
 
 class Peers(Protocol):
-    """An optional adapter component that reads the product's own list of cluster nodes.
+    """An optional adapter component that reads the product's registry of cluster nodes.
 
-    It is for products that keep such a list, such as a broker registry, apart from Raft's
-    membership.
+    It is for products that keep such a registry in addition to the Raft membership, for example a
+    list of message brokers.
     """
 
     def ids(self, at: Access, *, timeout: float) -> Sequence[str]:
@@ -783,10 +798,10 @@ class ExitTimes:
     """The expected duration and exit status of a graceful shutdown.
 
     Attributes:
-        bound: The time limit in seconds.
-        watchdog: The number of seconds after which the product aborts its shutdown and exits.
-        status: The process's exit status. If the adapter declares no shutdown log messages, a
-            non-zero value is what identifies an exit as graceful.
+        bound: The time limit for the shutdown, in seconds.
+        watchdog: The number of seconds after which the product aborts a slow shutdown, if it does.
+        status: The process's exit status. If this is non-zero and the adapter defines no log
+            messages for shutdowns, an exit with this status counts as graceful.
     """
 
     bound: float
@@ -798,10 +813,10 @@ class Timings(Protocol):
     """An optional adapter component that derives election and shutdown times from a node's settings."""
 
     def elections(self, node: Node) -> Timing | None:
-        """Return the node's election timing, or None if it is unknown.
+        """Return the expected heartbeat and election times for the node, or None if unknown.
 
-        The timing depends on the Raft library. For example, an etcd follower waits between one and
-        two election timeouts.
+        They depend on the node's settings and on the Raft library. For example, an etcd follower
+        starts an election after one to two election timeouts.
         """
         ...
 
@@ -858,8 +873,8 @@ class Deploy(Protocol):
     def as_started(self, node: Node, environment: Mapping[str, str]) -> Node:
         """Return a copy of the node with the settings that its process was actually started with.
 
-        ``environment`` holds the environment variables found on the host, which may differ from the
-        inventory. The result is used to compute the expected election and shutdown times.
+        ``environment`` holds the environment variables deployed on the host, which can differ from
+        the inventory. The result is used to compute the expected election and shutdown times.
         """
         ...
 
@@ -880,11 +895,13 @@ class Deploy(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class RunningProcess:
-    """The process of a node that raftfleet did not deploy, as read from its host.
+    """The command line, environment and configuration of a node that raftfleet did not deploy.
 
-    ``arguments`` is the command line, starting with the binary. ``files`` maps the paths of its
-    configuration files to their content. For a stopped node, both describe its next start.
-    ``folder`` is the working directory, or "" if unknown.
+    Attributes:
+        arguments: The command line, starting with the binary. For a stopped node, it is the
+            command line that its next start will use.
+        files: Maps the path of each configuration file to its content.
+        folder: The working directory, or "" if unknown.
     """
 
     arguments: Sequence[str]

@@ -11,7 +11,7 @@ from typing import TypeAlias
 __all__ = ["MARK", "HttpQuery", "ProgramQuery", "Query", "Response", "TcpQuery"]
 
 MARK = "@raftfleet-mark@"
-"""Placeholder in `ProgramQuery.mark` for the end marker, which is unique to each query."""
+"""A placeholder that is replaced by a unique string to mark the end of a program's response."""
 
 
 @dataclass(frozen=True, slots=True)

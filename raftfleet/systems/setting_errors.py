@@ -26,7 +26,10 @@ def mark_at(container: Mapping[str, object], key: str, *, of_value: bool = False
 
 
 def setting_error(message: str, mark: Mark | None, hint: str | None = None) -> UsageError:
-    """Return an error for an invalid setting. It quotes the source lines if ``mark`` is given."""
+    """Return an error for an invalid setting.
+
+    If ``mark`` gives the setting's file and line, the error quotes that line.
+    """
     return SourceError(message, mark, hint=hint) if mark else UsageError(message, hint=hint)
 
 

@@ -86,7 +86,7 @@ class Described(System):
             self.discovery = DescribedDiscovery(description.programs)
 
     def node_id(self, name: str, variables: Mapping[str, object]) -> str:
-        """Return `raft_node_id`, or else the inventory name."""
+        """Return the node's id: the inventory variable `raft_node_id` if set, or else ``name``."""
         return super().node_id(name, variables) or name
 
     def ports(self, node: Node) -> Sequence[Port]:
@@ -94,7 +94,11 @@ class Described(System):
         return ports_of(self.description, node)
 
     def check(self, nodes: Sequence[Node]) -> None:
-        """Raise `UsageError` for unknown variables and for invalid ports, times or quorum settings."""
+        """Validate every node's inventory variables against the YAML system description.
+
+        Raises `UsageError` for an unknown variable, or for an invalid port, duration or quorum
+        size.
+        """
         for node in nodes:
             self._members.add(node, ports_of(self.description, node))
             self.may_lose(node)
@@ -108,17 +112,19 @@ class Described(System):
         self._secrets = tuple({secret for scope in settings for secret in secret_values(scope)})
 
     def may_lose(self, node: Node) -> MayLose | None:
-        """Return which acknowledged writes a failover may lose. None means no loss is allowed.
+        """Return which acknowledged writes the product is allowed to lose in a failover.
 
-        The rule is defined under `writes.may_lose` in the YAML system description.
+        The rule comes from `writes.may_lose` in the YAML system description. None means that no
+        loss is allowed.
         """
         writes = self.description.writes
         return self._allowed_loss(node, writes.may_lose if writes else None)
 
     def may_forget(self, node: Node) -> MayLose | None:
-        """Return which acknowledged writes a power cut may lose. None means no loss is allowed.
+        """Return which acknowledged writes the product is allowed to lose in a power failure.
 
-        The rule is defined under `writes.may_forget` in the YAML system description.
+        The rule comes from `writes.may_forget` in the YAML system description. None means that no
+        loss is allowed.
         """
         writes = self.description.writes
         return self._allowed_loss(node, writes.may_forget if writes else None)
@@ -141,7 +147,7 @@ class Described(System):
         return MayLose(str(why), seconds_of(self.description, node, within))
 
     def votes(self, node: Node) -> Votes:
-        """Return who elects the leader and how many replicas must confirm a write."""
+        """Return the quorum rules for elections and writes, from the YAML system description."""
         part = self.description.votes
         return Votes(
             chosen_by=part.chosen_by,
@@ -155,7 +161,7 @@ class Described(System):
     def watchdog_device(self, config: Mapping[str, object]) -> str:
         """Return the path of the Linux watchdog device that a node opens as leader, or "" if none.
 
-        ``config`` is the content of the node's own configuration file.
+        ``config`` is the parsed configuration file of the product, such as Patroni's YAML file.
         """
         scope = Scope(({"config": config},))
         return str(scope.evaluate(self.description.watchdog, of_file=True) or "")
@@ -170,11 +176,6 @@ class Described(System):
         return directory.rstrip("/") or directory
 
     def _number(self, node: Node, key: str, expression: str) -> int | None:
-        """Return the value of a Jinja expression from the YAML description as a non-negative integer.
-
-        Returns None if no expression is given. ``key`` names the setting in the error for a bad
-        value.
-        """
         if not expression:
             return None
         value = Scope((settings_of(self.description, node),)).evaluate(expression, of_file=True)
@@ -184,11 +185,6 @@ class Described(System):
         return value
 
     def _flag(self, node: Node, key: str, expression: str) -> bool | None:
-        """Return the value of a Jinja expression from the YAML description as a boolean.
-
-        Returns None if no expression is given. ``key`` names the setting in the error for a bad
-        value.
-        """
         if not expression:
             return None
         value = Scope((settings_of(self.description, node),)).evaluate(expression, of_file=True)
@@ -198,10 +194,10 @@ class Described(System):
         return value
 
     def may_begin(self, at: Access, *, timeout: float) -> int | None:
-        """Return a stopped node's replication position, which decides which node bootstraps the cluster.
+        """Return a stopped node's replication position, or None if it is unknown.
 
-        The query is defined under `first_start` in the YAML system description. Returns None if
-        that section is absent or the query yields no position.
+        When all nodes are stopped, the node with the highest position is started first. The
+        position is read with the `first_start` query of the YAML system description.
         """
         part = self.description.first_start
         if part is None:
@@ -220,10 +216,10 @@ class Described(System):
         return str(scope.template(part.command))
 
     def check_allowed(self, at: Access, *, writes: bool, timeout: float) -> None:
-        """Raise `AuthenticationError` if the credentials do not permit the requests of a drill.
+        """Raise `AuthenticationError` if the node denies the requests that a drill will send.
 
-        This sends the status queries. If ``writes`` is true, it also sends a read and a no-op
-        write.
+        The status queries are always tried. If ``writes`` is true, a read and a no-op write are
+        also tried.
         """
         until, client, status = (
             time.monotonic() + timeout,
@@ -324,7 +320,10 @@ class Described(System):
         return {self.name: view.parse_responses(responses)}
 
     def latest_status(self, at: Access, *, timeout: float) -> SeenStatus | None:
-        """Wait for and return the node's next status from the poller that runs on its host."""
+        """Wait for the node's next status report, and return it.
+
+        The reports come from a helper process that repeats the status queries on the node's host.
+        """
         view = self._view(at)
         responses = at.latest(view.queries, timeout=timeout)
         asked, answered = (
@@ -359,7 +358,7 @@ class Described(System):
 def _unreported(status: StatusPart) -> Iterator[str]:
     """Yield the kinds of status data, such as "terms", that the product's nodes do not report.
 
-    Checks that need such data are omitted (see `checks.evidence.NEEDS`).
+    Drills skip the checks that need this data.
     """
     if status.takes_writes:
         yield "leaders"

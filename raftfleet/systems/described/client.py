@@ -58,10 +58,10 @@ class UnexpectedResponseError(AccessError):
 
 
 class Expressions:
-    """Evaluates a YAML description's Jinja expressions against a node's response and variables.
+    """Evaluates the Jinja expressions of a YAML system description against a node's response.
 
-    An expression that fails for any reason other than an undefined value raises
-    `UnexpectedResponseError`.
+    An expression that uses an undefined variable evaluates to None. Any other evaluation error
+    raises `UnexpectedResponseError`.
     """
 
     def __init__(self, layers: Sequence[Mapping[str, Any]]) -> None:
@@ -133,7 +133,7 @@ def number_of(value: Any) -> int | None:
 
 
 class NodeClient:
-    """Sends the queries of a YAML system description to one node, filling in its variables."""
+    """Fills in the query templates of a YAML system description and sends them to one node."""
 
     def __init__(self, description: Description, at: Access) -> None:
         self.at = at
@@ -243,7 +243,6 @@ class NodeClient:
 
 
 def _quoted(values: Values, quote: Callable[[str], str]) -> Values:
-    """Quote the strings in ``values`` for use in a query. Numbers are left unchanged."""
 
     def quoted(value: str | int | list[str]) -> str | int | list[str]:
         if isinstance(value, list):

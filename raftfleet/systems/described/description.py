@@ -63,9 +63,9 @@ class Way(Record, frozen=True):
         port: The name of the node's port to connect to.
         quotes: The style in which values are quoted in queries, such as ``sql``.
         login: Text that is sent first to every new connection or client program.
-        greeting: A pattern for the end of the banner that precedes the TLS handshake.
+        greeting: A pattern for the end of the banner that the server sends before TLS starts.
         denied: Maps each pattern for an "access denied" response to a hint for the user.
-        hosts: The name of a variable with addresses to query instead of the node.
+        hosts: The inventory variable that lists hosts to query in place of the node, if any.
     """
 
     name: str
@@ -130,15 +130,15 @@ class StatusPart(Record, frozen=True):
     log_end: str = ""
     """The index of the node's last log entry."""
     history: str = ""
-    """An id that changes whenever positions restart."""
+    """An id for the replication history. It changes when log positions start again from zero."""
     follows: str = ""
     voters: str = ""
     learner: str = ""
     """Whether the node replicates the data without voting."""
     sees: str = ""
-    """The nodes that this node considers failover candidates."""
+    """The nodes that this node considers eligible to become leader in a failover."""
     no_failover: str = ""
-    """The reason why no failover would happen."""
+    """The reason why the cluster would not fail over if its leader failed now."""
     cannot_lead: str = ""
     """The reason why this node cannot become leader."""
 
@@ -151,7 +151,7 @@ class WritePart(Record, frozen=True):
     refused: str = ""
     leader: str = ""
     revision: str = ""
-    """The product's revision number for the written value, which a later swap refers to."""
+    """The product's revision number for the written value, for use in a later compare-and-swap."""
 
 
 class ReadPart(Record, frozen=True):
@@ -206,9 +206,9 @@ class WritesPart(Record, frozen=True):
 class MayLosePart(Record, frozen=True):
     """Which acknowledged writes a product is allowed to lose in a failover or power failure.
 
-    ``why`` is a Jinja expression that gives the reason, such as asynchronous replication. An empty
-    result means that no loss is allowed. ``within`` is the maximum age of a lost write at the time
-    of the failure.
+    ``why`` is a Jinja expression that gives the reason, such as asynchronous replication. If it
+    evaluates to an empty value, no loss is allowed. ``within`` limits the loss to the writes of
+    that many seconds before the failure.
     """
 
     why: str
@@ -241,16 +241,16 @@ class Seconds(Record, frozen=True):
 
 
 class TimingPart(Record, frozen=True):
-    """How long failovers and shutdowns should take: `failover` and `stop` in a YAML description.
+    """How long failovers and shutdowns should take, according to a YAML system description.
 
     Attributes:
         failover: The minimum and maximum time to elect a new leader after the old leader exits.
-        silent: The same range for a leader that stops responding without exiting.
+        silent: The minimum and maximum time to replace a leader that hangs or is partitioned.
         again: The time that each additional election attempt adds.
-        store: The time within both ranges that is allowed for an election in the external
-            service that chooses the leader, such as Patroni's etcd.
+        store: The share of the failover time that is reserved for an election inside the
+            coordination service, such as the etcd cluster that Patroni uses.
         hands_over: Whether a leader that is being stopped transfers leadership first.
-        shares_terms: An expression for whether other clusters' elections also increase the term.
+        shares_terms: An expression that is true if several clusters share one term counter.
         exits_within: The time limit for a graceful exit.
         exit_status: The process's exit status after a graceful exit.
     """
@@ -277,7 +277,7 @@ class StorePart(Record, frozen=True):
 
 
 class VotesPart(Record, frozen=True):
-    """Who elects the leader and which quorum a write needs: `votes` in a YAML system description.
+    """The quorum rules for elections and writes: `votes` in a YAML system description.
 
     ``replicas``, ``max_lag`` and ``failsafe`` are Jinja expressions, or "" if omitted. ``hosts``
     names the inventory variable that lists the addresses of external voters, such as Redis
@@ -294,9 +294,10 @@ class VotesPart(Record, frozen=True):
 
 
 class FirstStartPart(Record, frozen=True):
-    """How to bootstrap a fully stopped cluster: the `first_start` section of a YAML description.
+    """How to start a cluster whose nodes are all stopped: `first_start` in a YAML description.
 
-    The node with the highest replication ``position`` is started first, with ``command``.
+    The query ``ask`` and the expression ``position`` read each node's replication position. The
+    node with the highest position is started first, by running ``command``.
     """
 
     ask: Ask
@@ -309,11 +310,11 @@ class Description(Record, frozen=True):
 
     Attributes:
         variables: The product's inventory variables, with their defaults.
-        beside: The ports of companion processes on the node's host, such as a Sentinel.
-        processes: The binaries of a node that consists of several independent processes.
+        beside: The ports of sidecar processes on the node's host, such as a Redis Sentinel.
+        processes: The names of the node's binaries, if a node consists of several processes.
         stop_signal: The signal that stops a node gracefully.
         data: A template for the data directory, or "".
-        lacks: The explanation for each unsupported feature, such as ``membership``.
+        lacks: Maps each unsupported feature, such as ``membership``, to an explanation.
         version: The query for the product's version.
     """
 

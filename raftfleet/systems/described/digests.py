@@ -18,9 +18,10 @@ __all__ = ["DescribedDigests"]
 
 
 class DescribedDigests:
-    """Reads a hash of each replica's data, using the `digest` queries of a YAML system description.
+    """Reads a hash of each replica's data, so that a drill can check that the replicas agree.
 
-    A node that reports no revision is left out of the comparison of the hashes.
+    The queries come from the `digest` section of a YAML system description. A node that reports no
+    data revision is not compared.
     """
 
     def __init__(self, part: DigestPart, client_for: Callable[[Access], NodeClient]) -> None:
@@ -28,7 +29,7 @@ class DescribedDigests:
         self._client_for = client_for
 
     def reached(self, at: Access, *, timeout: float) -> int:
-        """Return the node's latest revision, or 0 if it does not report one."""
+        """Return the latest revision of the node's data, or 0 if the node does not report it."""
         result = self._client_for(at).send(self._part.reached.ask, timeout=timeout)
         return result.number(self._part.reached.value) or 0
 

@@ -1,4 +1,4 @@
-"""Lets `raftfleet init` find a YAML-described product's nodes by the names of their binaries."""
+"""Lets `raftfleet init` find the running nodes of a product that is defined in YAML."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ class DescribedDiscovery:
         self.programs = programs
 
     def config_files(self, process: RunningProcess) -> Sequence[str]:
-        """Return no paths: configuration files are not read for products defined in YAML."""
+        """Return no paths, because `raftfleet init` does not parse this product's config files."""
         del process
         return ()
 
     def variables(self, process: RunningProcess) -> Mapping[str, object]:
-        """Return no variables: processes are not inspected for products defined in YAML."""
+        """Return no variables, because only Python adapters can derive them from a process."""
         del process
         return {}

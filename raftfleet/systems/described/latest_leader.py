@@ -10,9 +10,9 @@ __all__ = ["LatestLeader"]
 class LatestLeader:
     """A thread-safe record of which node most recently became leader.
 
-    If the product has no Raft terms, each new leader gets the next number as a substitute term. It
-    keeps that number for as long as it claims leadership, so a partitioned former leader is not
-    mistaken for the newest leader.
+    If the product has no Raft terms, this class numbers the successive leaders and uses the numbers
+    as terms. A node keeps its number for as long as it claims leadership, so a partitioned former
+    leader is not mistaken for the newest leader.
     """
 
     def __init__(self) -> None:
@@ -24,8 +24,8 @@ class LatestLeader:
     def leads(self, node: str, term: int | None) -> int:
         """Record that a node reports itself as leader, and return its term.
 
-        If the product has no terms (``term`` is None), a new leader gets the next sequence number
-        instead.
+        ``term`` is None if the product has no terms. The returned term is then a counter that
+        increases with each new leader.
         """
         with self._lock:
             if term is None:

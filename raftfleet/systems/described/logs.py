@@ -56,7 +56,10 @@ class DescribedLogs:
         self.markers: Mapping[str, str] = part.markers
 
     def files(self, node: Node) -> Sequence[str]:
-        """Return the node's log file paths. The constant `OUTPUT` means stdout and stderr."""
+        """Return the paths of the node's log files.
+
+        The special path `OUTPUT` stands for the process's stdout and stderr.
+        """
         scope = Scope((settings_of(self._description, node),))
         named = (str(scope.template(template)) for template in self._part.files)
         return tuple(dict.fromkeys(OUTPUT if name == OUTPUT_WORD else name for name in named))

@@ -59,7 +59,10 @@ class Members:
             self._learners = self._learners - {node} if votes else self._learners | {node}
 
     def find(self, reference: str) -> str:
-        """Return the id of the node that a name, address or URL refers to, or else the input itself."""
+        """Return the id of the node that a name, address or URL refers to.
+
+        Returns ``reference`` unchanged if it does not identify exactly one node.
+        """
         place = urlsplit(reference).netloc if "://" in reference else reference
         with self._lock:
             for name in (reference, place, place.rpartition(":")[0]):

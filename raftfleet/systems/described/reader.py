@@ -270,14 +270,12 @@ class _Reader:
         return replace(way, login=section.template("login", self._known))
 
     def _denied(self, way: Section) -> dict[str, str]:
-        """Parse the `denied` key, which maps "access denied" patterns to hints for the user."""
         denied = way.names("denied")
         for pattern in denied:
             check_pattern(pattern, denied.where, denied.given.key_mark(pattern))
         return {pattern: denied.template(pattern, self._known) for pattern in denied}
 
     def _ask(self, section: Section, key: str = "ask", values: Collection[str] = ()) -> Ask:
-        """Parse the query template under ``key``. ``values`` names extra variables that it can use."""
         section.need(key)
         if not self._ways:
             raise section.error(
@@ -458,8 +456,8 @@ class _Reader:
     ) -> WritePart:
         """Parse the definition of a write operation, such as `writes.write` or `writes.remove`.
 
-        Its query template must use every variable in ``values``, and can also use those in
-        ``more``.
+        The query template must use every variable named in ``values``. The variables named in
+        ``more`` are optional.
         """
         section = writes.section(key, ("ask", *_CHANGE))
         section.need("acknowledged")

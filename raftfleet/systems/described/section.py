@@ -77,7 +77,7 @@ class Section:
         return Section(given, self.name_of(key), known, self.at(key))
 
     def names(self, key: str) -> Section:
-        """Return the nested mapping under a key, without restricting the keys that it contains."""
+        """Return the nested mapping under ``key``, allowing any key names inside it."""
         given = self.given.get(key)
         return self.section(key, map(str, given) if isinstance(given, dict) else ())
 
@@ -98,7 +98,7 @@ class Section:
         return value
 
     def word(self, key: str, known: Collection[str], default: str = "") -> str:
-        """Return a key's value. Raises `SourceError` unless ``known`` lists that value."""
+        """Return a key's value. Raises `SourceError` if the value is not listed in ``known``."""
         value = self.text(key, default)
         if value not in known and value != default:
             close = nearest(value, known)
@@ -128,7 +128,11 @@ class Section:
         return texts if names is None else tuple(checked_template(text, names) for text in texts)
 
     def pattern(self, key: str, groups: Collection[str] = ()) -> str:
-        """Return the regular expression under a key. It must have the named capture ``groups``."""
+        """Return the regular expression under a key.
+
+        Raises `SourceError` if it is invalid or is missing a named capture group listed in
+        ``groups``.
+        """
         text = self.text(key)
         check_pattern(text, self.name_of(key), self.at(key))
         for group in groups:
@@ -145,9 +149,9 @@ class Section:
     def expression(self, key: str, names: Collection[str]) -> str:
         """Return the Jinja expression under a key, wrapped in `{{ }}`, or "" if the key is absent.
 
-        The expression can use only the variables in ``names``. Its string literals support the same
-        escapes as Ansible conditions: newline, carriage return, tab and backslash. Any other
-        backslash is kept, as in Jinja templates.
+        Raises `SourceError` if the expression uses a variable that is not in ``names``. In its
+        string literals, the escapes for newline, carriage return, tab and backslash work as they do
+        in Ansible conditions. Any other backslash is literal.
         """
         text = self.given.get(key)
         if text is None:
@@ -169,7 +173,10 @@ def _escaped(match: re.Match[str]) -> str:
 
 
 def checked_template(text: str, names: Collection[str]) -> str:
-    """Return a template unchanged. Raises `SourceError` for bad syntax or an unknown variable."""
+    """Validate a Jinja template and return it unchanged.
+
+    Raises `SourceError` if its syntax is invalid or it uses a variable that is not in ``names``.
+    """
     if isinstance(text, MarkedStr):
         check_template(text)
         check_names(text, names)

@@ -27,7 +27,8 @@ def settings_of(description: Description, node: Node) -> dict[str, Any]:
     """Return the variables that the templates of a YAML system description can use for a node.
 
     They are the product's inventory variables with defaults filled in, and the node's name and
-    addresses. Raises `UsageError` for an unknown variable that starts with the product's name.
+    addresses. Raises `UsageError` if an inventory variable has the product's prefix but is not
+    declared in the description, which usually indicates a typo.
     """
     defaults, given = description.variables, node.variables
     prefix = prefix_of(description.name)

@@ -95,10 +95,6 @@ class StatusView:
         return (self._ids("voters", result.value(self._part.voters)),)
 
     def _ids(self, key: str, value: object) -> tuple[str, ...]:
-        """Convert a list of node names or addresses, extracted from a status response, to node ids.
-
-        ``key`` is the key under `status` that produced the list, and is used in the error message.
-        """
         if not isinstance(value, list):
             raise AccessError(
                 f"status.{key} evaluates to {value!r}, not a list of nodes: "

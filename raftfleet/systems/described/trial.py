@@ -38,7 +38,7 @@ __all__ = [
 ]
 
 VALUE: Final = 'it\'s "one" value\nwith $(echo two) lines \\ {{ 7 * 7 }} %s'
-"""The test value. It is read back differently unless it is quoted correctly."""
+"""The test value. Its special characters reveal quoting mistakes when it is read back."""
 
 _TIMEOUT: Final = 5.0
 _REPLICATION_TIMEOUT: Final = 10.0
@@ -62,8 +62,8 @@ class TrialResult(Record, frozen=True):
 def try_status(system: Described, accesses: Mapping[str, Access]) -> Iterator[TrialResult]:
     """Test the YAML description's `status` queries on every node, and yield the results.
 
-    The cluster must have exactly one leader or, in a multi-primary system, a node that accepts
-    writes.
+    The test fails unless exactly one node reports itself as leader. In a multi-primary system, it
+    fails unless at least one node accepts writes.
     """
     part, names = system.description.status, _names(accesses)
     expression = part.takes_writes or part.leader
@@ -156,7 +156,6 @@ def _problem(part: str, where: object, text: str, hint: str = "") -> TrialResult
 def _failed(
     part: str, where: object, text: str, error: AccessError, hint: str = "", /
 ) -> TrialResult:
-    """Return a failed test result that points to the faulty line of the YAML description."""
     named = error.why.mark if isinstance(error, UnexpectedResponseError) else None
     return TrialResult(part, problem=SourceError(text, named or mark_of(where), hint=hint or None))
 
@@ -179,9 +178,10 @@ def try_settings(system: Described, accesses: Mapping[str, Access]) -> Iterator[
 def try_writes(
     system: Described, accesses: Mapping[str, Access], key: str
 ) -> Iterator[TrialResult]:
-    """Test the YAML description's `writes` queries, and yield the results.
+    """Test the `writes` queries of a YAML system description, and yield the results.
 
-    A value is written through every node, read from every node and removed again.
+    The test sends a write to each node, checks that every node can read back an acknowledged value,
+    and then removes the test keys.
     """
     writes, part = system.writes, system.description.writes
     if writes is None or part is None:
@@ -300,9 +300,9 @@ def _try_removing(
 
 
 def _await(system: Described, at: Access, key: str, wanted: Callable[[Any], bool]) -> Any:
-    """Poll a key on a node until ``wanted(value)`` is true or `_REPLICATION_TIMEOUT` expires.
+    """Read a key repeatedly until ``wanted(value)`` is true or the replication timeout expires.
 
-    Returns the value or the error of the last read.
+    Returns the last value that was read, or the exception if the last read failed.
     """
     assert system.writes is not None  # noqa: S101 - the caller wrote with them
     until = time.monotonic() + _REPLICATION_TIMEOUT

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 __all__ = ["UNPREPARED", "DescribedWrites"]
 
 UNPREPARED = "writes.prepare: "
-"""The prefix of a refusal's reason if the `prepare` query failed."""
+"""The prefix of the error text for a write that failed because its setup query failed."""
 
 _SHOWN = 200
 _ANSWER = "{{ answer }}"
@@ -70,7 +70,10 @@ class DescribedWrites:
     def swap(
         self, at: Access, key: str, expected: str | None, value: str, *, timeout: float
     ) -> WriteOutcome:
-        """Set a key if its value is ``expected``, or create it if ``expected`` is None."""
+        """Compare-and-swap: set a key to ``value`` only if it currently holds ``expected``.
+
+        If ``expected`` is None, the key is created only if it does not exist.
+        """
         if expected is None and self._part.create:
             return self._write(at, self._part.create, {"key": key, "value": value}, timeout)
         if expected is not None and self._part.swap:
@@ -110,8 +113,9 @@ class DescribedWrites:
     def read(self, at: Access, keys: Sequence[str], *, timeout: float) -> Mapping[str, str | None]:
         """Read keys from this node. A missing key maps to None.
 
-        A batch query is tried first, if the YAML system description has one. Keys that it does not
-        return are read individually, so a failed batch is never mistaken for lost writes.
+        If the YAML system description defines a batch query, that query is tried first. Every key
+        that the batch query does not return is then read individually, so a failed batch is never
+        mistaken for lost writes.
         """
         until = time.monotonic() + timeout
         part, client = self._part.read, self._client_for(at)
@@ -138,9 +142,10 @@ class DescribedWrites:
     def read_many(
         self, at: Access, keys: Sequence[str], *, timeout: float
     ) -> dict[str, str | None]:
-        """Read several keys with the batch query `writes.read_many`, and return those that it finds.
+        """Read several keys with one query, and return the values of the keys that were found.
 
-        The result is empty if there is no such query, or if its response cannot be interpreted.
+        The result is empty if the YAML system description has no `writes.read_many` query, or if
+        the response cannot be interpreted.
         """
         part, client = self._part.read_many, self._client_for(at)
         if part is None or len(keys) < 2:

@@ -75,7 +75,7 @@ class Etcd(System):
         self.discovery = Discovery()
 
     def node_id(self, name: str, variables: Mapping[str, object]) -> str:
-        """Return the member's name: `raft_node_id`, or else the inventory name."""
+        """Return the etcd member name: the variable `raft_node_id` if set, or else ``name``."""
         return super().node_id(name, variables) or name
 
     def ports(self, node: Node) -> Sequence[Port]:
@@ -83,7 +83,7 @@ class Etcd(System):
         return settings_of(node).ports
 
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
-        """Return the term, role, leader and log indexes that the member reports, even without a quorum."""
+        """Return the member's term, role, leader and log indexes. This works without a quorum."""
         with self._lock:
             view = self._views.get(at)
             if view is None:
@@ -131,7 +131,10 @@ class Etcd(System):
         check_machines([_neighbour(settings_of(node)) for node in nodes])
 
     def logs_in(self, zone: tzinfo) -> Logs:
-        """Return a log parser that interprets etcd 3.4's local timestamps in ``zone``."""
+        """Return a parser for etcd's logs on a host in the time zone ``zone``.
+
+        The zone is needed because etcd 3.4 logs local time without an offset.
+        """
         return Logs(zone)
 
     def redact(self, text: bytes) -> bytes:
@@ -162,7 +165,7 @@ class _Writes:
 
 
 class _Reads:
-    """Linearizable reads. They fail unless the member reaches a leader that confirms its quorum."""
+    """Linearizable reads from etcd. They fail if the member cannot reach a leader with a quorum."""
 
     def latest(
         self, at: Access, keys: Sequence[str], *, timeout: float
@@ -212,12 +215,15 @@ class _Deploy:
         return host_check.host_command(_needs(node), _PROGRAM)
 
     def judge_host(self, node: Node, output: str, *, running: bool = False) -> Sequence[Problem]:
-        """Return the reasons why etcd cannot run on the host, from the preflight check's output."""
+        """Return the reasons why etcd cannot run on the host, such as an occupied port.
+
+        ``output`` is the output of the preflight shell command that inspected the host.
+        """
         program = next(iter(self.artifacts(node)), None)
         return host_check.problems_of(_needs(node), output, program, running=running)
 
     def artifacts(self, node: Node) -> Sequence[Artifact]:
-        """Return the files to upload: the binary in `etcd_binary`, if that variable is set."""
+        """Return the etcd binary to upload, or nothing if the variable `etcd_binary` is not set."""
         variables = read_variables(node.name, node.variables)
         if not variables.binary:
             return ()
@@ -226,14 +232,14 @@ class _Deploy:
         return (program_artifact(path, _PROGRAM, wants),)
 
     def files(self, node: Node, nodes: Sequence[Node]) -> Mapping[PurePosixPath, str]:
-        """Return the environment file with etcd's options."""
+        """Return the path and content of the environment file with the node's etcd options."""
         return {ENVIRONMENT_FILE: settings_of(node).environment_file(nodes)}
 
     def command(self, node: Node) -> Command:
         """Return the shell command that runs etcd in the foreground.
 
-        A member without data bootstraps a new cluster, unless raftfleet has added it to an existing
-        cluster through a membership change.
+        A member that starts without data bootstraps a new cluster by default. If raftfleet has
+        added the member to a running cluster, the command makes it join that cluster instead.
         """
         variables = read_variables(node.name, node.variables)
         environment = {str(name): str(value) for name, value in variables.environment.items()}
@@ -247,7 +253,8 @@ class _Deploy:
     def as_started(self, node: Node, environment: Mapping[str, str]) -> Node:
         """Return a copy of the node with the timing settings that etcd was actually started with.
 
-        The heartbeat interval and election timeout are taken from the variables in ``environment``.
+        The heartbeat interval and election timeout are taken from ``environment``, which holds the
+        environment variables that were deployed on the host.
         """
         options = {
             "heartbeat_interval": "heartbeat-interval",

@@ -57,8 +57,8 @@ def read_size(at: Access, *, timeout: float) -> int:
 def read_digest(at: Access, revision: int, *, timeout: float) -> StoreDigest:
     """Return the hash of the member's key-value data up to a revision.
 
-    etcd 3.4 and learners serve the hash only on the peer port. With authentication enabled, the
-    client port serves it only to users with the root role.
+    If the client port refuses the request, the peer port is tried. That is necessary for etcd 3.4,
+    for learners, and for users without the root role when authentication is enabled.
     """
     until = time.monotonic() + timeout
     body = json.dumps({"revision": revision}).encode()

@@ -43,11 +43,11 @@ _K3S_DATA_DIR = "/var/lib/rancher/k3s/server"
 """The default data directory of a k3s server."""
 _K3S_CONFIG_FILE = "db/etcd/config"
 _KEPT = ("pre-vote", "log-outputs")
-"""Options that are copied to `etcd_config`, because drills and log collection depend on them."""
+"""The etcd options that are copied to the inventory, because drills and log collection use them."""
 
 
 class Discovery:
-    """Derives inventory variables from the process of an etcd member that raftfleet did not deploy."""
+    """Derives inventory variables from a running etcd member that raftfleet did not deploy."""
 
     programs: tuple[str, ...] = ("etcd", "k3s-server")  # a k3s server embeds etcd
 
@@ -93,7 +93,8 @@ class Discovery:
 def _options(process: RunningProcess) -> dict[str, str]:
     """Return the etcd options in effect for a process, by option name.
 
-    etcd's defaults are filled in only if its configuration file or environment could be read.
+    etcd's defaults are added only if the process's configuration file or environment was readable,
+    because an unreadable source might override them.
     """
     path = _config_file(process)
     if not path:
@@ -168,7 +169,7 @@ def _access(
 ) -> Iterator[tuple[str, object]]:
     """Yield the inventory variables for reaching a member, given its client and peer URLs.
 
-    They set its ports, whether to use TLS, and whether to tunnel through SSH.
+    The variables specify the member's ports, whether to use TLS, and whether to tunnel through SSH.
     """
     ports = {name: urls[0] for name, urls in (("client", client), ("peer", peer)) if urls}
     yield from ((f"{PREFIX}{name}_port", url.port) for name, url in ports.items() if url.port)

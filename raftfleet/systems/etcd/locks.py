@@ -26,7 +26,10 @@ class _KeepAlive(msgspec.Struct, frozen=True):
 
 
 class Locks:
-    """Distributed locks on etcd. A lock is a key with a lease whose ID identifies the client."""
+    """Distributed locks on etcd. A lock is a key attached to a lease, and expires with the lease.
+
+    Each client uses its own id (``holder``) as the lease ID.
+    """
 
     seconds = 20.0
 

@@ -1,9 +1,9 @@
-"""Token authentication for clusters with `etcdctl auth enable`.
+"""Logs in to etcd clusters that have authentication enabled, and caches the tokens.
 
-A member drops its tokens when it restarts or when they are unused for a while, so a rejected token
-is renewed. etcd 3.4 serves the status and member list without authentication, but 3.6 does not.
-Logging in requires a leader and does not work on a learner. A token from any member is valid on all
-members.
+A token from any member is valid on all members. A member discards its tokens when it restarts or
+when they are unused for a while, so raftfleet logs in again when a token is rejected. Logging in
+requires a leader and does not work on a learner. etcd 3.4 serves the status and member list without
+authentication, but 3.6 does not.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ USER = f"{PREFIX}user"
 
 _OK = 200
 _LEARNER_LOGIN_INTERVAL = 1.0
-"""The minimum number of seconds between two logins on behalf of a learner."""
+"""The minimum number of seconds between two logins at a voter to get a token for a learner."""
 _LOGIN_REQUIRED = (b"user name is empty", b"invalid auth token", b"revision of auth store is old")
 _NOT_ENABLED = b"authentication is not enabled"
 _LEARNER = b"not supported for learner"

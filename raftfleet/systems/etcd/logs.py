@@ -35,10 +35,10 @@ MARKERS: Final = {
     "snapshot_receiving": "receiving database snapshot",
     "snapshot_received": "received and saved database snapshot",
 }
-"""Maps each lifecycle event to a substring of its log message in all versions and formats.
+"""Maps each lifecycle event to a substring of its log message in all etcd versions and formats.
 
-``terminating`` matches the line in which a stopping server transfers leadership or explains why it
-does not. etcd never forces its own exit, so there is no ``forced`` marker.
+``terminating`` matches the line about leadership transfer that etcd logs during every graceful
+shutdown. There is no ``forced`` entry, because etcd never aborts a slow shutdown.
 """
 
 _LEVELS = {
@@ -64,7 +64,7 @@ _COLUMNS = re.compile(
 )
 _TOKEN = re.compile(rb'(invalid auth token(?:: |[^\n]*?"token": ?"))[^"\s]+')
 _STARTUP_TARGET = "flags"
-"""The target of the lines that etcd logs before it has read its `log-level` option."""
+"""The logger name of the lines that etcd logs before it has read its `log-level` option."""
 _IGNORED_FIELDS = {"local-member-id", "cluster-id", "stacktrace"}
 
 
@@ -77,7 +77,10 @@ class Logs:
         self._zone = zone
 
     def files(self, node: Node) -> Sequence[str]:
-        """Return the log files in etcd's `log-outputs` option, or else its stdout and stderr."""
+        """Return the log files that etcd's `log-outputs` option names.
+
+        If etcd logs to stdout or stderr, the result contains the special path `OUTPUT`.
+        """
         named = settings_of(node).options.get("log-outputs", "default").split(",")
         return tuple(dict.fromkeys(output if "/" in output else OUTPUT for output in named))
 
@@ -86,7 +89,7 @@ class Logs:
         return load_log_rules("etcd")
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
-        """Parse log text in any of etcd's formats."""
+        """Parse an etcd log into (Unix time, level, logger name, message) records."""
         return parse_log(text, self._zone)
 
 

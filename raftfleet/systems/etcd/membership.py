@@ -1,7 +1,7 @@
 """Membership changes for etcd: add a learner, promote it and remove a member.
 
-A node that is added again gets a new member ID, so it cannot reuse its old data. A removed member's
-process exits, and exits again whenever it is started with that data.
+A node that is removed and added again gets a new member ID, so it cannot reuse its old data. etcd
+exits when its member is removed, and refuses to run with the data directory of a removed member.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _MAY_HAVE_CHANGED = (
     "etcdserver: server stopped",
     "context",
 )
-"""Prefixes of the errors after which the change may still take effect. Other errors are final."""
+"""Prefixes of the etcd errors after which a membership change might still take effect."""
 
 
 class Membership:
@@ -41,7 +41,10 @@ class Membership:
     """
 
     def add_learner(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Add a node as a learner. Until its first start, etcd lists it by peer URL only."""
+        """Add a node to the cluster as a learner.
+
+        Until the node first starts, etcd's member list shows its peer URL but no name.
+        """
         body = {"peerURLs": [settings_of(node).peer_url], "isLearner": True}
         return _change(at, "add", body, timeout)
 

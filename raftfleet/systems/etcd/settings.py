@@ -1,8 +1,8 @@
 """Computes an etcd node's start options, ports and paths from its inventory variables.
 
-Options are passed as environment variables (ETCD_NAME for `name`) in a file like Debian's
-/etc/default/etcd. Every option can be set that way. A `--config-file` supports only some options,
-and makes etcd ignore the environment.
+raftfleet passes the options to etcd as environment variables, such as ETCD_NAME, because every
+option can be set that way. It does not use `--config-file`, which supports only some options and
+makes etcd ignore the environment.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 __all__ = ["ENVIRONMENT_FILE", "Settings", "settings_of", "variable_of"]
 
 ENVIRONMENT_FILE = PurePosixPath("config/etcd.env")
-"""The path of the options file, relative to the node's home."""
+"""The path of the file with etcd's options, relative to the node's installation directory."""
 
 _CONFIG = f"{PREFIX}config"
 _HIGHEST_PORT = 0xFFFF
@@ -45,7 +45,7 @@ _DERIVED_OPTIONS = {
     "initial-advertise-peer-urls": f"{PREFIX}peer_port and raft_address",
     "initial-cluster": "the inventory group of the cluster",
 }
-"""Options that `etcd_config` must not set, each with the setting that it is derived from."""
+"""Maps each etcd option that users cannot set in `etcd_config` to the setting that controls it."""
 
 
 @cache
@@ -61,7 +61,7 @@ def variable_of(option: str) -> str:
 
 
 class Settings(Record, frozen=True):
-    """One etcd node's settings. ``options`` holds all etcd options except the member list."""
+    """One etcd node's settings. ``options`` holds every etcd option except `initial-cluster`."""
 
     node: Node
     variables: Variables
@@ -87,7 +87,10 @@ class Settings(Record, frozen=True):
         return self.options["initial-advertise-peer-urls"]
 
     def environment_file(self, nodes: Sequence[Node]) -> str:
-        """Render the environment file with all options. ``nodes`` are all nodes of the cluster."""
+        """Return the text of the environment file that holds this node's etcd options.
+
+        ``nodes`` lists all nodes of the cluster, for the option `initial-cluster`.
+        """
         members = ",".join(f"{node.identity.id}={settings_of(node).peer_url}" for node in nodes)
         config = {"initial-cluster-state": "new", **self.options, "initial-cluster": members}
         lines = [f"{variable_of(name)}={shlex.quote(text)}" for name, text in config.items()]

@@ -107,10 +107,9 @@ def read_version(at: Access, *, timeout: float) -> str:
 
 
 def read_members(at: Access, *, timeout: float) -> Sequence[Member]:
-    """Return the node's local member list, without contacting the leader.
+    """Return the node's local copy of the member list, without contacting the leader.
 
-    Raises `AccessError` if the request fails. It always fails on a learner, which serves the list
-    only on its peer port.
+    Raises `AccessError` if the request fails. Learners always reject this request.
     """
     request = {"linearizable": False}
     return call(at, "cluster/member/list", request, _Members, timeout=timeout).members
@@ -129,9 +128,9 @@ class NodeView:
 
     The member list is cached until the member applies another log entry.
 
-    ``names`` maps member IDs to names. All nodes share it, because a learner's own member list can
-    be unreachable. ``by_peer_url`` maps peer URLs to node names, for members that have never
-    started and therefore have no name in etcd.
+    ``names`` maps member IDs to names. It is shared by all instances, because a learner's member
+    list cannot always be read. ``by_peer_url`` maps peer URLs to node names. It is used for members
+    that have never started, which have no name in etcd yet.
     """
 
     def __init__(self, at: Access, names: dict[int, str], by_peer_url: Mapping[str, str]) -> None:
@@ -176,8 +175,8 @@ class NodeView:
     def _leadership(self, status: _Status, until: float) -> tuple[int, Role, int]:
         """Return the member's current term, its role and the ID of its leader.
 
-        etcd's status response can have a stale term just after an election, so every change is
-        confirmed by reading /debug/vars.
+        etcd's status response can have a stale term just after an election. So whenever the term or
+        leader has changed, the values are read from /debug/vars instead.
         """
         if status.leader and self._settled == (status.raft_term, status.leader):
             role = Role.LEADER if status.leader == status.header.member_id else Role.FOLLOWER

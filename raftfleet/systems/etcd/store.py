@@ -41,10 +41,10 @@ _DEFINITE_FAILURES = (
     "etcdserver: invalid auth token",
     "etcdserver: revision of auth store is old",
 )
-"""Errors that guarantee that the write is never applied.
+"""The etcd errors that guarantee that a write is never applied.
 
-`mvcc: database space exceeded` is not such an error. A write that was proposed while there was
-still space is applied, and then returns that error (`quotaApplierV3.Put`).
+`mvcc: database space exceeded` is deliberately missing. etcd can apply a write and still return
+that error, if the quota was exceeded after the write was proposed (`quotaApplierV3.Put`).
 """
 
 
@@ -72,7 +72,11 @@ def delete(at: Access, key: str, *, timeout: float) -> WriteOutcome:
 
 
 def write_nothing(at: Access, key: str, *, timeout: float) -> None:
-    """Test write permission on a key with a transaction whose condition is always false."""
+    """Check that the user is permitted to write a key, without changing any data.
+
+    This sends a transaction whose condition is always false. Raises `AuthenticationError` if etcd
+    denies it.
+    """
     never = {"key": _encoded(key), "target": "CREATE", "result": "LESS", "create_revision": "0"}
     put_request = {"request_put": {"key": _encoded(key), "value": ""}}
     call(at, "kv/txn", {"compare": [never], "success": [put_request]}, msgspec.Raw, timeout=timeout)
@@ -120,7 +124,10 @@ def _write(at: Access, path: str, body: dict[str, object], timeout: float) -> Wr
 def ask_for_change(
     at: Access, path: str, body: Mapping[str, object], kind: type[T], timeout: float
 ) -> T | Refused | Unknown:
-    """Send a write request and return the decoded response, or `Refused` or `Unknown` on failure."""
+    """Send a write request to etcd, and return the decoded response.
+
+    On failure, returns `Refused` if the write definitely had no effect, and `Unknown` otherwise.
+    """
     try:
         return call(at, path, body, kind, timeout=timeout)
     except UnsentError as error:
@@ -135,9 +142,10 @@ def ask_for_change(
 def read_keys(
     at: Access, keys: Sequence[str], *, timeout: float, serializable: bool = True
 ) -> dict[str, str | None]:
-    """Read keys, and return None for each missing key.
+    """Read keys from an etcd member. A missing key maps to None.
 
-    A ``serializable`` read uses the node's local data. Otherwise the read is linearizable.
+    If ``serializable`` is true, the member reads its local data, which might be stale. Otherwise
+    the read is linearizable.
     """
     until = time.monotonic() + timeout
     values: dict[str, str | None] = {}
@@ -163,12 +171,11 @@ def stored_keys(at: Access, prefix: str, *, timeout: float) -> list[str]:
 def _range(
     at: Access, body: dict[str, object], timeout: float, *, serializable: bool = True
 ) -> list[_Pair]:
-    """Read a key range from etcd. The read is linearizable unless ``serializable`` is true."""
     return call(at, "kv/range", {**body, "serializable": serializable}, _Range, timeout=timeout).kvs
 
 
 def _after(prefix: bytes) -> bytes:
-    """Return etcd's `range_end` for a prefix query. A zero byte means no upper bound."""
+    """Return the `range_end` that makes an etcd range request match all keys with this prefix."""
     kept = prefix.rstrip(b"\xff")
     return kept[:-1] + bytes([kept[-1] + 1]) if kept.strip(b"\0") else b"\0"
 

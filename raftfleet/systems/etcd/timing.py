@@ -1,13 +1,13 @@
 """Derives etcd's election and shutdown times from its heartbeat and election timeout.
 
-etcd counts time in ticks of one heartbeat interval. A follower campaigns after a random time of one
-to two election timeouts without a leader (`pastElectionTimeout` in etcd's Raft library). A voter
-ignores the campaign if it had contact with the leader less than one timeout ago, which delays the
-election by at most that voter's own timeout. Seeing a longer log adds no delay.
+etcd counts time in ticks of one heartbeat interval. A follower starts an election after a random
+time of one to two election timeouts without a leader (`pastElectionTimeout` in etcd's Raft
+library). A voter ignores vote requests for one election timeout after its last contact with the
+leader, which can delay the election by that long.
 
 Once per election timeout, the leader checks that a majority has responded since the previous check,
 and otherwise steps down (`CheckQuorum`). An isolated leader therefore steps down within two
-timeouts.
+election timeouts.
 """
 
 from __future__ import annotations
@@ -43,11 +43,11 @@ def timing_of(variables: Variables) -> Timing:
 
 
 def exit_times_of(variables: Variables) -> ExitTimes:
-    """Return the expected duration and exit status of etcd's graceful shutdown.
+    """Return the time limit and expected exit status of etcd's graceful shutdown.
 
-    etcd finishes its pending requests, which can take 5 seconds plus two election timeouts
-    (`ReqTimeout`). It has no shutdown timeout of its own. It then re-raises SIGTERM
-    (`HandleInterrupts`), so its exit status is 143 unless it is PID 1 in a container.
+    etcd first finishes its pending requests, which can take 5 seconds plus two election timeouts
+    (`ReqTimeout`). It then sends SIGTERM to itself (`HandleInterrupts`), so its exit status is 143
+    unless it is PID 1 in a container.
     """
     bound = 5 + 2 * variables.election_timeout / 1000
     return ExitTimes(bound, watchdog=None, status=128 + SIGTERM)

@@ -80,7 +80,7 @@ def read_variables(node: str, variables: Mapping[str, object]) -> Variables:
 
 
 def _checked(node: str, name: str, variables: Mapping[str, object]) -> Any:
-    """Return an inventory variable's value as its declared type, such as 100 for `-e name=100`."""
+    """Convert an inventory variable to its declared type, since `-e name=100` yields a string."""
     value, wanted = variables[name], _FIELDS[_NAMES[name]]
     if isinstance(value, dict) and wanted is _Mapping:
         return value  # not converted, to keep its source locations

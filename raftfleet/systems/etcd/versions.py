@@ -42,7 +42,7 @@ class _Downgrade(msgspec.Struct, frozen=True):
 
 
 class _Status(msgspec.Struct, frozen=True, rename="camel"):
-    """The status fields added in etcd 3.6. ``storage_version`` is the data format's version."""
+    """The fields of etcd's status response that report a downgrade's progress (since 3.6)."""
 
     storage_version: str = ""
     downgrade_info: _Downgrade = _Downgrade()

@@ -78,7 +78,7 @@ class RobustMQ(System):
         return [port for _, port in settings_of(node).ports()]
 
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
-        """Return the node's status for each Raft group, read over gRPC-web or, if that fails, HTTP."""
+        """Return the node's term, role, leader and log indexes for each of its Raft groups."""
         return read_status(at, self.admins.of(at), timeout=timeout)
 
     def version(self, at: Access, *, timeout: float) -> str:
@@ -88,8 +88,8 @@ class RobustMQ(System):
     def is_simulated(self, at: Access, *, timeout: float) -> bool:
         """Return whether the node runs raftfleet's RobustMQ simulator instead of the real broker.
 
-        If the node does not respond, the result is taken from the inventory variable
-        `robustmq_binary`.
+        A node that does not respond counts as simulated if its inventory variable `robustmq_binary`
+        is ``simulator``.
         """
         with suppress(AccessError):
             if name := program_name(at, timeout=timeout):
@@ -97,9 +97,10 @@ class RobustMQ(System):
         return at.node.variables.get(f"{PREFIX}binary") == SIMULATOR
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
-        """Return `robustmq_era`, the preset of election timeouts, for the version that a node runs.
+        """Infer the node's election timeouts from its version, and return them as a variable.
 
-        The result is empty if no preset is known for that version.
+        The variable is `robustmq_era`, which names a preset of timeouts. The result is empty if no
+        preset is known for the version.
         """
         era = era_of_version(program_version(at, timeout=timeout))
         return {f"{PREFIX}era": era} if era else {}
@@ -117,7 +118,10 @@ class RobustMQ(System):
         return logs.redact(text)
 
     def recording(self, folder: Path) -> Recording | None:
-        """Load a recorded drill for `raftfleet import`, or return None if there is no `events.jsonl`."""
+        """Load a RobustMQ drill that another tool recorded in ``folder``, for `raftfleet import`.
+
+        Returns None if the directory has no file `events.jsonl`.
+        """
         from .recording import find  # noqa: PLC0415 - only to import recordings
 
         return find(folder)
@@ -141,8 +145,9 @@ class _Admins:
 class _Writes:
     """Sends test writes to RobustMQ's meta service.
 
-    Writes of the kind ``register`` overwrite a key, and only the leader accepts them. Writes of the
-    kind ``create`` create a RobustMQ tenant, and any node forwards them to the leader.
+    A write of the kind ``register`` overwrites a key, and only the leader accepts it. A write of
+    the kind ``create`` creates a RobustMQ tenant, and any node accepts it and forwards it to the
+    leader.
     """
 
     kinds: tuple[str, ...] = ("register", "create")
@@ -221,10 +226,9 @@ class _Timings:
         return timing_of(node)
 
     def exits(self, node: Node) -> ExitTimes:
-        """Return how long a graceful shutdown may take, and when the broker forces its own exit.
+        """Return the time limit for a graceful shutdown, and when the broker aborts a slow one.
 
-        The variables `robustmq_exit_bound` and `robustmq_watchdog` override the defaults of the
-        `robustmq_era` preset.
+        The variables `robustmq_exit_bound` and `robustmq_watchdog` override the built-in values.
         """
         return exit_times_of(node)
 
@@ -239,25 +243,28 @@ class _Deploy:
         return host_command(settings_of(node), PROGRAM)
 
     def judge_host(self, node: Node, output: str, *, running: bool = False) -> Sequence[Problem]:
-        """Return the reasons why RobustMQ cannot run on the host, from the preflight output."""
+        """Return the reasons why RobustMQ cannot run on the host, such as an occupied port.
+
+        ``output`` is the output of the preflight shell command that inspected the host.
+        """
         settings = settings_of(node)
         named = settings.variables.binary or settings.variables.release
         program = self.artifacts(node)[0] if named else None
         return problems_of(settings, output, program, running=running)
 
     def artifacts(self, node: Node) -> Sequence[Artifact]:
-        """Return the executable: a plain binary, the binary in a release tarball, or the simulator."""
+        """Return the executable to upload to the node: the RobustMQ broker or its simulator."""
         return artifacts_of(read_variables(node.name, node.variables))
 
     def files(self, node: Node, nodes: Sequence[Node]) -> Mapping[PurePosixPath, str]:
-        """Return server.toml, logger.toml and version.ini."""
+        """Return the contents of the node's server.toml, logger.toml and version.ini, by path."""
         settings = settings_of(node, nodes)
         variables = settings.variables
         version = variables.version or release_version(Path(variables.release).name)
         return files_of(settings, version)
 
     def command(self, node: Node) -> Command:
-        """Return the command that runs the broker with its home as the working directory."""
+        """Return the command that runs the RobustMQ broker in the foreground."""
         variables = read_variables(node.name, node.variables)
         preset = {PRESET: era_name(variables)} if variables.binary == SIMULATOR else {}
         if preset and variables.simulator_defects:
@@ -266,10 +273,11 @@ class _Deploy:
         return Command(f"exec ./{PROGRAM} -c {SERVER}", env=preset | environment, cwd=node.home)
 
     def as_started(self, node: Node, environment: Mapping[str, str]) -> Node:
-        """Return a copy of the node with the election timing preset that it was started with.
+        """Return a copy of the node with the election timeouts that it was actually started with.
 
-        Only the simulator reads a preset from its ``environment``. The real broker's timing is
-        compiled in, so a real node is returned unchanged.
+        This matters only for simulated nodes, whose timeouts are set by a variable in
+        ``environment``. The real broker's timeouts are compiled in, so a real node is returned
+        unchanged.
         """
         era = environment.get(PRESET)
         if era not in ERAS:

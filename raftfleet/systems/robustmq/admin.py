@@ -62,8 +62,8 @@ class Broker(msgspec.Struct, frozen=True):
 class Info(msgspec.Struct, frozen=True):
     """The response of RobustMQ's `/api/info` endpoint, without its Raft state.
 
-    The Raft state is left out because the endpoint may take it from another node. Times are Unix
-    seconds, and ``nodes`` holds addresses. All lists are in random order.
+    The Raft state is omitted because the endpoint might return another node's state. ``start_time``
+    is a Unix time, and ``nodes`` holds the nodes' addresses. The order of the lists is arbitrary.
     """
 
     version: str
@@ -74,7 +74,10 @@ class Info(msgspec.Struct, frozen=True):
 
 
 class Tenant(msgspec.Struct, frozen=True):
-    """A tenant as a node lists it. ``create_time`` (Unix seconds) differs between nodes."""
+    """A RobustMQ tenant as the admin API lists it.
+
+    ``create_time`` is a Unix time. Nodes report different values for the same tenant.
+    """
 
     tenant_name: str
     desc: str = ""
@@ -140,10 +143,11 @@ class Admin:
     def create_tenant(
         self, name: str, desc: str = "", *, first_use: bool = True, timeout: float
     ) -> WriteOutcome:
-        """Create a RobustMQ tenant.
+        """Create a RobustMQ tenant, and return whether the write was acknowledged.
 
-        Set ``first_use`` if this is the first attempt to create this name. The error "already
-        exists" then counts as success, because it can only come from a retry inside the broker.
+        ``first_use`` states that the caller has never tried to create this name before. The error
+        "already exists" then counts as success, because it means that the broker applied this
+        request and then retried it internally.
         """
         outcome = self._write("create", {"tenant_name": name, "desc": desc}, timeout)
         if first_use and isinstance(outcome, Unknown) and _exists(outcome.reason, name):
@@ -157,9 +161,8 @@ class Admin:
     def _write(self, verb: str, body: dict[str, object], timeout: float) -> WriteOutcome:
         """Create or delete a tenant, and return the outcome: acknowledged, refused or unknown.
 
-        Only a request that never reached Raft counts as failed: invalid input (HTTP 400), a missing
-        or expired token, or no connection. After any other error or a timeout, the write can still
-        commit.
+        A write counts as refused only if it cannot have reached Raft: the input or token was
+        rejected, or the connection failed. After any other error, the write might still commit.
         """
         try:
             response = self.ask("POST", f"{_TENANT}{verb}", body, timeout=timeout)
@@ -179,7 +182,10 @@ class Admin:
     # --- one call ----------------------------------------------------------------------------
 
     def ask(self, method: str, path: str, body: object = None, *, timeout: float) -> Answer:
-        """Send a request with a token if required. If the token is rejected, log in and retry once."""
+        """Send an authenticated request to the admin API, and return the response.
+
+        If the node rejects the token, this logs in again and retries once.
+        """
         until = self._clock() + timeout
         token = self._login.token(timeout=timeout)
         response = self._once(method, path, body, token, until)
@@ -214,7 +220,6 @@ def _exists(reason: str, name: str) -> bool:
 
 
 def _data(response: Answer) -> msgspec.Raw:
-    """Return the ``data`` of a successful response, or raise `AdminError`."""
     try:
         envelope = msgspec.json.decode(response.body, type=_Envelope)
     except (msgspec.MsgspecError, RecursionError):

@@ -1,4 +1,7 @@
-"""Selects a node's executable: a plain binary, the binary in a release, or the simulator."""
+"""Finds the executable to install on a RobustMQ node: the broker or raftfleet's simulator.
+
+The broker is given either as a binary or as a release tarball.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,7 @@ if TYPE_CHECKING:
 __all__ = ["PROGRAM", "SIMULATOR", "artifacts_of", "release_version"]
 
 PROGRAM = PurePosixPath("bin/broker-server")
-"""The path of the installed executable, relative to the node's home."""
+"""The path of the installed executable, relative to the node's installation directory."""
 
 SIMULATOR = "simulator"
 _IN_RELEASE = "libs/broker-server"
@@ -62,7 +65,7 @@ def _simulator() -> Artifact:
 
 
 def _unpacked(release: Path) -> Path:
-    """Extract the binary from a release tarball into the user's cache once, and return its path."""
+    """Extract the broker binary from a release tarball, and return its path in the local cache."""
     base = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
     cached = base / "raftfleet" / "robustmq" / file_digest(release) / PROGRAM.name
     if cached.is_file():
@@ -85,7 +88,7 @@ def _unpacked(release: Path) -> Path:
 def _copy_program(archive: tarfile.TarFile, out: IO[bytes]) -> None:
     """Copy the broker binary from a release tarball to the open file ``out``.
 
-    File names in the archive are never used as paths, so it cannot write elsewhere.
+    No member is extracted under its own name, so a malicious archive cannot overwrite other files.
     """
     for member in archive:
         if member.isreg() and f"/{member.name}".endswith(f"/{_IN_RELEASE}"):
@@ -98,6 +101,6 @@ def _copy_program(archive: tarfile.TarFile, out: IO[bytes]) -> None:
 
 
 def release_version(name: str) -> str:
-    """Return the version in a release's file name, or ""."""
+    """Return the version number in a release tarball's file name, or "" if it has none."""
     match = re.search(r"-v?(\d+\.\d+\.\d+[0-9A-Za-z.+-]*?)-linux", name)
     return match.group(1) if match else ""

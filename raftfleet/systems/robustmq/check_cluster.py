@@ -1,7 +1,7 @@
 """Validates the settings that must be unique, or identical, across a RobustMQ cluster.
 
-Nodes on one machine must not share ports or directories. The broker detects a port conflict only
-seconds after it has reported that it is ready, and then exits with status 1.
+Nodes on one machine must not share ports or directories. Checking this in advance matters because a
+broker with a port conflict first reports that it is ready, and exits a few seconds later.
 """
 
 from __future__ import annotations

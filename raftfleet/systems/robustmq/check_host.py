@@ -57,7 +57,7 @@ def _needs(settings: Settings, *, installs: bool = True) -> Needs:
 def _needs_openssl(settings: Settings) -> bool:
     """Return whether the host needs openssl to generate a TLS certificate for the broker.
 
-    A simulated node does not, because it only checks that the certificate files exist.
+    A simulated node needs no real certificate, because it only checks that the files exist.
     """
     variables, roles = settings.variables, settings.values["roles"]
     serves = isinstance(roles, list) and "broker" in roles

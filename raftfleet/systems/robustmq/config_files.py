@@ -29,7 +29,7 @@ Table: TypeAlias = "Mapping[str, Scalar | list[str] | list[dict[str, str]] | Tab
 
 
 def files_of(settings: Settings, version: str) -> dict[PurePosixPath, str]:
-    """Return the content of each configuration file, keyed by its path under the node's home.
+    """Return the text of each configuration file, by path relative to the installation directory.
 
     version.ini is included because the broker logs an error at every start without it.
     """
@@ -42,11 +42,10 @@ def files_of(settings: Settings, version: str) -> dict[PurePosixPath, str]:
 
 
 def _logger(settings: Settings) -> Table:
-    """Return a logger configuration with a single rolling file and no console output.
+    """Return the broker's logger settings: one log file per day, and no console output.
 
-    By default the broker also logs to the console, with openraft at debug level. That duplicates
-    each line and produces 10 to 20 times the volume. Without it, standard output contains only
-    panics and errors from before logging has started.
+    The broker's default console logger is omitted because it repeats every line and adds openraft's
+    debug output, which is 10 to 20 times the volume.
     """
     targets = {"": "info", "async_nats": "warn", "openraft": "info"}
     return {

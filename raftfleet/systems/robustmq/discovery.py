@@ -1,4 +1,4 @@
-"""Reads the settings of a RobustMQ node that raftfleet did not deploy from its server.toml."""
+"""Derives inventory variables from the server.toml of an existing RobustMQ node."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ if TYPE_CHECKING:
 __all__ = ["PRESET", "Discovery"]
 
 PRESET: Final = "RAFTFLEET_SIMULATOR_PRESET"
-"""The environment variable that selects a simulated node's timing preset."""
+"""The environment variable that selects a preset of election timeouts for a simulated node."""
 
 
 class Discovery:
-    """Derives inventory variables from the process of a RobustMQ node that raftfleet did not deploy."""
+    """Derives inventory variables from a running RobustMQ node that raftfleet did not deploy."""
 
     programs: tuple[str, ...] = ("broker-server",)
 
@@ -72,10 +72,10 @@ def _home(path: str, environment: Mapping[str, str]) -> PurePosixPath:
 
 
 def _config(server_toml: Mapping[str, Any], home: PurePosixPath) -> dict[str, Any]:
-    """Return the settings in a node's server.toml that differ from those raftfleet would write.
+    """Return the settings in a node's server.toml that differ from raftfleet's defaults.
 
-    The result is the value for the variable `robustmq_config`. A key that the file omits counts as
-    having the broker's default value.
+    The result becomes the inventory variable `robustmq_config`. If the file omits a key, the
+    broker's built-in default is compared instead.
     """
     config: dict[str, Any] = {}
     for key in server_keys().values():

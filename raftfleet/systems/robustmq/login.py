@@ -1,4 +1,4 @@
-"""Obtains tokens for RobustMQ's admin API, which requires a token except over loopback.
+"""Logs in to RobustMQ's admin API, which requires a token from all clients except local ones.
 
 The password and the token never appear in an error, a log or a `repr`.
 """
@@ -24,7 +24,7 @@ __all__ = ["Login"]
 
 _PATH = "/api/v1/login"
 _RENEW_EARLY = 0.1
-"""The fraction of a token's lifetime left when it is renewed, to allow for skew and latency."""
+"""A token is renewed when this fraction of its lifetime remains, to allow for clock skew."""
 
 _OK, _UNAUTHORISED = 200, 401
 
@@ -39,7 +39,10 @@ class _Granted(msgspec.Struct, frozen=True):
 
 
 class Login:
-    """A thread-safe cache of one node's token. ``clock`` returns monotonic seconds."""
+    """Logs in to one node's admin API and caches the token. It is thread-safe.
+
+    ``clock`` is a function that returns the monotonic time in seconds.
+    """
 
     def __init__(self, at: Access, user: str, password: str, clock: Callable[[], float]) -> None:
         self._at = at
@@ -53,9 +56,9 @@ class Login:
     def token(self, *, timeout: float) -> str:
         """Return a valid admin API token, logging in if necessary.
 
-        Returns "" for a loopback connection, which needs no token unless the node has already
-        rejected a request. Raises `AuthenticationError` if the password is wrong, and `AccessError`
-        if there is no response.
+        Over a loopback connection, RobustMQ normally requires no token, so this returns "" until
+        the node has rejected a request. Raises `AuthenticationError` if the password is wrong, and
+        `AccessError` if there is no response.
         """
         with _held(self._lock, timeout):
             if self._clock() < self._until:

@@ -38,9 +38,9 @@ MARKERS: Final = {
 }
 """Maps each lifecycle event to a substring of its log message.
 
-``ready`` is recorded but never trusted, because nodes have been seen to log it and then exit.
-``snapshot_empty`` marks the installation of a snapshot without any entries. The substrings omit
-numbers that differ between builds.
+raftfleet does not rely on the ``ready`` message, because nodes sometimes log it and then exit.
+``snapshot_empty`` is logged when a node installs a snapshot that has no entries. The substrings
+omit numbers that differ between RobustMQ builds.
 """
 
 _COLOUR = re.compile(r"\x1b\[[0-9;]*m")
@@ -71,10 +71,10 @@ def parse_log(text: bytes) -> list[tuple[float, str, str, str]]:
 
 
 def redact(text: bytes) -> bytes:
-    """Mask the values of secret keys in server.toml and in the logged configuration dump.
+    """Mask passwords and other secrets in RobustMQ's server.toml or log.
 
-    The broker logs its whole configuration at every start, including the admin password and the
-    secret that signs its tokens.
+    Logs need this because the broker logs its whole configuration at every start, including the
+    admin password and the secret that signs its tokens.
     """
     return _secrets().sub(_masked, text)
 

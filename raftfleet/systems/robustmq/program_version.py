@@ -1,7 +1,8 @@
 """Reads the version and name of the binary that a RobustMQ node runs.
 
-Only the MCP endpoint reports the compiled-in version. `/api/info` and the log show the content of
-`config/version.ini`, which is not maintained: it contains 0.4.3 in the sources of 0.4.4 to 0.4.11.
+The version is read from the endpoint `/mcp` (Model Context Protocol), because only that endpoint
+reports the compiled-in version. `/api/info` and the log show the content of `config/version.ini`,
+which is outdated: releases 0.4.4 to 0.4.11 all have 0.4.3 in that file.
 """
 
 from __future__ import annotations
@@ -36,9 +37,10 @@ class _Response(msgspec.Struct, frozen=True):
 
 
 def program_version(at: Access, *, timeout: float) -> str:
-    """Return the node's compiled-in version, or "" if it reports none (before 0.3.9).
+    """Return the RobustMQ version that a node runs, or "" if it is too old to report it.
 
-    The request is read-only and needs no token. Raises `AccessError`.
+    RobustMQ reports its version since 0.3.9. The request is read-only and needs no token. Raises
+    `AccessError` if the node does not respond.
     """
     return _server_info(at, timeout).version
 

@@ -59,9 +59,9 @@ class Key(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The schema of one key in RobustMQ's server.toml.
 
     Attributes:
-        name: The dotted key.
+        name: The key with its section, such as ``log.log_path``.
         write: The value that raftfleet writes by default, or None to leave the key out.
-        fixed: For a key that users cannot set, the setting from which raftfleet derives it.
+        fixed: If users cannot set the key, the name of the setting that determines its value.
         agree: Whether all nodes must have the same value.
         choices: The values that the broker accepts.
         least: The minimum for a number.
@@ -83,7 +83,7 @@ class Key(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 @cache
 def server_keys() -> dict[str, Key]:
-    """Return all keys of server.toml by dotted name, in the order in which they are written."""
+    """Return the schema of every server.toml key, by dotted name, in the file's order."""
     keys = {}
     for name, attributes in server_keys_data().items():
         try:
@@ -102,7 +102,10 @@ class _InvalidValueError(Exception):
 
 
 def checked(key: Key, value: object) -> Value:
-    """Validate a value for a key. Raises `ValueError` with a description of the expected value."""
+    """Validate a value for a server.toml key, and return it.
+
+    Raises `ValueError`, with a description of the valid values, if it is invalid.
+    """
     try:
         return _checked(key, value)
     except _InvalidValueError as error:

@@ -30,14 +30,14 @@ _HIGHEST = 0xFFFF
 
 
 class Settings(Record, frozen=True):
-    """One node's settings. ``values`` holds what is written to server.toml, by dotted key."""
+    """One RobustMQ node's settings. ``values`` maps each dotted key of server.toml to its value."""
 
     node: Node
     variables: Variables
     values: Mapping[str, Value]
 
     def ports(self) -> Iterator[tuple[Key, Port]]:
-        """Yield the ports the node listens on, with the keys that set them."""
+        """Yield (server.toml key, port) for each port that the node listens on."""
         roles = self.values["roles"]
         for key in server_keys().values():
             if key.kind == "port" and isinstance(roles, list) and key.role in roles:
@@ -110,7 +110,7 @@ def endpoint(node: Node) -> str:
 
 
 def _meta_addrs(nodes: Sequence[Node]) -> dict[str, str]:
-    """Map each node's Raft id to its address. Ids are sorted as strings, as the broker does."""
+    """Map each node's Raft id to its address. The ids are sorted as strings, as in RobustMQ."""
     return {node.identity.id: endpoint(node) for node in sorted(nodes, key=lambda n: n.identity.id)}
 
 
@@ -142,7 +142,6 @@ def _flat(
 
 
 def _hint(word: str, prefix: str) -> str:
-    """Suggest a key for a misspelt name, preferring an exact match in another section."""
     known = server_keys()
     siblings = {key.removeprefix(prefix).split(".")[0] for key in known if key.startswith(prefix)}
     elsewhere = [key for key in known if key.rsplit(".", 1)[-1] == word]

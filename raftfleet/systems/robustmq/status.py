@@ -106,8 +106,8 @@ def _without_cluster_status(
 ) -> dict[str, GroupStatus]:
     """Read a node's status from `/api/info` or `/metrics` after the gRPC-web request has failed.
 
-    A request to `/api/info` makes the node query its peers, so that endpoint is used only if the
-    node does not support gRPC-web at all.
+    `/api/info` is used only if the node does not support gRPC-web at all, because that endpoint
+    makes the node send requests to its peers.
     """
     if isinstance(first, NotGrpcError):
         response = admin.ask("GET", "/api/info", timeout=_left(until))
@@ -200,9 +200,9 @@ def _members(
 
 
 def info_view(response: Answer, node_id: str) -> dict[str, GroupStatus] | None:
-    """Return the Raft state in an `/api/info` response, or None if it is not this node's state.
+    """Return the Raft status of node ``node_id`` from an `/api/info` response.
 
-    The endpoint can return another node's state, or an error. Both result in None.
+    Returns None if the response is an error or describes another node, which this endpoint can do.
     """
     if response.status != 200:
         return None

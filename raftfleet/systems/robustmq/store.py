@@ -86,7 +86,10 @@ def stored_tenants(at: Access, prefix: str, *, timeout: float) -> list[str]:
 
 
 def _tenant_name(message: bytes) -> str:
-    """Decode a tenant's name, which is the first field and has a little-endian u64 length prefix."""
+    """Decode a tenant's name from a message of the `ListTenant` response.
+
+    The name is the tenant's first field, and is preceded by its length as a little-endian u64.
+    """
     content = bytes_field(message, 1)
     size = int.from_bytes(content[:8], "little")
     if len(content) < 8 + size or size > _LONGEST_NAME:

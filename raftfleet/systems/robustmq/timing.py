@@ -1,8 +1,8 @@
 """Determines a RobustMQ node's election and shutdown times.
 
-The election timing is compiled into the broker, which does not report it. It is inferred from the
-binary's version (`program_version`) unless the inventory sets it. `robustmq_era` selects the preset
-for a range of versions, and `robustmq_timing` sets the values directly.
+The election timeouts are compiled into the broker, which does not report them. By default,
+raftfleet infers them from the broker's version. Users can instead choose a named preset of timeouts
+with `robustmq_era`, or set the values directly with `robustmq_timing`.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ __all__ = [
 
 _IMPLEMENTATION = "openraft-0.9"
 VOTE_ORDER = VoteOrder.TERM_AND_NODE
-"""The broker is built without openraft's feature `single-term-leader`."""
+"""RobustMQ can elect several leaders in one term (openraft without `single-term-leader`)."""
 
 
 class Era(Record, frozen=True):
@@ -56,7 +56,7 @@ class Era(Record, frozen=True):
 
     @property
     def timing(self) -> Timing:
-        """The preset's election timing, including openraft's leader lease and timer interval."""
+        """The election timing of these RobustMQ versions, including openraft's leader lease."""
         return Timing(
             _IMPLEMENTATION,
             self.heartbeat,
@@ -77,13 +77,16 @@ ERAS = {
     "fast": Era(0.1, 0.6, 1.2, exit_bound=1.5, watchdog=2.0),
 }
 _VERSIONS = {"seed": ((0, 4, 1), (0, 4, 6)), "head": ((0, 4, 7), (0, 4, 11))}
-"""The first and last version of each preset. Later versions are unknown, as timing changes often."""
+"""The first and last RobustMQ version to which each preset of election timeouts applies.
+
+Newer versions get no preset, because RobustMQ changes its timeouts often.
+"""
 
 UNKNOWN = (
     "the election timing is unknown; set it in the inventory with "
     "robustmq_era: head (timeouts of 10-20 s) or seed (1.5-3 s)"
 )
-"""The hint to show when `timing_of` returns None."""
+"""The hint that tells the user how to set the election timeouts if they are unknown."""
 
 _UNKNOWN_EXITS = Era(0.0, 0.0, 0.0, exit_bound=8.0, watchdog=20.0)
 _REQUIRED = ("heartbeat", "election_min", "election_max")
@@ -91,12 +94,12 @@ _OPTIONAL = ("leader_lease", "tick")
 
 
 def timing_of(node: Node) -> Timing | None:
-    """Return the election timing, or None if the node's variables do not specify it.
+    """Return the node's election timing, or None if its inventory variables do not specify it.
 
-    An openraft 0.9 follower waits for the leader lease (``election_max``) to expire before its
-    random election timeout starts. It checks its timers every 1.5 heartbeats (`engine_config.rs`,
-    `raft/mod.rs`). A voter that has seen a longer log waits an additional two times
-    ``election_max`` (`handle_tick_election`).
+    The result models openraft 0.9. A follower first waits for the leader lease to expire, which
+    takes ``election_max``, and then for its random election timeout. It checks these timers every
+    1.5 heartbeat intervals (`engine_config.rs`, `raft/mod.rs`). If a peer has a longer log, the
+    follower waits another ``2 * election_max`` (`handle_tick_election`).
     """
     variables = read_variables(node.name, node.variables)
     values = _configured_timing(node, variables)
@@ -124,7 +127,7 @@ def timing_of(node: Node) -> Timing | None:
 
 
 def exit_times_of(node: Node) -> ExitTimes:
-    """Return how long a graceful shutdown may take, and when the broker forces its own exit."""
+    """Return the time limit for a graceful shutdown, and when the broker aborts a slow one."""
     variables = read_variables(node.name, node.variables)
     era = _era(node, variables) or _UNKNOWN_EXITS
     return ExitTimes(

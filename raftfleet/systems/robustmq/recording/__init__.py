@@ -1,8 +1,8 @@
 """Converts a drill that another tool recorded on a real RobustMQ cluster into a journal.
 
 A recording is a directory with that tool's actions and observations (`events.jsonl`), each node's
-status (`status.jsonl.gz`), the logs, and the drill's settings (`drill.json`). Only actions,
-statuses, writes, reads and logs are imported. The tool's own conclusions are ignored.
+status (`status.jsonl.gz`), the logs, and the drill's settings (`drill.json`). The tool's own
+verdicts are not imported, because raftfleet runs its own checks on the imported events.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Converts a recording's starts, signals, exits, wipes and faults into journal events."""
+"""Converts the node starts, stops, wipes and faults of an imported drill into journal events."""
 
 from __future__ import annotations
 
@@ -20,9 +20,12 @@ if TYPE_CHECKING:
 __all__ = ["actions_of"]
 
 _READY = re.compile(r"(?:n(\d+):? |peer )?(?:ready|listeners|up|last listener .*)")
-"""Matches the recorder's labels for readiness waits. No number means the node started last."""
+"""Matches the labels with which the recording tool logs that a node became ready.
+
+A label without a node number refers to the most recently started node.
+"""
 _SLACK = 0.02
-"""The maximum delay in seconds between an action and its entry in the recording."""
+"""The maximum delay in seconds between an action and its timestamp in an imported recording."""
 _EXACT = 0.001
 _CHAIN = re.compile(
     r"hook (input|output)[^;]*;\s*ip (?:saddr|daddr)\s+(?:\{([^}]*)\}|(\S+))\s+drop", re.DOTALL
@@ -59,10 +62,10 @@ class _Actions:
         yield from self._unlogged()
 
     def _unlogged(self) -> Iterator[ev.Event]:
-        """Yield a `NodeReady` event for running nodes whose readiness their logs cannot show.
+        """Yield a `NodeReady` event for each running node whose log is missing or incomplete.
 
-        A node with a missing or incomplete log counts as ready if it lists itself as a voter at the
-        end of the recording.
+        Readiness is normally read from the log. Without a complete log, a node counts as ready if
+        its own status lists it as a voter at the end of the recording.
         """
         logged = {
             name
@@ -102,7 +105,6 @@ class _Actions:
                 yield from self._process_check(raw, t)
 
     def _new_generation(self, t: float) -> Iterator[ev.Event]:
-        """Yield the journal events for wiping and recreating the recorded cluster."""
         if not self._incarnations:
             return
         for node in sorted(self._incarnations):
@@ -219,7 +221,6 @@ class _Actions:
         yield ev.FaultConfirmed(t=t, fault=fault, at=at)
 
     def _partition(self, raw: dict[str, Any], node: str) -> tuple[str, tuple[str, ...]]:
-        """Return the kind of partition and the blocked peers for a recorded firewall fault."""
         by_address = {peer.address: peer.name for peer in self._recording.nodes}
         directions: dict[str, set[str]] = {}
         for direction, several, single in _CHAIN.findall(str(raw.get("rules", ""))):

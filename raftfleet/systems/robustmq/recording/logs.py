@@ -28,7 +28,7 @@ _LONGEST_MESSAGE = 2000
 
 
 class _Log(Record, frozen=True):
-    """The part of a node's log file that could be read. ``problem`` says why the rest could not."""
+    """The readable content of a node's log file. ``problem`` is why it is incomplete, or ""."""
 
     path: str
     content: bytes
@@ -60,7 +60,10 @@ def log_problem(recording: Recording, node: str) -> str:
 
 
 def listening_times(recording: Recording) -> list[tuple[float, str]]:
-    """Return (journal time, node) for each log line that shows that a node has opened all its ports."""
+    """Return (timestamp, node name) for each time that a node finished opening its ports.
+
+    The times are read from the logs of an imported recording.
+    """
     times = [
         (recording.of_wall(stamp), node.name)
         for node in recording.nodes
@@ -73,7 +76,7 @@ def listening_times(recording: Recording) -> list[tuple[float, str]]:
 def log_events(recording: Recording) -> Iterator[ev.Event]:
     """Yield journal events for the node logs of a drill that another tool recorded.
 
-    As in a live drill, the events hold the start and shutdown messages and counts of similar lines.
+    Each start or shutdown message becomes an event. Similar log lines are summarised as counts.
     """
     t = EPOCH + recording.end
     rules = load_log_rules("robustmq")

@@ -1,4 +1,4 @@
-"""Reads and validates the files of a RobustMQ recording."""
+"""Reads and validates the files of a RobustMQ drill that another tool recorded."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 __all__ = ["EPOCH", "GROUPS", "Declared", "Recording", "read_recording"]
 
 EPOCH = 1000.0
-"""The journal time at which a recording starts. The offset keeps all times positive."""
+"""The seconds added to every timestamp of an imported recording, to keep all times positive."""
 GROUPS = ("data_0", "metadata_0", "offset_0")
 E = TypeVar("E", bound=ev.Event)
 
@@ -34,8 +34,8 @@ E = TypeVar("E", bound=ev.Event)
 class Declared(msgspec.Struct, frozen=True):
     """The settings of a drill that another tool recorded, from its `drill.json`.
 
-    The keys are the same as under `drill:` in a playbook. ``from_t`` is the time in the recording
-    at which the drill starts.
+    ``from_t`` is the time in the recording at which the drill starts. The other fields are the same
+    as under `drill:` in a playbook.
     """
 
     id: str
@@ -107,7 +107,7 @@ class Recording:
         return EPOCH + self.begin + wall - float(self.setup["wall"])
 
     def stamped(self, event: E) -> E:
-        """Return a copy of the event with its wall-clock time set."""
+        """Return a copy of a journal event with the Unix time that corresponds to its timestamp."""
         return replace(event, wall=round(self.wall(event.t - EPOCH), 4))
 
     def described(self) -> ev.ClusterDescribed:
@@ -137,7 +137,10 @@ class Recording:
 
 
 def read_recording(folder: Path) -> Recording:
-    """Read a recording; raise `SourceError` with file and line when it is not valid."""
+    """Read the drill that another tool recorded in ``folder``.
+
+    Raises `SourceError`, with the file and line, if the recording is invalid.
+    """
     if not folder.is_dir():
         raise SourceError(f"{folder} is not a directory", None, hint=_HINT)
     events = _lines(folder / "events.jsonl", _plain)
@@ -208,7 +211,7 @@ _REQUIRED_FIELDS = {
     "compare": ("result",),
     "broker_node_list": ("node", "list"),
 }
-"""The fields that an event of each kind needs, besides ``t`` and ``kind``."""
+"""The required fields of each kind of event in a recording, besides ``t`` and ``kind``."""
 
 
 def _check_events(path: Path, events: list[dict[str, Any]]) -> None:

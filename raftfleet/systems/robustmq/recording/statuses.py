@@ -74,10 +74,10 @@ def _status(recording: Recording, raw: dict[str, Any]) -> GroupStatus:
 
 
 def ticks_of(recording: Recording) -> Iterator[ev.Event]:
-    """Yield one journal event per second with the number of answered and missed polls of each node.
+    """Yield a journal event for each second, with each node's total and failed status polls.
 
-    The recording tool omits polls with an unchanged result for up to two seconds. A node is
-    therefore assumed to keep responding after each recorded response.
+    The counts are estimates, because the recording tool does not store every poll whose result is
+    unchanged. A node is assumed to keep responding until the recording shows a failed poll.
     """
     period, lines = recording.gap, recording.statuses
     per_second = max(1, round(1 / period))
