@@ -21,7 +21,11 @@ __all__ = ["fleet_project"]
 
 @pytest.fixture
 def fleet_project(tmp_path: Path) -> Callable[[Mapping[str, object]], FleetProject]:
-    """Return a function that creates a `FleetProject` from files, in a new temporary directory."""
+    """Return a function that creates a raftfleet project directory for a test.
+
+    The function takes a mapping from file paths to contents, writes the files to a new temporary
+    directory, and returns a `FleetProject`.
+    """
     numbers = itertools.count(1)
 
     def make(files: Mapping[str, object]) -> FleetProject:

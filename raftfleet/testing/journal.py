@@ -81,11 +81,11 @@ __all__ = [
 class Story:
     """Builds a drill's journal for a test, by scripting what happens to a simulated cluster.
 
-    Most methods record events and return the story, so calls can be chained. The fake clock
-    advances only in `let` and in actions that take time, such as `stop` and `start`.
+    Most methods record events and return ``self``, so calls can be chained. The fake clock advances
+    only in `let` and in actions that take time, such as `stop` and `start`.
 
     By default there are three nodes, and ``n1`` is the leader in term 1. To make a running node
-    ignore status polls, add it to the attribute ``silent``.
+    ignore status polls, add its name to the set ``silent``.
     """
 
     def __init__(
@@ -162,7 +162,7 @@ class Story:
         return self.let(1.0)
 
     def say(self, node: str, group: str | None = None, **changes: Any) -> Self:
-        """Record a status response from a node, with ``changes`` applied to its previous status.
+        """Record that a node reports its Raft status, changed by the fields given in ``changes``.
 
         The changes apply to the Raft group ``group``, or to all Raft groups if it is None.
         """
@@ -196,7 +196,6 @@ class Story:
             self._sample(name)
 
     def _sample(self, node: str) -> None:
-        """Record a node's CPU usage, at the rates in ``self.cpu`` and ``self.waited``."""
         life = self.lives.get(node)
         before = self._sampled.get(node)
         if life is not None and before is not None and node not in self.silent:
@@ -224,8 +223,8 @@ class Story:
     ) -> Self:
         """Record that a node receives a signal and exits ``took`` seconds later.
 
-        ``lines`` names the shutdown messages that the node logs before it exits. By default it logs
-        the messages of a graceful exit.
+        ``lines`` selects the messages that the node logs before it exits, such as
+        ``shutdown_requested``. By default, the node logs the messages of a graceful exit.
         """
         self.signal(node, signal)
         for marker in lines:
@@ -255,7 +254,7 @@ class Story:
         signal: str = "",
         latency: Interval | None = None,
     ) -> Self:
-        """Record that a node's process exited, either after ``signal`` or spontaneously."""
+        """Record that a node's process exited. Without ``signal``, it exited by itself."""
         self.up.discard(node)
         at = Interval(self.now - 0.002, self.now)
         self.record(
@@ -311,7 +310,10 @@ class Story:
         return self
 
     def elect(self, node: str, group: str | None = None, *, term: int) -> Self:
-        """Record that a node wins an election, and that the other running nodes follow one poll later."""
+        """Record that a node wins an election in ``term``.
+
+        The other running nodes report it as their leader one polling interval later.
+        """
         groups = self.groups if group is None else (group,)
         for name in groups:
             self.say(node, name, role=Role.LEADER, leader=node, term=term)
@@ -335,7 +337,8 @@ class Story:
     ) -> Self:
         """Add ``count`` copies of a message to a node's simulated log.
 
-        ``first`` and ``last`` are the times of the first and last copy, in seconds from now.
+        ``first`` and ``last`` are the times of the first and last copy, in seconds from the current
+        time of the fake clock.
         """
         spell = LineBurst(self.now + first, self.now + last, count)
         self._tallies.append(
@@ -364,7 +367,7 @@ class Story:
         self._lines.append(line)
 
     def collect(self, *, missing: Iterable[str] = ()) -> Self:
-        """Record the collection of each node's log, which fails for the nodes in ``missing``."""
+        """Record that raftfleet fetches each node's log. Nodes in ``missing`` have no log file."""
         for name in self.nodes:
             if name in missing:
                 path = f"/srv/{name}/server.log"
@@ -385,7 +388,7 @@ class Story:
         return self
 
     def end(self, *, aborted: str = "", missing: Iterable[str] = ()) -> Self:
-        """Record the end of a drill, including its final process checks and log collection."""
+        """Record that raftfleet checks which nodes run, fetches their logs and ends the drill."""
         for name in self.nodes:
             self.found(name)
         self.collect(missing=missing)
@@ -420,10 +423,10 @@ class Story:
         return self
 
     def undo(self, kind: str, node: str, *, by: str = "us") -> Story:
-        """Record that a fault is undone.
+        """Record that the fault ``kind``, such as ``pause``, is removed from a node.
 
-        ``by="deadman"`` means that the host undid it by itself, after losing contact with
-        raftfleet.
+        By default raftfleet removes the fault. ``by="deadman"`` means that the host removed it
+        automatically after it lost contact with raftfleet.
         """
         at = Interval(self.now, self.now + 0.001)
         self.record(FaultUndone(fault=f"{kind}-{node}", at=at, by=by))
@@ -448,7 +451,10 @@ class Story:
     def write(
         self, key: str, value: str, outcome: str = "ok", *, via: str = "n1", took: float = 0.01
     ) -> Story:
-        """Record a write. If its outcome is ``ok``, it is also added to every replica's data."""
+        """Record a client's write through the node ``via``.
+
+        If ``outcome`` is ``ok``, the value is also stored on every simulated replica.
+        """
         sent = self.now
         self.let(took)
         written = WriteEnded(
@@ -462,15 +468,16 @@ class Story:
         return self
 
     def writes(self, seconds: float, outcome: str = "ok", *, via: str = "n1") -> Story:
-        """Record ten writes per second to a single key, each with a new value."""
+        """Record ten writes per second for ``seconds``. Each writes a new value to one key."""
         for number in range(round(seconds * 10)):
             self.write(f"key-{via}", f"{self.now:.2f}-{number}", outcome, via=via).let(0.09)
         return self
 
     def read(self, *, missed: Iterable[str] = ()) -> Story:
-        """Record that the test keys are read back from each running replica's local data.
+        """Record that raftfleet reads all test keys from each running replica's local data.
 
-        This fails on the nodes in ``missed``. A client read of a single key is also recorded.
+        The read fails on the nodes in ``missed``. One successful linearizable read of an
+        acknowledged key is also recorded.
         """
         self._round += 1
         sent = self.now

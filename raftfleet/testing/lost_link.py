@@ -1,7 +1,7 @@
 """Rewrites a journal as if the controller had lost its connection to some hosts.
 
-The cluster behaves as before, and only the observations differ. A violation that a check reports
-only for the rewritten journal is therefore a false alarm caused by missing samples.
+Tests use this to detect false alarms. The cluster's behaviour is unchanged and only observations
+are missing, so checks must not report any new violation for the rewritten journal.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _LIST_TIMEOUT = 16.0
 _BACK = 0.05
 """Seconds from the end of the connection loss until a host is polled again."""
 _RENEWED = 2.0
-"""Seconds until a node's full status is recorded again even if it has not changed."""
+"""The interval in seconds at which an unchanged node status is written to the journal again."""
 
 E = TypeVar("E", bound=ev.Event)
 
@@ -122,9 +122,10 @@ class _Rewriter:
             self._lists.pop(event.node, None)
 
     def _lost_at(self) -> list[float]:
-        """Return the times at which raftfleet would record a lost connection to a host.
+        """Return the times at which raftfleet would notice that a host is unreachable.
 
-        They are the connection timeout, and the end of any drill during the disconnection.
+        It notices when the connection times out, and whenever a drill ends during the
+        disconnection.
         """
         first = min(self._cut.lo + _HOST_TIMEOUT, self._cut.hi)
         return sorted({min([first, *self._ends]), *self._ends})
@@ -140,8 +141,8 @@ class _Rewriter:
     def _unseen(self, event: ev.Event) -> Iterator[ev.Event]:
         """Yield the events that replace ``event`` if its host was unreachable when it occurred.
 
-        A process start or exit is delayed until the host is reachable again. A read or log
-        collection fails. Status responses are dropped.
+        A process start or exit is reported late, when the host is reachable again. Reads and log
+        downloads become failures. Status responses are dropped.
         """
         if isinstance(event, ev.NodeStarted):
             yield ev.NodeStartIntent(node=event.node, t=event.t)  # Recordings contain no intents.

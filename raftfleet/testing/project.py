@@ -99,9 +99,8 @@ class Ran:
 class FleetProject:
     """A project directory in which a test runs raftfleet commands.
 
-    ``files`` maps relative paths to contents, and the constructor writes them with `write`.
-    Commands connect to the real hosts of the inventory, except for hosts that were replaced with
-    `fake`.
+    ``files`` maps relative paths to the contents of the files to create. Commands really connect to
+    the hosts in the inventory, unless the test has replaced a host by calling `fake`.
     """
 
     folder: Path
@@ -129,9 +128,10 @@ class FleetProject:
         return path
 
     def fake(self, host: str) -> FakeTransport:
-        """Replace a host with a `FakeTransport` and return the fake.
+        """Replace an inventory host with an in-memory fake, and return the fake's transport.
 
-        Every command succeeds on it, unless `FakeTransport.on` sets a different result.
+        Every command succeeds on the fake host, unless the test scripts another result with
+        `FakeTransport.on`.
         """
         if host not in self.fakes:
             self.fakes[host] = FakeTransport(host, clock=SystemClock())
@@ -141,9 +141,8 @@ class FleetProject:
     def run(self, *words: str | Path, env: Mapping[str, str] | None = None) -> Ran:
         """Run a raftfleet command in the project directory and return its result.
 
-        If the command needs ``-i`` or ``--runs`` and they are not given, the project's inventory
-        (such as ``inventory/`` or ``hosts.yml``) and ``runs/`` are used. Call this from the main
-        thread.
+        The option ``-i`` defaults to the project's inventory, such as ``hosts.yml``, and ``--runs``
+        defaults to ``runs/``. This method must be called from the main thread.
         """
         argv = self._argv([str(word) for word in words])
         out, err = io.StringIO(), io.StringIO()

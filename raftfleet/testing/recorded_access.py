@@ -18,11 +18,11 @@ __all__ = ["RecordedAccess"]
 class RecordedAccess:
     """A fake connection to a node's API, which returns the responses that a test provides.
 
-    ``answers`` maps a port name and HTTP path to a response, an exception to raise, or a list with
-    one response per request. Any other request fails as if the connection were refused. The
-    function ``said`` returns the response to each query that is sent with `ask` or `latest`.
+    ``answers`` scripts the HTTP requests. It maps (port name, path) to a response, an exception to
+    raise, or a list of successive responses. Any other request fails as if the connection were
+    refused. ``said`` is a function that returns the response to each `Query` object.
 
-    For assertions, the calls are stored in ``requests``, ``headers``, ``timeouts`` and
+    Tests can inspect past calls in the lists ``requests``, ``headers``, ``timeouts`` and
     ``questions``.
     """
 

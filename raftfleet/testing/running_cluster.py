@@ -28,13 +28,14 @@ _TIMEOUT = 30.0
 
 @dataclass(frozen=True)
 class RunningCluster:
-    """The cluster that the adapter contract tests run against.
+    """The cluster that the adapter conformance tests run against.
 
     Attributes:
         system: The adapter under test.
         accesses: The connection to each node's API, by node name.
-        cluster: Starts and stops the nodes. It is None if the responses are recorded.
-        folder: The run directory if the test started the nodes and may stop them, otherwise None.
+        cluster: The object that starts and stops the nodes, or None if responses are replayed.
+        folder: The directory for the journal and logs. It is set only if the test started the
+            nodes, and is therefore allowed to stop them.
     """
 
     system: System
@@ -44,7 +45,7 @@ class RunningCluster:
 
     @classmethod
     def of(cls, cluster: Cluster, folder: Path | None = None) -> Self:
-        """Return the cluster for adapter tests that corresponds to an already started `Cluster`."""
+        """Wrap an already started `Cluster` so that the adapter tests can run against it."""
         accesses = {name: cluster.access(name) for name in cluster.names}
         return cls(cluster.system, accesses, cluster, folder)
 
@@ -56,16 +57,17 @@ class RunningCluster:
 
 @contextlib.contextmanager
 def recorded(system: System, accesses: Iterable[Access]) -> Iterator[RunningCluster]:
-    """Provide a cluster for adapter tests that replays recorded responses instead of using live nodes.
+    """Provide a fake cluster for adapter tests, which replays recorded API responses.
 
-    ``accesses`` are fake connections that return responses recorded from healthy, idle nodes.
+    ``accesses`` has one fake connection per node. The responses must come from a healthy, idle
+    cluster.
     """
     yield RunningCluster(system, {at.node.name: at for at in accesses})
 
 
 @contextlib.contextmanager
 def reached(system: System, hosts: Mapping[str, Mapping[str, object]]) -> Iterator[RunningCluster]:
-    """Connect to a cluster that is already running. The tests write to it but stop no node.
+    """Connect the adapter tests to an existing cluster. They write keys but never stop a node.
 
     ``hosts`` maps inventory host names to their variables. The API ports must be directly reachable
     from this machine, because SSH is not used.

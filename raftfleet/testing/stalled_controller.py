@@ -1,6 +1,7 @@
-"""Rewrites a journal as if the controller had been stalled for a while.
+"""Rewrites a journal as if the raftfleet process had been frozen for a while.
 
-The cluster behaves as before, but the observations from that period arrive when the stall ends.
+The cluster's behaviour is unchanged, but raftfleet observes the events of that period only when it
+resumes.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ _ANSWER_TIME = 0.01
 
 
 def with_stall(journal: Journal, lo: float, hi: float) -> Journal:
-    """Return a journal as it would look if raftfleet had been frozen from ``lo`` to ``hi``."""
+    """Return a journal as it would look if raftfleet had been frozen from time ``lo`` to ``hi``."""
     events = sorted(_delayed(journal.events, lo, hi), key=lambda event: event.t)
     return Journal(tuple(replace(event, seq=seq) for seq, event in enumerate(events, 1)))
 

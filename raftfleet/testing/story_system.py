@@ -37,7 +37,7 @@ RULES = (
     LogRule("start-up", LogVerdict.BENIGN, message="no peer yet", during=(LogWindow.START,)),
     LogRule("late", LogVerdict.NOTE, message="late", why="it had little time"),
 )
-"""Log rules that cover each verdict: problem, benign and note."""
+"""Sample rules for classifying log lines: as a problem, as harmless, or as worth a note."""
 
 
 def story_cluster(

@@ -45,9 +45,9 @@ _LINE = re.compile(r"^(\S+Z) ([A-Z]+) (\S+): (.*)$", re.MULTILINE)
 def toy_node(name: str, number: int, home: Path | PurePosixPath, port: int, **more: object) -> Node:
     """Return the `Node` for a fake server process on this machine that listens on ``port``.
 
-    Additional keyword arguments configure the process: ``exit_delay``, ``exit_status``, ``ignore``
-    (signal names), ``dies`` (exit with this status at startup), ``extra_ports``, ``status``,
-    ``address`` and ``python``.
+    Additional keyword arguments configure the process. For example, ``ignore`` lists the signals
+    that it ignores, and ``dies`` makes it exit at startup with that status. The other options are
+    ``exit_delay``, ``exit_status``, ``extra_ports``, ``status``, ``address`` and ``python``.
     """
     address = str(more.pop("address", "127.0.0.1"))
     identity = NodeIdentity(name, str(number), address, f"{address}:22")
@@ -62,7 +62,7 @@ def toy_node(name: str, number: int, home: Path | PurePosixPath, port: int, **mo
 def toy_status(
     leader: int = 1, term: int = 1, voters: Sequence[int] = (1,), own: int = 1, index: int = 1
 ) -> GroupStatus:
-    """Return the Raft status that the toy node with the ID ``own`` would report."""
+    """Return a Raft status for a fake test node. ``own`` is the ID of the reporting node."""
     return GroupStatus(
         term=term,
         role=Role.LEADER if own == leader else Role.FOLLOWER,
@@ -75,17 +75,17 @@ def toy_status(
 
 
 class FakeSystem(System):
-    """The adapter of the toy product. Its data is kept in memory, without real replication.
+    """The adapter for a fake product that is used in tests. Replication is simulated in memory.
 
-    A test can remove an optional part of the adapter, such as ``writes``, by setting it to None.
+    A test can remove an optional component, such as ``writes``, by setting it to None.
 
     Attributes:
-        answers: Functions, by node name, that replace the node's status page. They can raise
-            `AccessError`.
+        answers: Maps a node's name to a function that is called instead of requesting its
+            status. The function can raise `AccessError`.
         stores: Each node's data. A write updates all nodes immediately.
-        leader: The ID of the node that accepts writes. Other nodes refuse them and return this ID.
-        on_write: Called with ``(node, kind, key, value)``. It can return an outcome that replaces
-            the write.
+        leader: The ID of the node that accepts writes. Other nodes refuse and return this ID.
+        on_write: A hook that is called with ``(node, kind, key, value)`` before each write. If
+            it returns an outcome, the write is skipped and that outcome is reported.
         unreachable: The nodes on which reads fail.
     """
 
@@ -293,7 +293,7 @@ class ToyTimings:
 
 
 class ToyDeploy:
-    """Deploys a toy node, which consists of a script and a JSON configuration file."""
+    """Provides the files and commands that deploy a fake test node."""
 
     def __init__(self, groups: tuple[str, ...]) -> None:
         self._groups = groups
@@ -321,9 +321,10 @@ class ToyDeploy:
         return (Artifact(text, target, 0o755, len(text), digest, interpreted=True),)
 
     def files(self, node: Node, nodes: Sequence[Node]) -> Mapping[PurePosixPath, str]:
-        """Return the node's configuration file, `toy.json`, which includes the status to report.
+        """Return the fake node's configuration file, `toy.json`, which includes its Raft status.
 
-        The node with the lowest ID is reported as leader, unless the variable `toy_status` is set.
+        In that status, the node with the lowest ID is the leader. The variable `toy_status`
+        replaces the whole status.
         """
         node_id = int(node.identity.id)
         ids = sorted(int(peer.identity.id) for peer in nodes)

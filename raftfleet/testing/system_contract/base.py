@@ -31,7 +31,7 @@ __all__ = [
 TIMEOUT = 10.0
 """The timeout of an adapter call in seconds. A healthy node responds in well under a second."""
 SETTLING = 30.0
-"""How many seconds nodes may take to converge or to apply a write."""
+"""The time limit in seconds for the nodes to agree on their status or to replicate a write."""
 _PAUSE = 0.02
 
 Part = TypeVar("Part")
@@ -62,9 +62,10 @@ def require_live_nodes(cluster: RunningCluster) -> None:
 
 
 def wait_until_ok(cluster: RunningCluster, problem: Callable[[], str], rule: str) -> None:
-    """Poll the function ``problem`` until it returns no error message, or fail the test on timeout.
+    """Call ``problem`` repeatedly until it returns "", which means that the condition is met.
 
-    If the cluster only replays recorded responses, the function is called just once.
+    On timeout, the test fails with the last message that ``problem`` returned. If the cluster only
+    replays recorded responses, there are no retries.
     """
     until = time.monotonic() + (SETTLING if cluster.cluster else 0.0)
     while message := problem():

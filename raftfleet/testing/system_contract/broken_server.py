@@ -24,7 +24,7 @@ __all__ = ["ANSWERS", "SILENCE", "MeasuredAccess", "broken_node"]
 _HERE = "127.0.0.1"
 _HEADER_LIMIT = 65536
 SILENCE = b""
-"""Accept the connection and never answer."""
+"""The special response that makes the fake server accept a connection and never reply."""
 
 
 def _http(status: str, body: bytes, *, length: int | None = None) -> bytes:

@@ -28,9 +28,9 @@ _ROUNDING = 0.01
 
 
 class Call:
-    """An adapter method with its test arguments, ready to be called against a broken node.
+    """An adapter method with its test arguments, to be called against a node that misbehaves.
 
-    ``rule`` is the method's name in `protocol.py`, for failure messages.
+    ``rule`` is the method's name, such as ``Writes.read``, which is shown if the test fails.
     """
 
     def __init__(self, rule: str, method: Callable[..., Any], *given: object) -> None:
@@ -139,7 +139,10 @@ class FailureContract(ContractBase):
     def test_a_write_without_an_answer_is_unknown(
         self, cluster: RunningCluster, answer: str
     ) -> None:
-        """Check that a write without a valid response is `Unknown`, because it may have been applied."""
+        """Check that the adapter returns `Unknown` for a write that gets no valid response.
+
+        The node might have applied such a write.
+        """
         timeout = _SHORT if answer == "silence" else _FOREVER
         for call in _writes(cluster.system, cluster.nodes[0]):
             with broken_node(cluster.system, cluster.nodes[0], ANSWERS.get(answer, SILENCE)) as at:

@@ -29,7 +29,7 @@ _EARLIEST = 1e9
 
 
 class LogContract(ContractBase):
-    """Tests the log support that drills use to classify starts, exits and logged errors.
+    """Tests how an adapter parses logs, recognises graceful exits and masks secrets.
 
     Set ``secrets`` to the strings in your nodes' configuration that must be masked, such as
     passwords.
@@ -82,7 +82,10 @@ class LogContract(ContractBase):
                 )
 
     def test_half_a_line_does_no_harm(self, cluster: RunningCluster, log: bytes) -> None:
-        """Check that the log parser accepts truncated lines and invalid bytes, as in live logs."""
+        """Check that the log parser accepts truncated lines and invalid bytes.
+
+        Both can occur when a log is read while the node is still writing it.
+        """
         for text in (
             b"",
             b"\n",

@@ -13,12 +13,12 @@ __all__ = ["SharedUseContract"]
 
 
 class SharedUseContract(ContractBase):
-    """Tests the compare-and-swap and lock results on which the consistency checks rely."""
+    """Tests that an adapter's compare-and-swap and locks let only one competing client succeed."""
 
     entries = WriteContract.entries
 
     def test_of_several_swaps_only_one_wins(self, entries: Entries) -> None:
-        """Check on every node that compare-and-swap succeeds only with the key's current value."""
+        """Check that a compare-and-swap succeeds only if it expects the key's current value."""
         system, accesses = entries.cluster.system, entries.cluster.accesses
         swaps, key = part(system.swaps, "swaps", system), f"{entries.prefix}swap"
         entries.made[key] = "register"
@@ -42,7 +42,10 @@ class SharedUseContract(ContractBase):
                 )
 
     def test_a_lock_has_one_holder_until_it_is_given_back(self, entries: Entries) -> None:
-        """Check that a lock has one holder at a time, who can renew and release it on any node."""
+        """Check that only one client at a time can hold a lock.
+
+        That client must be able to renew and release the lock through any node.
+        """
         system, accesses = entries.cluster.system, entries.cluster.accesses
         locks = part(system.locks, "locks", system)
         require_live_nodes(entries.cluster)

@@ -23,7 +23,10 @@ class StatusContract(ContractBase):
     """Tests `System.ports` and `System.status`, on which all waits and checks in a drill rely."""
 
     def test_every_port_is_listened_on(self, cluster: RunningCluster) -> None:
-        """Check that nodes listen on all declared TCP ports, since starting a node waits for them."""
+        """Check that each node listens on every TCP port that the adapter declares for it.
+
+        raftfleet waits for all of these ports when it starts a node.
+        """
         require_live_nodes(cluster)
         for node in cluster.nodes:
             ports = cluster.system.ports(node)
@@ -70,7 +73,10 @@ class StatusContract(ContractBase):
         wait_until_ok(cluster, problem, "System.status")
 
     def test_each_status_is_the_nodes_own(self, cluster: RunningCluster) -> None:
-        """Check that each node reports its own status. A peer's status would hide a partition."""
+        """Check that the adapter returns each node's own status, and not one forwarded from a peer.
+
+        A forwarded status would hide that the node is partitioned.
+        """
 
         def problem() -> str:
             for group, views in _by_group(statuses(cluster)).items():

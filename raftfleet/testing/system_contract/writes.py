@@ -40,7 +40,7 @@ _WILD = "*%_."
 
 @dataclass
 class Entries:
-    """Writes keys for a test with the client that drills use, and tracks them for cleanup."""
+    """Writes and reads keys during an adapter test, and tracks them so that they can be removed."""
 
     cluster: RunningCluster
     writes: Writes
@@ -87,8 +87,8 @@ class Entries:
     def stored(self, at: Access, key: str) -> str | None:
         """Return a key's value in a node's local data, or None if the key is absent.
 
-        For a write-once key (kind ``create``), only existence is checked and the key itself is
-        returned.
+        Keys that were written with the kind ``create`` have no readable value. If such a key
+        exists, its name is returned as the value.
         """
         try:
             if self.made[key] == "register":
@@ -175,7 +175,10 @@ class WriteContract(ContractBase):
                     )
 
     def test_removing_twice_is_the_same_as_once(self, entries: Entries) -> None:
-        """Check that removal is idempotent, since cleanup removes keys without checking for them."""
+        """Check that removing a key succeeds even if the key has already been removed.
+
+        raftfleet relies on this when it cleans up its test keys.
+        """
         for kind in entries.kinds:
             key = entries.write(kind, f"{kind}-removed")
             entries.await_everywhere(key, "1")
@@ -205,7 +208,10 @@ class WriteContract(ContractBase):
             entries.await_everywhere(key, text if result.outcome == "ok" else None)
 
     def test_indices_rise_with_writes(self, entries: Entries) -> None:
-        """Check that writes raise the applied index, which shows whether a node has caught up."""
+        """Check that writes increase every node's applied index.
+
+        Drills use that index to decide whether a node has caught up with the leader.
+        """
         before = _highest(entries.cluster)
         for number in range(3):
             entries.write(entries.kinds[0], f"index-{number}")
@@ -258,7 +264,7 @@ class StoreContract(ContractBase):
         wait_until_ok(entries.cluster, problem, rule)
 
     def test_clients_read_what_was_just_acknowledged(self, entries: Entries) -> None:
-        """Check that a client read through any node immediately returns an acknowledged write."""
+        """Check that a read through any node sees a write that was just acknowledged."""
         reads = part(entries.cluster.system.reads, "reads", entries.cluster.system)
         for number, (name, at) in enumerate(entries.cluster.accesses.items()):
             key = entries.write("register", "latest", str(number))
@@ -288,7 +294,7 @@ class StoreContract(ContractBase):
             breach("Digests.read", f"the digest did not change after a write: {seen}")
 
     def test_each_node_lists_all_nodes_by_id(self, cluster: RunningCluster) -> None:
-        """Check that each node's copy of the product's node registry lists all node IDs."""
+        """Check that every node's list of cluster members contains the IDs of all nodes."""
         require_live_nodes(cluster)
         peers = part(cluster.system.peers, "peers", cluster.system)
         known = sorted(node.identity.id for node in cluster.nodes)
