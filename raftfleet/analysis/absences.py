@@ -111,7 +111,7 @@ class Absence(Record, frozen=True):
         return self.lo > -math.inf
 
     def concerns(self, other: str) -> bool:
-        """Return whether this downtime, pause or partition made the node unreachable for ``other``."""
+        """Return whether this downtime, pause or partition separated the node from ``other``."""
         return other != self.node and (not self.peers or other in self.peers)
 
 

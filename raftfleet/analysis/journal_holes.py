@@ -26,7 +26,7 @@ _IRRELEVANT: Final = frozenset(
 """Kinds of events on which no violation and no measurement depends."""
 _NEIGHBOURS: Final = 3
 _MARGIN: Final = 0.25
-"""Seconds added to both ends of a gap in the journal, as events are written slightly out of order."""
+"""Seconds added to both ends of a gap in the journal, as events can be slightly out of order."""
 
 
 class Hole(Record, frozen=True):

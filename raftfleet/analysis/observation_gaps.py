@@ -80,7 +80,7 @@ class ObservationGaps:
 
     @cached_property
     def late_returns(self) -> Mapping[str, list[TimeSpan]]:
-        """For each restarted node, the periods in which raftfleet could not see whether it was ready."""
+        """For each restarted node, the periods in which its readiness could not be observed."""
         window, late = self._window, dict[str, list[TimeSpan]]()
         lost = window.of(ev.HostLost)
         for absence in window.returns if lost or self.late_ticks else ():
@@ -123,7 +123,7 @@ class ObservationGaps:
 
     @cached_property
     def suspensions(self) -> Mapping[TimeSpan, float]:
-        """The suspensions (system sleep) of the controller machine, and how many seconds each lasted.
+        """The suspensions (system sleep) of the controller machine, with their durations in seconds.
 
         The controller's clock stops during a suspension, so journal timestamps do not include those
         seconds. Each key is the short span of journal time in which the suspension happened.
@@ -209,7 +209,7 @@ class ObservationGaps:
         return max((hi for _, hi in without(whole, others)), default=self._window.start)
 
     def unsent(self, via: str = "") -> list[TimeSpan]:
-        """Return the periods in which failed test writes may be due to the controller's own network.
+        """Return the periods in which the controller's network may have caused writes to fail.
 
         With ``via``, these are the periods in which writes may not have reached that node. Without
         it, they are the periods in which the controller reached too few nodes to determine whether

@@ -90,7 +90,7 @@ class Outage(Record, frozen=True):
     fragments: tuple[TimeSpan, ...] = ()
     """The parts of the outage in which writes were seen to fail. Set only if there are ``gaps``."""
     hidden: float = 0.0
-    """The extra seconds that the outage may have lasted while the controller was stalled or asleep."""
+    """Extra seconds that the outage may have lasted, unseen by a stalled or sleeping controller."""
 
     @property
     def seconds(self) -> float:
@@ -185,7 +185,7 @@ def outages(window: Window, observation_gaps: ObservationGaps) -> list[Outage]:
 
 
 def longest_bounds(outages: Iterable[Outage]) -> Interval | None:
-    """Return the lower and upper bound of the longest outage's duration, or None if none occurred."""
+    """Return the lower and upper bound of the longest outage's duration, or None without any."""
     return longest_of(outage.bounds for outage in outages)
 
 
@@ -450,7 +450,7 @@ class _Attempts:
         return [t for t, _ in taken], list(accumulate((sent for _, sent in taken), max))
 
     def failures(self, start: float, end: float) -> int:
-        """Count the writes that were sent between ``start`` and ``end`` and failed, even if later."""
+        """Count the failed writes that were sent between ``start`` and ``end``."""
         sent = attrgetter("sent")
         return bisect_right(self._failed, end, key=sent) - bisect_right(
             self._failed, start, key=sent

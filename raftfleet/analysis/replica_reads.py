@@ -47,12 +47,12 @@ class ReadRound(Record):
 
     @property
     def usable(self) -> dict[str, ev.StoreRead]:
-        """The data of each node that was read completely. Empty if writes were in flight meanwhile."""
+        """The data of each completely read node. Empty if clients wrote during the reads."""
         return {} if self.writes_under_way else self.stores
 
     @property
     def usable_with_partial(self) -> dict[str, ev.StoreRead]:
-        """The data read from each node, even if incomplete. Empty if writes were in flight meanwhile.
+        """The data read from each node, even if incomplete. Empty if clients wrote meanwhile.
 
         An incomplete read can prove that a write was lost, but it cannot prove that all writes
         survived.

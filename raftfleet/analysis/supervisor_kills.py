@@ -22,7 +22,7 @@ _SYSTEMD: Final = {
 _UNRESPONSIVE: Final = frozenset({"pause", "hanging-disk"})
 """The faults under which a node cannot answer a health check."""
 _KILL_DELAY: Final = 30.0
-"""The kubelet may kill a process this many seconds after a fault ends (its default grace period)."""
+"""A kill by the kubelet can follow a fault's end by this many seconds, its default grace period."""
 
 
 class SupervisorKills:

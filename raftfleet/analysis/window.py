@@ -175,7 +175,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def notable_steps(self) -> Sequence[Step]:
-        """The drill's events that matter for analysis, each with the cluster state before and after.
+        """The drill's main events, each with the cluster state before and after it.
 
         Client writes and reads are omitted, and so are status polls in which only log indices
         advanced.
@@ -358,12 +358,12 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def absences(self) -> Sequence[Absence]:
-        """The periods in which nodes were down, paused or partitioned, including outside this drill."""
+        """The periods in which nodes were down, paused or partitioned, not only in this drill."""
         return absences(self.run.downtimes, self._all_faults)
 
     @cached_property
     def strains(self) -> tuple[FaultSpan, ...]:
-        """The faults that left nodes reachable, such as a slow disk, in this or an earlier drill."""
+        """The faults so far in the run that left their targets reachable, such as a slow disk."""
         return tuple(fault for fault in self._all_faults if fault.strains)
 
     def strained(self, t: float, *nodes: str, after: float = 0.0) -> bool:

@@ -98,7 +98,7 @@ class WriteHistory:
         return (writes for writes in self._writes.values() if len(writes) > 1)
 
     def acknowledged_among(self, store: ev.StoreRead) -> int:
-        """Count the keys in ``store`` for which a write was acknowledged before ``store`` was read."""
+        """Count the keys in a node's data that had an acknowledged write before it was read."""
         return sum(self.last_acknowledged(key, store.sent) is not None for key in store.values)
 
     def recovered(self, last: Mapping[str, tuple[str | None, float]]) -> list[ev.WriteEnded]:

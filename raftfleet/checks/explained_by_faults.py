@@ -39,7 +39,7 @@ _MENTIONS: Final = {
 }
 """For each kind of fault, a keyword by which to detect that a message already mentions it."""
 _ASIDE: Final = re.compile(r"\b(?:after|during) the [\w -]+ of \S+")
-"""Matches a time reference such as "after the kill of n1", whose node is not the finding's subject."""
+"""Matches a phrase such as "after the kill of n1", which only says when something happened."""
 _UNITS: Final = (
     (3600, "an hour", "hours"),
     (60, "a minute", "minutes"),
@@ -63,7 +63,7 @@ _PLAIN: Final = {
     "pause": _State("", "paused"),
     "power-off": _State("", "without power"),
 }
-"""The words that describe each parameterless fault in a message, as in "the disk of n1 was full"."""
+"""The words that describe a fault without parameters, as in "the disk of n1 was full"."""
 
 
 def explained_by_faults(window: Window, findings: Iterable[Finding]) -> Iterator[Finding]:

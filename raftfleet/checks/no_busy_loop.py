@@ -20,7 +20,7 @@ __all__ = ["NO_BUSY_LOOP"]
 
 _NAME = "no-busy-loop"
 _SETTLES = 5.0
-"""The cluster counts as idle once no node has been down, paused or partitioned for this many seconds."""
+"""The cluster counts as idle once all nodes have been up and reachable for this many seconds."""
 _ENOUGH = 3.0
 """The minimum number of idle seconds for which each node's CPU usage must be sampled."""
 _SPINNING = 0.9

@@ -1,4 +1,8 @@
-"""The journal, an append-only record of a run: its events, writer, reader and derived state."""
+"""The journal, an append-only log of the events of a run.
+
+This package defines the events, writes and reads journals, and derives the cluster's state from the
+events.
+"""
 
 from __future__ import annotations
 

@@ -43,7 +43,8 @@ V = TypeVar("V")
 class Disagreement(Record, frozen=True):
     """One reason why the nodes have not converged, such as different leaders or a lagging replica.
 
-    ``nodes`` are the nodes responsible, if known. The problem began no later than ``since``.
+    ``nodes`` lists the nodes that deviate, if they are known. The problem has existed at least
+    since the time ``since``.
     """
 
     text: str
@@ -118,9 +119,10 @@ def _unseen(
 
 
 def lag(cluster_state: ClusterState, nodes: Iterable[str]) -> str | None:
-    """Return a message about lagging replicas if lag is the cluster's only problem, or else None.
+    """Return a message that names the lagging replicas, if lag is the cluster's only problem.
 
-    Lag is often brief, so check again before reporting it.
+    Return None if no replica lags, or if the nodes also disagree in another way. Lag is often
+    brief, so callers should check again before they report it.
     """
     wanted = list(nodes)
     if disagreements(cluster_state, nodes=wanted, settles=math.inf):
@@ -131,7 +133,7 @@ def lag(cluster_state: ClusterState, nodes: Iterable[str]) -> str | None:
 def stalled_replicas(
     before: ClusterState, now: ClusterState, nodes: Iterable[str]
 ) -> tuple[str, ...]:
-    """Return the lagging nodes that applied no entry between two cluster states."""
+    """Return the replicas that lag in the state ``now`` and applied no entry since ``before``."""
     wanted = list(nodes)
     if lag(now, wanted) is None:
         return ()
@@ -157,7 +159,10 @@ def group_disagreements(
     now: float | None = None,
     settles: float = SETTLES,
 ) -> list[Disagreement]:
-    """Return why these nodes have not converged in one Raft group, based on their last statuses."""
+    """Return the reasons why ``nodes`` have not converged in one Raft group.
+
+    Examples are different leaders, different voters and a lagging replica.
+    """
     now = cluster_state.t if now is None else now
     observations = {name: cluster_state.node(name).groups.get(group) for name in nodes}
     views = {
@@ -257,7 +262,6 @@ def _describe_silence(cluster_state: ClusterState, name: str, now: float) -> str
 
 
 def _follows(status: GroupStatus, leader: Leader) -> bool:
-    """Return whether a node follows this leader in its term, or accepts writes if leaderless."""
     if status.role in {Role.PEER, Role.WAITING}:
         return status.role is Role.PEER
     return (status.leader, status.term) == (leader.node, leader.term)
@@ -278,10 +282,11 @@ def _awaits_resync(cluster_state: ClusterState, node: str, group: str) -> bool:
 def _overdue(
     observation: Observation, due: Mark | None, now: float, settles: float
 ) -> Iterator[tuple[str, float]]:
-    """Yield (message, since when) if a node is taking too long to apply log entries.
+    """Yield a message and the start time of the delay if a node is late in applying its log.
 
-    ``due`` is the index that every node should have applied by now. A leader is also overdue if it
-    has unapplied entries and has made no progress for ``settles`` seconds.
+    A node is late if it has not reached ``due``, the index that all nodes should have applied by
+    now. A leader is also late if it has unapplied entries and made no progress for ``settles``
+    seconds.
     """
     applied, last = observation.status.last_applied, observation.status.last_log or 0
     have = "has not reported applying any" if applied is None else f"has applied {applied}"
@@ -315,7 +320,10 @@ def minority(views: Mapping[str, V]) -> tuple[str, ...]:
 
 
 def describe_views(views: Mapping[str, V], describe: Callable[[V], str]) -> str:
-    """Return text such as "n3 sees X, n1 and n2 see Y", with the minority's value first."""
+    """Describe the value that each node reports, as in "n3 sees X, n1 and n2 see Y".
+
+    ``describe`` formats a value. Nodes that differ from the majority come first.
+    """
     odd = minority(views)
     seen: dict[str, list[str]] = {}
     for name in (*odd, *(name for name in views if name not in odd)):
@@ -346,9 +354,10 @@ def describe_status(status: GroupStatus | None) -> str:
 
 
 def watermarks(cluster_state: ClusterState, now: float | None = None) -> dict[str, int]:
-    """Return the leader's applied index for each Raft group, as a target for lagging nodes.
+    """Return the applied index of each Raft group's leader.
 
-    An applied entry is committed, so the target remains valid under later leaders.
+    A lagging node has caught up when it reaches these indexes. They remain valid after a leader
+    change, because applied entries are committed.
     """
     marks = {}
     for group in cluster_state.groups:
@@ -385,9 +394,8 @@ def behind(
 def awaits_quorum(cluster_state: ClusterState, node: str, launched: Collection[str] = ()) -> bool:
     """Return whether a starting node cannot become ready because too few voters are running.
 
-    After a full shutdown, for example, the caller must start a second node instead of waiting for
-    the first. ``launched`` lists the nodes that were started but do not respond yet, which count as
-    running.
+    In that case, the caller must start more nodes instead of waiting for this node. ``launched``
+    lists the nodes that were started but do not respond yet. They count as running.
     """
     live = set(cluster_state.live())
     if node not in live:

@@ -1,7 +1,7 @@
 """`ClusterState`, an immutable snapshot of the cluster derived from the journal's events.
 
-The running drill and the checks that judge it afterwards derive it with the same function,
-`fold.advance`. A verdict is therefore based on the same state that the running drill saw.
+Both a running drill and the later checks of its journal compute this state with `fold.advance`, so
+they always see the same state.
 """
 
 from __future__ import annotations
@@ -67,11 +67,11 @@ class Observation(Record, frozen=True, gc=False):
 
     Attributes:
         status: The reported status.
-        since: The last change of term, role, leader or voters happened after this time.
+        since: The earliest possible time of the last change of term, role, leader or voters.
         t: When that change was observed.
         seen: When the status was last recorded.
-        moved: The last time at which the node was known not to be stuck, because its applied index
-            had changed or equalled its last log index. Minus infinity if there was no such time.
+        moved: The last time at which the node was seen to apply an entry or to have no
+            entries left to apply. Minus infinity if neither was ever seen.
     """
 
     status: GroupStatus
@@ -89,7 +89,7 @@ class Leader(Record, frozen=True):
 
 
 class Activity(Record, frozen=True):
-    """An operation that a node logged, such as taking a snapshot, which began at ``at``."""
+    """An operation, such as taking a snapshot, that a node began at ``at`` according to its log."""
 
     at: Interval
     under_way: bool
@@ -118,7 +118,7 @@ class NodeState(Record, frozen=True):
     """When the node last responded, if status polls are currently failing."""
     groups: Mapping[str, Observation] = {}
     activities: Mapping[str, Activity] = {}
-    """The most recent logged activity of each kind in the current process."""
+    """The latest operation of each kind, such as taking a snapshot, that this process logged."""
     version: str = ""
     """The product version that the node reports."""
 
@@ -149,7 +149,7 @@ class ClockJump(Record, frozen=True):
 class ClusterState(Record, frozen=True):
     """The state of the cluster according to all events up to time ``t``.
 
-    The ``now`` argument of the methods defaults to ``t``.
+    Methods with a ``now`` argument evaluate the state at that time, which defaults to ``t``.
     """
 
     t: float = 0.0
@@ -162,9 +162,9 @@ class ClusterState(Record, frozen=True):
     terms: Mapping[str, int] = {}
     """The highest term that any node reported, by Raft group."""
     marks: Mapping[str, tuple[Mark, ...]] = {}
-    """The history of the highest applied index over the last `SETTLES` seconds, by Raft group."""
+    """The highest applied index of each Raft group over the last `SETTLES` seconds, with times."""
     faults: Mapping[str, FaultIntent] = {}
-    """The faults that were announced by a `FaultIntent` and have not ended, by fault ID."""
+    """The faults that are being injected or are still active, by fault ID."""
     removed: tuple[str, ...] = ()
     """The nodes that raftfleet removed from the cluster and that are not yet voters again."""
     clock_jumps: tuple[ClockJump, ...] = ()
@@ -201,7 +201,7 @@ class ClusterState(Record, frozen=True):
 
     @property
     def leaderless(self) -> bool:
-        """Whether the cluster is a multi-primary system without a leader, judging by the nodes' roles."""
+        """Whether the cluster is a multi-primary system, in which no node is the leader."""
         observations = (
             observation for node in self.nodes.values() for observation in node.groups.values()
         )
@@ -231,7 +231,10 @@ class ClusterState(Record, frozen=True):
 
     @property
     def stopped_by_us(self) -> tuple[str, ...]:
-        """The nodes that raftfleet stopped and has not restarted. An aborted drill restarts them."""
+        """The nodes that raftfleet stopped and has not restarted yet.
+
+        If a drill is aborted, raftfleet starts these nodes again.
+        """
         return tuple(name for name in sorted(self.nodes) if self.nodes[name].stopped_by_us)
 
     def status(self, node: str, group: str) -> GroupStatus | None:
@@ -245,9 +248,9 @@ class ClusterState(Record, frozen=True):
         return {name: status for name, status in shown.items() if status is not None}
 
     def vote(self, node: str, term: int) -> tuple[int, int, str]:
-        """Return a sort key for a leader, which is greater for a more recently elected leader.
+        """Return a key that sorts leaders by election order, given a leader and its term.
 
-        The key consists of the term and, in some products, the node ID.
+        The key is based on the term. Some products also use the node ID to break ties.
         """
         return self.cluster.vote(node, term) if self.cluster else (term, 0, "")
 
@@ -287,14 +290,14 @@ class ClusterState(Record, frozen=True):
         return leader if live and len(naming) >= majority(len(live)) else None
 
     def leaders(self, now: float | None = None) -> dict[str, str]:
-        """Return each Raft group's leader by name, omitting groups without a confirmed `leader`."""
+        """Return the name of each Raft group's leader, omitting Raft groups without one."""
         by_group = {group: self.leader(group, now) for group in self.groups}
         return {group: leader.node for group, leader in by_group.items() if leader}
 
     def leads(self, node: str, now: float | None = None) -> dict[str, int]:
-        """Return the Raft groups that a node reports leading, each with its term.
+        """Return the Raft groups that a node leads, each with its term.
 
-        A deposed leader that has not noticed its successor yet leads no Raft group.
+        A Raft group is omitted if another node reports being its leader in a later term.
         """
         by_group = {group: self.claimant(group, now) for group in self.groups}
         return {g: leader.term for g, leader in by_group.items() if leader and leader.node == node}

@@ -94,8 +94,9 @@ def decode(raw: bytes) -> Event:
 def decode_lines(raw: bytes) -> list[Event]:
     """Decode many journal lines at once, which is faster than decoding each line.
 
-    Raises `msgspec.MsgspecError` if any line is damaged or unusual. The caller should then call
-    `decode` for each line.
+    Raises `msgspec.MsgspecError` if a line is damaged, has an unknown event kind, or contains an
+    interval without an upper bound. The caller should then use `decode`, which handles the last two
+    cases, on each line.
     """
     return _decoder().decode_lines(raw)
 

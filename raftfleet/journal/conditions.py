@@ -1,6 +1,6 @@
 """The node conditions that can trigger a fault, such as "taking a snapshot".
 
-The running drill and the later analysis of its journal evaluate them with the same code.
+This module evaluates them both during a drill and in the later analysis of its journal.
 """
 
 from __future__ import annotations
@@ -29,9 +29,10 @@ IN_LOGS: Final[Mapping[str, tuple[str, str]]] = MappingProxyType(
         "shutting down": ("shutdown_requested", ""),
     }
 )
-"""The conditions that only a node's log reveals, with the markers of their start and end lines.
+"""The fault triggers that are detected in a node's log, such as "taking a snapshot".
 
-A condition without an end marker lasts until the process exits.
+Each has the names of the log messages that mark its start and its end. If it has no end message, it
+lasts until the process exits.
 """
 
 CONDITIONS: Final = (
@@ -46,9 +47,9 @@ CONDITIONS: Final = (
 class Condition:
     """Determines which nodes meet the trigger condition of a fault, such as "rejoining".
 
-    Create it when the wait for the condition begins, because "newly elected" means elected since
-    that moment. A node is "rejoining" from its start until it is ready and has caught up with the
-    leaders.
+    A node is "rejoining" from its start until it is ready and has caught up with the leaders. A
+    node is "newly elected" if it became leader after this object was created, so create the object
+    when the wait for the condition begins.
     """
 
     def __init__(self, name: str, cluster_state: ClusterState) -> None:
@@ -58,7 +59,7 @@ class Condition:
         self._marks: dict[tuple[str, float], Mapping[str, int]] = {}
 
     def holds_of(self, cluster_state: ClusterState) -> dict[str, Interval]:
-        """Return the nodes that meet the condition now, each with the time that the condition began."""
+        """Return the nodes that now meet the fault's trigger condition, and since when."""
         if self.name == _ELECTED:
             return dict(self._elected(cluster_state))
         if self.name == _REJOINING:
@@ -74,10 +75,11 @@ class Condition:
         }
 
     def came_to(self, cluster_state: ClusterState) -> dict[str, Interval]:
-        """Return the nodes that have met the trigger condition during this wait, and when.
+        """Return the nodes that met the fault's trigger condition since this object was created.
 
-        This includes nodes that no longer meet it, because a short snapshot can start and end
-        between two reads of the log.
+        Each node is mapped to the time at which its condition began. A node is included even if its
+        snapshot has already ended, because a short snapshot can start and end between two reads of
+        the node's log.
         """
         came = {
             name: activity.at

@@ -200,11 +200,11 @@ class HostLost(Event, frozen=True, kw_only=True, tag="host.lost"):
 
 
 class HostClockRead(Event, frozen=True, kw_only=True, tag="host.clock"):
-    """A host's clocks were read, between ``sent`` and ``received`` on the controller's clock.
+    """raftfleet read a host's clocks, in order to convert the host's timestamps to its own.
 
-    ``monotonic`` is the host's time since boot, which never jumps and which a shell can read.
-    ``host_wall`` is its Unix time. Together they map the timestamps in the host's logs to the
-    controller's clock, even if the host's wall clock jumps between two readings.
+    The reading was taken between ``sent`` and ``received`` on the controller's clock. ``host_wall``
+    is the host's Unix time. ``monotonic`` is its time since boot, which a shell can read and which
+    stays valid if the wall clock jumps.
     """
 
     host: str
@@ -317,7 +317,7 @@ class TaskResult(Event, frozen=True, kw_only=True, tag="task.result"):
 class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"):
     """The product, nodes, timeouts and log rules of the cluster under test.
 
-    They are recorded so that a journal can be judged without any product-specific code.
+    This event lets raftfleet check a journal later without any product-specific code.
     """
 
     system: str
@@ -326,7 +326,7 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
     timing: Timing | None
     ports: dict[str, tuple[Port, ...]]
     markers: dict[str, str]
-    """The text that identifies each lifecycle line in a node's log.
+    """The text by which each lifecycle message, such as a shutdown, is recognised in a node's log.
 
     Keys include ``recovering``, ``joining``, ``shutdown_requested``, ``terminating`` and
     ``forced``.
@@ -334,7 +334,7 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
     exit_bound: float
     """The longest time that a graceful shutdown may take."""
     watchdog: float | None
-    """The time after which the product forces its own exit during a shutdown, if it does."""
+    """The seconds after which the product aborts a hung shutdown, or None if it never does."""
     poll_period: float
     """The interval between two status polls of a node."""
     build: str = ""
@@ -345,13 +345,13 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
     vote_order: VoteOrder = VoteOrder.TERM
     """How the product decides which of two leaders is the newer."""
     lacks: tuple[str, ...] = ()
-    """The optional parts, such as ``writes`` or ``logs``, that the adapter does not implement."""
+    """The optional features, such as ``writes`` or ``logs``, that the product's adapter omits."""
     inapplicable: tuple[str, ...] = ()
-    """The optional adapter parts that do not apply because the product has no such feature."""
+    """The optional adapter features that make no sense for this product, such as ``terms``."""
     exit_status: int = 0
     """The exit status of a graceful shutdown."""
     may_lose: MayLose | None = None
-    """The acknowledged writes that the configuration allows a failover to lose. None means none."""
+    """Which acknowledged writes a failover is allowed to lose, or None if it must lose none."""
     may_forget: MayLose | None = None
     """The acknowledged writes that the configuration allows a power failure to lose."""
     discards: bool = False
@@ -366,7 +366,7 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
     votes: Votes = Votes()
     """The cluster's rules for electing a leader and acknowledging a write."""
     log_rules_in: str = ""
-    """Where the user can edit ``log_rules``, for use in hints."""
+    """The place where the user can edit ``log_rules``. It is quoted in advice to the user."""
     simulated: tuple[str, ...] = ()
     """The nodes that run a simulator instead of the real product."""
 
@@ -380,10 +380,10 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
         return f"{partly}simulated {product}"
 
     def vote(self, node: str, term: int) -> tuple[int, int, str]:
-        """Return a key that orders leaders by recency: the term and, in some products, the node ID.
+        """Return a key that sorts leaders by election order, given a leader and its term.
 
-        A leader with a greater key supersedes one with a smaller key. Only one node may be leader
-        for any given key.
+        The key is based on the term. Some products also use the node ID to break ties. Two leaders
+        with the same key violate election safety.
         """
         if self.vote_order is VoteOrder.TERM:
             return (term, 0, "")
@@ -422,7 +422,8 @@ class WaitEnded(Event, frozen=True, kw_only=True, tag="cluster.wait_ended"):
 class SettingsDiffer(Event, frozen=True, kw_only=True, tag="cluster.settings_differ"):
     """The running ``nodes`` have settings that differ from those in the inventory.
 
-    A restart by raftfleet keeps the running settings. ``text`` describes the difference.
+    ``text`` describes the difference. When raftfleet restarts these nodes, it keeps their current
+    settings.
     """
 
     nodes: tuple[str, ...]
@@ -454,7 +455,7 @@ class UpgradeBegan(Event, frozen=True, kw_only=True, tag="node.upgrade_began"):
 class UpgradeEnded(Event, frozen=True, kw_only=True, tag="node.upgrade_ended"):
     """A node is ready again after its upgrade or rollback.
 
-    A failed upgrade has no such event, although the `UpgradeBegan` of a rollback can follow.
+    This event is not recorded if the upgrade failed.
     """
 
     node: str
@@ -498,7 +499,7 @@ class NodeReady(Event, frozen=True, kw_only=True, tag="node.ready"):
     """A started node is ready: its process is still alive and listens on all of its ports.
 
     ``seen_by`` lists the live nodes that report it as a voter in every Raft group. ``since`` is the
-    start of the last probe that found a port closed, or None if no probe did.
+    last time at which one of its ports was found closed, or None if that never happened.
     """
 
     node: str
@@ -562,9 +563,8 @@ class NodeNotExited(Event, frozen=True, kw_only=True, tag="node.not_exited"):
 class NodeSupervised(Event, frozen=True, kw_only=True, tag="node.supervised"):
     """A supervisor, such as the kubelet, is configured to kill this node if it stops responding.
 
-    It does so after at least ``kills_after`` seconds.
-
-    ``by`` names the supervisor and its setting.
+    ``kills_after`` is the minimum number of seconds without a response before the kill. ``by``
+    names the supervisor and its setting.
     """
 
     node: str
@@ -591,9 +591,10 @@ class DependentsStopped(Event, frozen=True, kw_only=True, tag="node.dependents_s
 
 
 class DependentsChecked(Event, frozen=True, kw_only=True, tag="node.dependents_checked"):
-    """The state of the systemd units that depend on a node's unit was checked after its restart.
+    """After restarting a node, raftfleet checked the systemd units that had stopped with it.
 
-    Stopping the node had stopped these units too. Each is now either ``active`` or ``down``.
+    These units depend on the node's unit. ``active`` lists those that run again, and ``down`` lists
+    those that do not.
     """
 
     node: str
@@ -668,13 +669,12 @@ class NodeActivity(Event, frozen=True, kw_only=True, tag="node.activity"):
 class FaultAwaits(Event, frozen=True, kw_only=True, tag="fault.awaits"):
     """A task began to wait for a condition, such as a snapshot, before it injects its fault.
 
-    It waits for at most ``within`` seconds.
-
     Attributes:
-        wait: A number that links this event to its `FaultDue` and `FaultStruck`.
-        fault: The module that will inject the fault.
+        wait: A number that links this event to its `FaultDue` and `FaultStruck` events.
+        fault: The playbook module that will inject the fault.
         condition: A name from `conditions.CONDITIONS`.
-        who: The nodes that can meet the condition, as the task specifies them.
+        who: The task's selection of the nodes to watch for the condition.
+        within: The timeout of the wait, in seconds.
     """
 
     wait: int
@@ -696,9 +696,9 @@ class FaultDue(Event, frozen=True, kw_only=True, tag="fault.due"):
 
 
 class FaultStruck(Event, frozen=True, kw_only=True, tag="fault.struck"):
-    """A fault that had waited for a condition was injected into ``nodes``.
+    """A fault was injected into ``nodes`` after its trigger condition, such as a snapshot, began.
 
-    If it could not be injected, ``reason`` says why.
+    If the injection failed, ``reason`` gives the cause.
     """
 
     wait: int
@@ -733,10 +733,10 @@ class FaultIntent(Event, frozen=True, kw_only=True, tag="fault.intent"):
 
 
 class FaultConfirmed(Event, frozen=True, kw_only=True, tag="fault.confirmed"):
-    """A fault took effect at ``at``. For a partition, this is when contact ended.
+    """A fault took effect at time ``at``. For a partition, that is when contact was lost.
 
-    If the fault was to hit several nodes simultaneously, ``struck`` holds the time for each node,
-    as measured on its host.
+    If the fault targeted several nodes simultaneously, ``struck`` holds the time at which it took
+    effect on each node, as measured on that node's host.
     """
 
     fault: str
@@ -768,8 +768,8 @@ class FaultUndone(Event, frozen=True, kw_only=True, tag="fault.undone"):
 class StatusSeen(Event, frozen=True, kw_only=True, tag="status.seen"):
     """A node responded to a status poll. Any change in its status happened in ``(since, t]``.
 
-    ``groups`` has only the Raft groups that changed, except that the full status is repeated every
-    few seconds and after failed polls.
+    ``groups`` normally contains only the Raft groups whose status changed. It contains all Raft
+    groups every few seconds, and after a failed poll.
     """
 
     node: str
@@ -801,12 +801,11 @@ class CoverageSampled(Event, frozen=True, kw_only=True, tag="status.coverage"):
 
 
 class StoreLed(Event, frozen=True, kw_only=True, tag="store.led"):
-    """The coordinator (Patroni's configuration store, or the Sentinels) changed its own leader.
+    """The coordinator's own cluster elected a new leader, or lost its leader.
 
-    The coordinator is the external service that elects the leader of the cluster under test. The
-    change happened between ``since`` and ``t``.
-
-    ``leader`` is "" while the coordinator has no leader, and so cannot perform a failover.
+    The coordinator is the external service, such as Patroni's configuration store or the Sentinels,
+    that chooses the leader of the cluster under test. The change happened between ``since`` and
+    ``t``. ``leader`` is "" while the coordinator has no leader, and so cannot perform a failover.
     """
 
     since: float
@@ -893,9 +892,9 @@ class WritesRemoved(Event, frozen=True, kw_only=True, tag="write.removed"):
 class ChangeApplied(Event, frozen=True, kw_only=True, tag="kubernetes.applied"):
     """A change was submitted to a Kubernetes API server, as `kubectl apply` would do.
 
-    ``host`` sent it at ``sent``, and the request ended at ``t``. ``server`` is the node on whose
-    host the API server runs, or the address that clients use. ``reason`` is the error, or "" on
-    success.
+    The machine ``host`` sent the request at time ``sent``, and it ended at ``t``. ``server``
+    identifies the API server, either by the name of the node on the same host or by the cluster's
+    shared API address. ``reason`` is the error, or "" on success.
     """
 
     server: str
@@ -953,21 +952,20 @@ class SharedLockUsed(Event, frozen=True, kw_only=True, tag="client.lock"):
     """``ok``, ``differs`` (another holder, or the lease expired), ``refused`` or ``unknown``."""
     sent: float
     seconds: float
-    """The minimum duration of the lease, counted from ``sent``."""
+    """The lease on the lock lasts at least this many seconds from the time ``sent``."""
     reason: str = ""
 
 
 class StoreRead(Event, frozen=True, kw_only=True, tag="read.store"):
-    """A replica's local data was read, from ``sent`` to ``t``.
+    """raftfleet read the test data from one replica's local data, between ``sent`` and ``t``.
 
     Attributes:
-        round: A number that is shared by the reads, one per node, that are compared with each
-            other.
-        values: The keys that were requested by name, with None for a missing key.
+        round: Reads of different nodes with the same round number are compared.
+        values: The value of each key that was requested by name, or None for a missing key.
         count: The number of keys with the drill's prefix, or None if unknown.
         digest: A hash of those keys and their values in sorted order, or "" if unknown.
-        asked: The number of acknowledged keys that the reader itself checked for.
-        lacks: The keys among those that were missing.
+        asked: The number of acknowledged keys whose presence was verified during the read.
+        lacks: The keys that failed that verification because they were missing.
         without_quorum: Whether too few voters were running, so that the data may be stale.
         unread: The number of keys that could not be read. If it is not 0, ``values`` holds every
             key that was read, and a `ReadMissed` event gives the reason.
@@ -986,10 +984,10 @@ class StoreRead(Event, frozen=True, kw_only=True, tag="read.store"):
 
 
 class StoreDigested(Event, frozen=True, kw_only=True, tag="read.digest"):
-    """A replica reported a digest of all its local data, including data that the drill did not write.
+    """A replica reported a checksum of its local data, covering both test and application keys.
 
-    The digest covers the revisions from ``since`` to ``until``. Only digests of the same range are
-    comparable.
+    The checksum covers the revisions from ``since`` to ``until``. Only checksums of the same range
+    of revisions are comparable.
     """
 
     node: str
@@ -1026,13 +1024,13 @@ class PeersRead(Event, frozen=True, kw_only=True, tag="read.peers"):
 
 
 class ReadMissed(Event, frozen=True, kw_only=True, tag="read.missed"):
-    """A read from a node failed.
+    """raftfleet failed to read something from a node.
 
     ``what`` is ``store`` (its local data), ``digest`` (a checksum of that data), ``listing`` (its
     API's list of keys) or ``peers`` (its list of live nodes).
 
-    It is also recorded for a ``digest`` that was skipped on purpose. For ``peers``, only the first
-    failure of a streak is recorded, and ``round`` is 0.
+    This event is also recorded if raftfleet deliberately did not request a checksum. If reads of
+    ``peers`` fail repeatedly, only the first failure is recorded, with ``round`` set to 0.
     """
 
     node: str
@@ -1060,9 +1058,10 @@ class LogLine(Event, frozen=True, kw_only=True, tag="log.line"):
 
 
 class LogTally(Event, frozen=True, kw_only=True, tag="log.tally"):
-    """Summarises the similar lines that a node logged since its log was last collected.
+    """A summary of similar lines that a node logged since its log was last collected.
 
-    Lines below WARN that match no rule are counted in a single burst, without examples.
+    Lines below the level WARN that match no log rule are only counted. They have no examples, and
+    form a single burst.
 
     Attributes:
         rule: The first log rule that matches the lines, or "" if none does.
@@ -1173,7 +1172,10 @@ class VerdictGiven(Event, frozen=True, kw_only=True, tag="verdict.given"):
 
 
 class LeftoverHealed(Event, frozen=True, kw_only=True, tag="cluster.leftover_healed"):
-    """raftfleet found or undid a change, such as a fault, that an earlier interrupted run left."""
+    """raftfleet found, or cleaned up, something that an earlier interrupted run left behind.
+
+    An example is a fault that was still active. ``text`` describes what was found or done.
+    """
 
     text: str
 
@@ -1182,11 +1184,11 @@ class LeftoverHealed(Event, frozen=True, kw_only=True, tag="cluster.leftover_hea
 
 
 class LockAcquired(Event, frozen=True, kw_only=True, tag="cluster.lock.acquired"):
-    """This run acquired, on ``hosts``, the lock that keeps other raftfleet runs off the cluster.
+    """This run acquired the exclusive lock that keeps other raftfleet runs off the cluster.
 
-    ``epoch`` is the fencing token, which only increases. ``life`` is the lock's time to live.
-    ``after`` describes the previous holder, if the lock was taken over because it expired or its
-    holder died.
+    ``hosts`` lists the hosts that granted the lock. ``epoch`` is the fencing token, which only
+    increases. ``life`` is the lock's time to live in seconds. If the lock was taken over because it
+    had expired or its holder had died, ``after`` describes that holder.
     """
 
     epoch: int

@@ -1,8 +1,7 @@
-"""Derives the `ClusterState` from events. Every part of raftfleet uses this implementation.
+"""Derives the `ClusterState` by applying a journal's events in order.
 
-Events are applied in journal order. A host's report of a start or exit can be recorded after the
-node's API has already responded. Timestamps, not journal order, therefore decide which process a
-status belongs to.
+A node's API can respond before its host reports that the process has started or exited. Each status
+is therefore assigned to a process by its timestamp, and not by its position in the journal.
 """
 
 from __future__ import annotations
@@ -55,14 +54,17 @@ def advance(cluster_state: ClusterState, event: ev.Event) -> ClusterState:
 
 
 def same_process(first: Incarnation | None, other: Incarnation | None) -> bool:
-    """Return whether two process identities have the same PID and start time. None never matches."""
+    """Return whether both arguments identify the same process, by PID and start time.
+
+    The result is false if either argument is None.
+    """
     if first is None or other is None:
         return False
     return (first.pid, first.start_time) == (other.pid, other.start_time)
 
 
 def same_but_for_indices(first: GroupStatus, other: GroupStatus) -> bool:
-    """Return whether two Raft statuses are equal apart from replication progress."""
+    """Return whether two Raft statuses are equal, ignoring their log and applied indexes."""
     return (
         first.term == other.term
         and first.role == other.role
@@ -77,10 +79,10 @@ def same_but_for_indices(first: GroupStatus, other: GroupStatus) -> bool:
 
 
 def without_old_terms(cluster_state: ClusterState, keep: int) -> ClusterState:
-    """Return the cluster state without its records of who was leader in old terms, to save memory.
+    """Return a copy of the cluster state without the leaders of old terms, to save memory.
 
-    Once a Raft group has more than ``2 * keep`` terms, every Raft group keeps only its newest
-    ``keep`` terms.
+    Nothing is dropped until some Raft group has more than ``2 * keep`` recorded terms. Then each
+    Raft group keeps only its newest ``keep`` terms.
     """
     if all(len(terms) <= 2 * keep for terms in cluster_state.claims.values()):
         return cluster_state
@@ -194,7 +196,6 @@ def _signalled(cluster_state: ClusterState, event: ev.NodeSignalled) -> ClusterS
 
 
 def _not_exited(cluster_state: ClusterState, event: ev.NodeNotExited) -> ClusterState:
-    """Mark a node as still stopping, because its process has not exited after the stop signal."""
     return _with(cluster_state, replace(cluster_state.node(event.node), resisted=True))
 
 
@@ -214,7 +215,7 @@ def _activity(cluster_state: ClusterState, event: ev.NodeActivity) -> ClusterSta
 
 
 def _wiped(cluster_state: ClusterState, event: ev.NodeWiped) -> ClusterState:
-    """Treat a wiped node as down, because data is never deleted under a running process."""
+    # Treat a wiped node as down, because data is never deleted under a running process.
     node = cluster_state.node(event.node)
     if node.process is not ProcessState.DOWN:
         node = _gone(node, event.t)
@@ -323,9 +324,10 @@ def _observation(
 def _marked(
     marks: Mapping[str, tuple[Mark, ...]], event: ev.StatusSeen, known: Collection[str]
 ) -> Mapping[str, tuple[Mark, ...]]:
-    """Record when each Raft group first reached a new highest applied index, from a status event.
+    """Return ``marks`` extended with each new highest applied index in a status event.
 
-    ``known`` holds the Raft groups that were observed before. For any other, that time is unknown.
+    An index is stored with the time of the event if its Raft group is in ``known``. Otherwise, the
+    Raft group is observed for the first time, so it is unknown when it reached that index.
     """
     for group, status in event.groups.items():
         before = marks.get(group, ())
@@ -351,7 +353,6 @@ def _marked(
 def _claimed(
     cluster_state: ClusterState, event: ev.StatusSeen
 ) -> tuple[Mapping[str, Mapping[int, tuple[str, ...]]], Mapping[str, int]]:
-    """Return who was leader in each term, and each Raft group's highest term, after a status event."""
     claims, terms = cluster_state.claims, cluster_state.terms
     for group, status in event.groups.items():
         if status.term is None:

@@ -22,8 +22,9 @@ class LogWindow(enum.StrEnum):
 
     - `away`: the node that logged the line was down, paused or partitioned.
     - `start`, `stop`: that node was starting or stopping.
-    - `peer-away`, `peer-start`: like `away` and `start`, but the peer that the line mentions counts
-      too. If the line mentions no peer, any node counts.
+    - `peer-away`, `peer-start`: that node, or the peer that the line mentions, was away or
+    starting.
+      If the line mentions no peer, it is enough that any node was.
     - `fault`, `election`: any node was affected by a fault or an election.
     """
 

@@ -1,7 +1,7 @@
-"""Phrases by which the analysis recognises the free-form reasons that a journal records.
+"""Fixed phrases that occur in the error texts of a journal, and that checks search for.
 
-Stored journals contain these phrases, so they must not be reworded. The code that writes a reason
-and the code that matches it both use these constants.
+Do not reword them, because stored journals contain them. Both the code that writes such a text and
+the code that searches for it use these constants.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Reads journals, including truncated or damaged journals of a controller that was killed."""
+"""Reads journal files, even if they are damaged or were truncated when raftfleet was killed."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ JOURNAL = "journal.jsonl"
 E = TypeVar("E", bound=Event)
 
 _LARGE = 32 * 2**20
-"""From this file size in bytes, `TRAFFIC` events stay on disk until they are accessed."""
+"""In a journal of at least this many bytes, status polls, writes and reads are loaded on demand."""
 _HEAD = 2**16
 _EVENT_HEAD = re.compile(rb'\{"event":"([a-z_.]+)","seq":(\d{1,12}),')
 _GZIP = b"\x1f\x8b"
@@ -54,9 +54,10 @@ _BLOCK = 8 * 2**20
 class Span(NamedTuple):
     """The position of one drill in a journal, as indexes into its events.
 
-    ``start`` is the index of `DrillStarted`. ``end`` is the index of `DrillEnded`, or None if that
-    is missing. ``until`` is the start of the next drill or the end of the journal, so the span
-    includes data that was collected after the drill ended.
+    ``start`` is the index of the `DrillStarted` event. ``end`` is the index of the `DrillEnded`
+    event, or None if that is missing. ``until`` is the index at which the next drill starts or the
+    journal ends. The events between ``end`` and ``until`` hold data, such as logs, that was
+    collected after the drill.
     """
 
     start: int
@@ -79,7 +80,7 @@ class Journal(Record, frozen=True, dict=True):
     live: bool = False
     unreadable: tuple[int, ...] = ()
     damaged_kinds: Mapping[int, str] = {}
-    """The kind of event by sequence number, for damaged lines whose beginning is still readable."""
+    """The event kind of each damaged line that still has a readable start, by sequence number."""
 
     @cached_property
     def run(self) -> str:
@@ -127,7 +128,10 @@ class Journal(Record, frozen=True, dict=True):
         return tuple((i, event) for i, event in enumerate(events) if type(event) not in TRAFFIC)
 
     def notable_between(self, first: int, until: int) -> Sequence[tuple[int, Event]]:
-        """Return the (index, event) pairs in ``[first, until)``, except status polls, writes and reads."""
+        """Return the events with an index from ``first`` up to ``until``, as (index, event) pairs.
+
+        Status polls, writes and reads are omitted.
+        """
         notable, index = self.notable, itemgetter(0)
         return notable[
             bisect_left(notable, first, key=index) : bisect_left(notable, until, key=index)
@@ -162,8 +166,9 @@ class Journal(Record, frozen=True, dict=True):
 class _Block(NamedTuple):
     """A range of lines in a large journal that is decoded as a unit.
 
-    ``first`` is the index of its first event, and ``start`` and ``size`` are in bytes. ``events``
-    is set only if the block has a damaged line, in which case it stays in memory.
+    ``first`` is the index of its first event. ``start`` and ``size`` locate it in the file, in
+    bytes. ``events`` keeps the decoded events in memory if the range has a damaged line, and is
+    otherwise empty.
     """
 
     first: int
@@ -196,7 +201,6 @@ class _OnDisk(Sequence[Event]):
             os.close(self._file)
 
     def _added(self, data: bytes, start: int, lines: _Lines) -> _Block:
-        """Add the next block of journal lines to the index, and return the block's position."""
         first, ends = len(self), data.count(b"\n")
         kept: Sequence[Event] = ()
         try:
@@ -386,7 +390,10 @@ def _is_plain(head: bytes) -> bool:
 
 
 def without_editor_marks(data: bytes) -> bytes:
-    """Undo changes that editors and shells make: byte order marks, UTF-16 and CR line endings."""
+    """Return a file's content as plain UTF-8, even if an editor or a shell has re-encoded it.
+
+    A byte order mark is removed, UTF-16 is converted, and CR line endings become LF.
+    """
     if encoding := marked_encoding(data):
         data = data.decode(encoding, "replace").encode()
     return data if b"\n" in data else data.replace(b"\r", b"\n")

@@ -43,15 +43,16 @@ SUMMARY = "summary.json"
 REPORT = "report.html"
 INDEX = "index.html"
 SERIES = "series.json"
-"""The file that marks a series directory, whose subdirectories are the runs of the series."""
+"""The file whose presence shows that a directory holds the runs of a repeated drill."""
 _ATTEMPTS = 100
 
 
 def make_run_folder(runs: Path, what: str, clock: Clock) -> Path:
     """Create the run directory ``runs/<UTC time>-<what>-<short id>/``, readable only by its owner.
 
-    ``what`` is the drill's ID or the command's name. The ``runs/latest`` link is updated too,
-    unless that would hide the results of a drill. `set_latest` updates it unconditionally.
+    ``what`` is the drill's ID or the command's name. The ``runs/latest`` link is pointed at the new
+    directory, unless it currently points at the results of a drill. Call `set_latest` to move the
+    link in that case too.
     """
     stamp = datetime.fromtimestamp(clock.wall(), tz=UTC).strftime("%Y%m%dT%H%M%SZ")
     slug = re.sub(r"[^A-Za-z0-9_.]+", "-", what).strip("-.")[:60] or "run"
@@ -88,7 +89,7 @@ def set_latest(folder: Path) -> None:
 
 
 def has_drill(folder: Path) -> bool:
-    """Return whether a directory holds drill results, from a single run or from `--repeat`."""
+    """Return whether a directory holds the results of a drill, including a repeated drill."""
     import mmap  # noqa: PLC0415 - few commands need it
 
     if is_series(folder):
@@ -103,11 +104,10 @@ def has_drill(folder: Path) -> bool:
 
 
 def find_run(name: str | Path, runs: Path) -> Path:
-    """Return the run directory for a path, a run's name or ``latest``.
+    """Return the run directory that ``name`` refers to: a path, a run's name or ``latest``.
 
-    The runs of repeated drills (`--repeat`) are searched too.
-
-    Raises `JournalError`, suggesting the closest name, if there is no such run.
+    A name is looked up in ``runs`` and in the directories of repeated drills below it. Raises
+    `JournalError`, suggesting the closest name, if there is no such run.
     """
     folders = list_runs(runs)
     of_series = [folder / name for folder in folders if is_series(folder)]
@@ -135,7 +135,10 @@ def is_series(folder: Path) -> bool:
 
 
 def runs_of(folder: Path) -> list[Path]:
-    """Return the run directories of a repeated drill, oldest first, or ``[folder]`` for one run."""
+    """Return the run directories in the directory of a repeated drill, oldest first.
+
+    For any other directory, return ``[folder]``.
+    """
     return list_runs(folder) if is_series(folder) else [folder]
 
 

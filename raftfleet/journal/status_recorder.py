@@ -66,10 +66,11 @@ class StatusRecorder:
     def saw(
         self, node: str, groups: Mapping[str, GroupStatus], since: float, t: float | None = None
     ) -> None:
-        """Record a node's response to a status poll, if its status changed or is due to be repeated.
+        """Record a node's response to a status poll in the journal.
 
-        The previous poll was sent at ``since`` and this one ended at ``t``, so any change happened
-        in ``(since, t]``. Both are times on the controller's monotonic clock.
+        An unchanged status is recorded only every two seconds. ``since`` is when the previous poll
+        was sent and ``t`` is when this poll ended, so any change happened in between. Both times
+        are on the controller's monotonic clock.
         """
         t = self._clock.monotonic() if t is None else t
         with self._lock:
@@ -86,7 +87,7 @@ class StatusRecorder:
             polled_node.last = dict(groups)
 
     def missed(self, node: str, since: float, t: float | None = None, reason: str = "") -> None:
-        """Handle a failed poll. Only the first of consecutive failures is recorded.
+        """Record a failed status poll in the journal, unless the node's previous poll failed too.
 
         ``since`` is the time at which the last successful poll ended.
         """
@@ -99,7 +100,10 @@ class StatusRecorder:
             polled_node.missing = True
 
     def flush(self) -> None:
-        """Write the buffered statuses, in which only log or applied indexes rose, to the journal."""
+        """Write the buffered node statuses to the journal.
+
+        A status is buffered if only its log index or applied index has increased.
+        """
         with self._lock:
             for node, polled_node in self._nodes.items():
                 self._write_buffered(node, polled_node)
@@ -168,7 +172,6 @@ def _indices(status: GroupStatus) -> tuple[int | None, int | None]:
 
 
 def _index_decreased(before: GroupStatus, now: GroupStatus) -> bool:
-    """Return whether the log or applied index decreased, appeared or disappeared between two polls."""
     return any(
         (old is None) != (new is None) or (old is not None and new is not None and new < old)
         for old, new in zip(_indices(before), _indices(now), strict=True)

@@ -16,7 +16,7 @@ __all__ = ["failover_obstacles", "no_failover", "no_successor"]
 
 
 def failover_obstacles(cluster_state: ClusterState) -> Iterator[str]:
-    """Yield the reasons why a failover would not succeed, or why no leader is being elected."""
+    """Yield messages that explain why the cluster could not elect a new leader right now."""
     if why := no_failover(cluster_state):
         yield f"the cluster would not fail over: {why}"
         return
@@ -34,7 +34,6 @@ def failover_obstacles(cluster_state: ClusterState) -> Iterator[str]:
 
 
 def _missing_quorum(cluster_state: ClusterState, group: str) -> str:
-    """Return which nodes to start so that an election has a quorum, or "" if it already has one."""
     for voters in cluster_state.voters(group) or (tuple(sorted(cluster_state.nodes)),):
         missing = [name for name in voters if name not in cluster_state.live()]
         needed = cluster_state.votes.to_lead(len(voters))
@@ -44,10 +43,10 @@ def _missing_quorum(cluster_state: ClusterState, group: str) -> str:
 
 
 def no_failover(cluster_state: ClusterState, now: float | None = None) -> str | None:
-    """Return why automatic failover is disabled, such as Patroni's pause mode, or None.
+    """Return why automatic failover is disabled, such as Patroni's pause mode, or else None.
 
-    Failover counts as disabled only if every node reports so, because any one node could perform
-    it.
+    Failover counts as disabled only if every responding node reports it as disabled, because a
+    single node with failover enabled could still perform it.
     """
     for group in cluster_state.groups:
         views = cluster_state.views(group, now)
@@ -66,10 +65,10 @@ def no_failover(cluster_state: ClusterState, now: float | None = None) -> str | 
 
 
 def no_successor(cluster_state: ClusterState, *nodes: str, now: float | None = None) -> str | None:
-    """Return why no other node could succeed these nodes as leader, or None if one could.
+    """Return why no other node could become leader if ``nodes`` failed, or None if one could.
 
-    This does not check whether enough voters remain for an election. That is checked separately
-    before each fault.
+    This function considers only whether a remaining node is eligible. The quorum is checked
+    separately before each fault.
     """
     staying = set(cluster_state.live(now)).difference(nodes, cluster_state.isolated)
     for group, leader in cluster_state.leaders(now).items():

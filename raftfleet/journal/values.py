@@ -35,7 +35,7 @@ __all__ = [
 ]
 
 IMPRECISE = 1.0
-"""An interval that is wider than this many seconds is not reported as its midpoint."""
+"""A measurement is shown as a range, not as one number, if it is wider than this many seconds."""
 
 
 class Interval(msgspec.Struct, frozen=True, array_like=True):
@@ -63,7 +63,10 @@ class Interval(msgspec.Struct, frozen=True, array_like=True):
         return (self.lo + self.hi) / 2
 
     def minus(self, earlier: Interval) -> Interval:
-        """Return the shortest and longest possible time from ``earlier`` to this interval, at least 0."""
+        """Return the lower and upper bound of the time that passed from ``earlier`` to this time.
+
+        A negative bound is raised to 0.
+        """
         return Interval(max(0.0, self.lo - earlier.hi), max(0.0, self.hi - earlier.lo))
 
     def overlaps(self, other: Interval) -> bool:
@@ -109,9 +112,9 @@ class VoteOrder(enum.StrEnum):
 
 
 class Chooser(enum.StrEnum):
-    """Who elects the leader of the cluster under test.
+    """The component that elects the leader of the cluster under test.
 
-    This is either the nodes themselves, an external configuration store (`store`), or Sentinels
+    It is the nodes themselves (`nodes`), an external configuration store (`store`), or Sentinels
     (`watchers`).
     """
 
@@ -139,8 +142,11 @@ class Votes(msgspec.Struct, frozen=True, omit_defaults=True):
     hosts: tuple[str, ...] = ()
     stopped_leave: bool = False
     failsafe: bool | None = None
-    """Whether the leader keeps accepting writes without the DCS while it reaches all other nodes.
-    None if the setting was not read."""
+    """Whether the leader keeps accepting writes when it loses its DCS but reaches all other nodes.
+
+    The DCS is the external store that holds the leader lock. None means that the setting was not
+    read.
+    """
 
     @property
     def elsewhere(self) -> bool:
@@ -151,11 +157,11 @@ class Votes(msgspec.Struct, frozen=True, omit_defaults=True):
         return self.chosen_by is not Chooser.NODES
 
     def may_keep(self, fault: str) -> bool:
-        """Return whether a leader is allowed to stay leader during this kind of network partition.
+        """Return whether a partitioned leader is allowed to stay leader under this kind of fault.
 
-        That can be the case if the leader is chosen externally. A leader lock in a configuration
-        store moves only when another node requests it, and Sentinels on other hosts may still reach
-        the leader.
+        Raft requires a new election, but a leader that is chosen externally can keep its role. A
+        leader lock in a configuration store moves only when another node requests it, and Sentinels
+        on other hosts may still reach the partitioned leader.
         """
         return self.chosen_by is Chooser.STORE or (bool(self.hosts) and fault != "lose-store")
 
@@ -188,7 +194,7 @@ class GroupStatus(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     alarms: tuple[str, ...] = ()
     """The alarms that the node reports, in the product's own wording."""
     history: str | None = None
-    """The ID of the replication history that the indexes belong to, if a new one resets them."""
+    """The ID of the node's replication history, for products whose indexes restart with each ID."""
     sees: tuple[str, ...] | None = None
     """The nodes that this node considers candidates for a failover."""
     no_failover: str | None = None
@@ -222,16 +228,14 @@ class MissingKeys(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class MayLose(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Which acknowledged writes a product's configuration allows it to lose.
+    """Describes which acknowledged writes a product's configuration allows it to lose.
 
-    ``why`` is an explanation for reports.
+    In a failover, a write may be lost if it was acknowledged at most ``seconds`` before or after
+    the old leader failed. If ``seconds`` is None, the new leader's replication lag takes the place
+    of that limit for earlier writes. In a power failure, a write may be lost if it is at most
+    ``seconds`` old.
 
-    For a failover, only writes acknowledged within ``seconds`` before or after the old leader's
-    failure may be lost. If ``seconds`` is None, the new leader's replication lag limits the loss of
-    earlier writes.
-
-    For a power failure (`ClusterDescribed.may_forget`), ``seconds`` is the maximum age of a lost
-    write.
+    ``why`` explains the setting in reports.
     """
 
     why: str
@@ -291,32 +295,34 @@ class Timing(msgspec.Struct, frozen=True, tag_field="model"):
     leader_lease: float = 0.0
     tick: float = 0.0
     longer_log: float | None = None
-    """The extra delay before a node campaigns if it has seen a longer log than its own.
+    """The extra seconds that a node waits to start an election if a peer's log is longer.
 
-    It is 0 if the library has no such rule. It is None in older journals, whose library had the
-    rule.
+    It is 0 if the Raft library has no such rule. Older journals have None, which stands for twice
+    the maximum election timeout.
     """
     hands_over: bool = False
     """Whether a leader transfers its leadership before a graceful shutdown."""
     steps_down: float | None = None
     """How long a leader that receives no responses can remain leader. None means indefinitely."""
     silence_min: float = 0.0
-    """The minimum extra time that followers need to detect a silent leader.
+    """The minimum extra seconds that followers need to detect a paused or partitioned leader.
 
-    It is relative to a leader whose process exited, which followers can detect by closed
-    connections.
+    They detect a leader whose process exited sooner, because its connections are closed.
     """
     silence_max: float = 0.0
-    """The maximum extra time that followers need to detect a silent leader."""
+    """The maximum extra seconds that followers need to detect a paused or partitioned leader."""
     again: float | None = None
     """The duration of each additional election round. None means one more election timeout."""
     shares_terms: bool = False
-    """Whether other clusters' elections also raise the term, so it does not count election rounds."""
-    store_within: float | None = None
-    """The time that the prediction allows the DCS to elect a new leader of its own.
+    """Whether elections in other clusters also raise this cluster's term.
 
-    If the DCS takes longer, the failover may take longer by the same amount. None if no DCS is
-    involved.
+    If so, the increase of the term does not show how many elections a failover needed.
+    """
+    store_within: float | None = None
+    """The seconds that the expected failover time includes for an election within the DCS itself.
+
+    The DCS is the external store that holds the leader lock. If its election takes longer, the
+    failover is allowed to take longer by the same amount. None if the system has no DCS.
     """
 
     def elections(self, terms: int) -> int:
@@ -378,7 +384,10 @@ class Timing(msgspec.Struct, frozen=True, tag_field="model"):
 
 
 _UNKNOWN_REACTION = 45.0
-"""The reaction time to assume if the timing is unknown. The slowest known product needs 41 s."""
+"""The seconds allowed for a failover if the election timeouts are unknown.
+
+The slowest known product needs 41 seconds.
+"""
 
 
 def reaction_of(timing: Timing | None) -> float:

@@ -37,7 +37,7 @@ T = TypeVar("T")
 E = TypeVar("E", bound=Event)
 
 _STOP_CHECKED_EVERY = 1.0
-"""The interval in seconds at which a wait checks its stop signal if no event arrives."""
+"""A waiting thread checks at least this often, in seconds, whether it has been cancelled."""
 
 
 class Wait(Record):
@@ -53,12 +53,12 @@ class Wait(Record):
 class Recorder:
     """Appends events to a run's journal and tracks the cluster state. It is thread-safe.
 
-    Each event is a single `write()`, so a killed controller loses at most one line. If the disk is
-    full, events are buffered in memory until space is available, because the run must still undo
-    its faults.
+    Each event is written with a single `write()`, so at most one line is lost if raftfleet is
+    killed. If the disk is full, events are buffered in memory instead of failing the run, because
+    the run must still undo its faults.
 
-    ``folder`` is the run directory, or None to keep the events in memory. ``keep`` bounds the
-    memory of long-running monitoring: it is the number of recent events and recent terms to retain.
+    ``folder`` is the run directory, or None to keep the events in memory. If ``keep`` is set, only
+    that many recent events and terms stay in memory, which suits long-running monitoring.
     """
 
     def __init__(self, folder: Path | None, clock: Clock, *, keep: int | None = None) -> None:
@@ -134,9 +134,9 @@ class Recorder:
     def subscribe(self, listener: Callable[[Event], None]) -> None:
         """Call ``listener`` with every event from now on, in order.
 
-        Listeners run without the journal's lock, so a slow listener does not block other threads. A
-        listener that raises is unsubscribed, and its exception is added to ``broken`` unless it is
-        an `OSError`.
+        A slow listener does not block other threads from recording events. A listener that raises
+        an exception is unsubscribed. The exception is added to ``broken``, unless it is an
+        `OSError` such as a closed pipe.
         """
         self._listeners.append(listener)
 
@@ -175,10 +175,11 @@ class Recorder:
 
     @contextmanager
     def waiting(self, what: str, timeout: float) -> Iterator[Wait]:
-        """Record in the journal that the ``with`` block waits for the condition ``what``.
+        """Record the start and end of a wait in the journal, around a ``with`` block that waits.
 
-        The block sets ``met`` and ``last_seen`` on the yielded `Wait`. An exception counts as not
-        met.
+        ``what`` describes the awaited condition. The block reports its result by setting ``met``
+        and ``last_seen`` on the yielded `Wait`. If the block raises, the condition is recorded as
+        not met.
         """
         with self._lock:
             self._waits += 1
@@ -282,7 +283,10 @@ class Recorder:
 
 
 class _Exclusive:
-    """Holds the journal's reentrant lock, and notifies listeners after the outermost release."""
+    """Holds the `Recorder`'s reentrant thread lock, and passes new events to listeners on release.
+
+    With nested use, only the outermost release calls the listeners.
+    """
 
     def __init__(self, recorder: Recorder) -> None:
         self._recorder = recorder
