@@ -1,8 +1,8 @@
-"""The simulated broker's admin HTTP API: routes, login, response envelopes and access log.
+"""The simulated broker's admin HTTP API, including its login and its access log.
 
-Handlers under ``/api`` return ``{"code", "data", "error"}`` as text/plain. The status is 200 even
-on failure, except that invalid input gets 400. The login and the unauthenticated pages use other
-formats.
+Most routes under ``/api`` return a JSON object with the keys ``code``, ``data`` and ``error``. As
+in the real broker, the content type is text/plain, and a failed request still gets HTTP 200 unless
+its input was invalid (HTTP 400).
 """
 
 from __future__ import annotations
@@ -50,7 +50,11 @@ NO_PPROF = "pprof is disabled. Set runtime.pprof_enable = true in config to enab
 
 
 class FailedError(Exception):
-    """An API request failed. It is reported as code 100, with HTTP 200 or, for bad input, 400."""
+    """An admin API request failed.
+
+    The client receives a JSON body with ``"code": 100`` and the error text. The HTTP status is 400
+    for invalid input, and otherwise 200.
+    """
 
     def __init__(self, text: str, status: int = 200) -> None:
         super().__init__(text)
@@ -103,7 +107,7 @@ class Admin:
         }
 
     def answer(self, request: Request) -> Response | Awaitable[Response]:
-        """Authenticate and route a request, and return its response or an awaitable of it."""
+        """Authenticate an admin HTTP request, and return its response or an awaitable response."""
         key = (request.method, request.path)
         if needs_token(request.path, request.peer):
             refusal = self._unauthorized(request)
@@ -268,10 +272,7 @@ def _health(check: str, *, ready: bool) -> Response:
 
 
 def _padded(status: Json) -> Json:
-    """Return a Raft group's metrics with ``last_quorum_acked`` and ``heartbeat`` added.
-
-    Both hold placeholder values, and are at the same positions as in the real broker's admin API.
-    """
+    """Add two placeholder fields to a Raft group's status, to match the real broker's admin API."""
     result = {}
     for key, value in status.items():
         result[key] = value
@@ -298,7 +299,7 @@ DEFAULT_LIMIT = 10
 
 
 def page(tenants: Iterable[Json], query: Mapping[str, str]) -> Json:
-    """Return one sorted page of tenants, filtered by the ``tenant_name`` substring."""
+    """Return one page of the sorted tenant list, as selected by the URL parameters in ``query``."""
     wanted = query.get("tenant_name", "")
     kept = [t for t in tenants if wanted in t["tenant_name"]]
     field = query.get("sort_field", "tenant_name")

@@ -56,7 +56,7 @@ def _deserialize_error(reason: str, text: str) -> BodyError:
 
 
 def _syntax_error(text: str, error: json.JSONDecodeError) -> str:
-    """Format a JSON syntax error as serde_json does, with key, problem and position."""
+    """Word a JSON syntax error like serde_json, the real broker's JSON parser."""
     if error.pos < len(text.rstrip()):
         return f"expected value at line {error.lineno} column {error.colno}"
     key = LAST_KEY.search(text)

@@ -1,13 +1,13 @@
 """A broker's in-memory cache of tenants, nodes and topics, and the RPCs that update it.
 
-The cache is loaded at startup and is separate from the Raft state machine. The node that made a
-change pushes it to every node that it has cached. It gives up after nine attempts, so a node that
-is down misses the change. Nothing is pushed if the client abandoned the write before it was
+Each broker loads its cache at startup. Afterwards, the leader that commits a change pushes the
+change to every registered broker. The leader gives up after nine attempts, so an unreachable broker
+misses the change. The leader pushes nothing if the client abandoned the write before it was
 committed.
 
-Normally the cached tenants and nodes are also updated from the local state machine, which repairs a
-missed change. The simulated bug ``cache-gap`` disables this, so the change stays missing until the
-node restarts.
+Normally a broker also copies tenant and node changes from its own Raft state machine into its
+cache, which repairs a missed push. The simulated bug ``cache-gap`` disables this repair, so the
+cache stays outdated until the broker restarts.
 """
 
 from __future__ import annotations
@@ -44,7 +44,10 @@ class Cache:
         self._pushed = asyncio.Event()
 
     async def load(self, meta_client: MetaClient) -> Json:
-        """Load the cache from the first meta service that responds, or raise `GrpcError`."""
+        """Fill the cache with the cluster's nodes, tenants and topics, or raise `GrpcError`.
+
+        Returns a dict that lists the names of the existing ``topics`` and ``users``.
+        """
         nodes = await meta_client.call("NodeList")
         for _ in range(SETTINGS):
             await meta_client.call("GetResourceConfig")
@@ -62,7 +65,7 @@ class Cache:
             await self._pushed.wait()
 
     def follow(self, what: str, key: str | int, value: Json) -> None:
-        """Apply a tenant or node change from the local state machine to the cache."""
+        """Update a cached tenant or node after it has changed in this node's Raft state machine."""
         self.update([[what, key, value]])
 
     def update(self, changes: list[Json]) -> None:
@@ -80,10 +83,10 @@ class Cache:
 
 
 class Pusher:
-    """Sends cache updates to all brokers in parallel, in ordered batches.
+    """Sends tenant, node and topic changes to the cache of every broker, in order.
 
-    A leader that has just restarted can commit a write before it has started sending. Normally the
-    update is queued. If ``refuses`` is true, the client gets an error instead, which imitates a bug
+    A leader that has just restarted can commit a write before `start` is called. The change is then
+    queued. If ``refuses`` is true, the write's client gets an error instead, which imitates a bug
     of the real broker.
     """
 
@@ -112,9 +115,9 @@ class Pusher:
             task.cancel()
 
     def push(self, what: str, key: str | int, value: Json) -> None:
-        """Queue a cache update for every known broker, including this one.
+        """Queue a cache update for every registered broker, including this broker.
 
-        With the simulated bug ``cache-gap``, raises `RefusedError` if sending has not started yet.
+        With the simulated bug ``cache-gap``, raises `RefusedError` until `start` has been called.
         """
         change = [what, key, value]
         if self._started:

@@ -1,9 +1,9 @@
 """Pack the simulator into one executable file that is deployed like the real broker binary.
 
-The file is a zip archive with a ``#!`` line. It contains the sources and their bytecode. The
-bytecode halves the startup time on hosts with the controller's Python version, and other versions
-ignore it. The output is reproducible for a given Python version, so the copies on different hosts
-can be compared by digest.
+The file is a zip archive with a ``#!`` line, and contains the sources and their bytecode. The
+bytecode halves the startup time on a host that has the same Python version as the controller. Other
+Python versions ignore the bytecode. One Python version always builds an identical file, so the
+copies on different hosts can be compared by checksum.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ def _members() -> dict[str, bytes]:
 
 
 def _bytecode(name: str, source: bytes) -> bytes:
-    """Compile a source to .pyc bytes, in a format that is identical on every run (marshal 2)."""
+    """Compile Python source to a .pyc file. Marshal version 2 keeps the output reproducible."""
     code = compile(source, name, "exec", dont_inherit=True)
     checksum = importlib.util.source_hash(source)
     return b"".join([importlib.util.MAGIC_NUMBER, UNCHECKED, checksum, marshal.dumps(code, 2)])

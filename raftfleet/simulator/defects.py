@@ -1,34 +1,33 @@
-"""Bugs that can be enabled in a simulated node, to test that drills detect them.
+"""Bugs that can be enabled in a simulated node, to test that failover drills detect them.
 
-``RAFTFLEET_SIMULATOR_DEFECTS`` is a comma-separated list of their names. The real broker has these
-two:
+To enable bugs, set ``RAFTFLEET_SIMULATOR_DEFECTS`` to a comma-separated list of their names.
+
+Bugs that the real RobustMQ broker has:
 
 ``snapshot-imports-nothing``
-    A received snapshot is marked as installed, but its data never reaches the state machine.
+    A follower marks a received snapshot as installed, but does not load the snapshot's data.
 ``cache-gap``
-    A node's cached tenants and nodes miss updates that were not delivered, until it restarts. A
-    leader that has just restarted also reports errors for create requests that it has committed.
+    A node that misses a cache update lists outdated tenants and nodes until it restarts. Also,
+    a leader that has just restarted returns errors for create requests that it has committed.
 
-The real broker does not have these, but drills must detect them in any product:
+Invented bugs that a single fault reveals:
 
 ``early-acks``
     A leader acknowledges a write once it is on its own disk, before a majority has it.
 ``stale-reads``
-    A deposed leader keeps serving ``Get`` from its old data for `STALE` seconds.
+    A deposed leader keeps serving reads from its old data for 2 s.
 ``late-syncs``
-    A node acknowledges writes before fsync, and syncs only every `SYNCED_EVERY` seconds. A power
-    loss discards the unsynced writes.
+    A node acknowledges writes before fsync and syncs only every 5 s, so a power loss loses writes.
 
-These are triggered only by a sequence of faults, with the last step within `RECENT` seconds:
+Invented bugs that only a sequence of faults reveals:
 
 ``hasty-restart``
-    A leader that has just restarted acknowledges writes early, as with ``early-acks``.
+    For 8 s after a restart, a leader acknowledges writes before a majority has them.
 ``old-answers``
-    A deposed leader that is re-elected serves ``Get`` for `STALE` seconds from the data that it
-    had when it was deposed.
+    A leader that is deposed and re-elected within 8 s serves reads from its old data for 2 s.
 ``skipped-log``
-    A node that is started twice in quick succession treats its log as already applied. Those
-    entries are missing from its state machine until the next start.
+    A node that is started twice within 8 s does not replay its log. The data of those log entries
+    is missing until the next start.
 """
 
 from __future__ import annotations
@@ -81,7 +80,10 @@ VARIABLE = "RAFTFLEET_SIMULATOR_DEFECTS"
 
 
 def chosen_defects(environment: Mapping[str, str] = os.environ) -> frozenset[str]:
-    """Return the defects enabled in the environment. Raise SystemExit for an unknown name."""
+    """Return the simulated bugs listed in ``RAFTFLEET_SIMULATOR_DEFECTS``.
+
+    Raises SystemExit for an unknown name.
+    """
     names = [name.strip() for name in environment.get(VARIABLE, "").split(",")]
     for name in filter(None, names):
         if name not in DEFECTS:

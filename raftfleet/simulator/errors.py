@@ -64,11 +64,14 @@ class NotLeaderError(Exception):
 
 
 class LogConflictError(Exception):
-    """A leader's log conflicts with locally committed entries, so some node has lost data."""
+    """A leader sent entries that conflict with this node's committed entries.
+
+    Raft allows this only if a node in the cluster has lost data.
+    """
 
 
 class CallError(Exception):
-    """An RPC returned no result. The message is the gRPC status as the broker prints it."""
+    """An RPC to another node failed. The message imitates the real broker's gRPC status text."""
 
 
 class UnreachableError(CallError):
@@ -93,7 +96,7 @@ class RefusedError(CallError):
 
 
 def connect_failure(address: str, error: OSError) -> UnreachableError:
-    """Return the error for a failed connection attempt, worded like tonic's (Rust gRPC)."""
+    """Convert a failed TCP connection attempt into an error worded like the real broker's."""
     number = error.errno or 0
     kind, text = KINDS.get(number, ("Uncategorized", os.strerror(number) if number else str(error)))
     cause = f'Os {{ code: {number}, kind: {kind}, message: "{text}" }}'

@@ -44,14 +44,14 @@ SNAPSHOT_DELAY = (0.005, 0.03)
 
 
 class Group:
-    """One node's replica of a Raft group, such as ``metadata_0``, ``offset_0`` or ``data_0``.
+    """One node's replica of a Raft group. Each broker runs several independent Raft groups.
 
-    Two options simulate bugs. For ``acks_early`` seconds after startup, writes are acknowledged
-    before a majority has them. With ``skips_log``, entries that were committed before startup are
-    not applied.
+    Two arguments simulate bugs. For ``acks_early`` seconds after startup, the node acknowledges
+    writes before a majority has them. With ``skips_log``, the node does not replay its committed
+    log entries at startup.
 
-    ``on_leading`` is called when the node becomes leader. ``on_deposed`` is called when it steps
-    down, before it applies any entry from the new leader.
+    ``on_leading`` is called when the node becomes leader. ``on_deposed`` is called when the node
+    steps down, before it applies any entry from the new leader.
     """
 
     def __init__(
@@ -126,7 +126,7 @@ class Group:
         )
 
     def indexes(self) -> tuple[int, int]:
-        """Return the last log index and the last applied index, with 0 for none."""
+        """Return the last log index and the last applied index. Each is 0 if there is no entry."""
         return max(0, self.core.log.next - 1), max(0, self._applied)
 
     def is_leader(self) -> bool:
@@ -136,8 +136,8 @@ class Group:
     def answer(self, method: str, body: list[Json]) -> Json:
         """Handle a Raft RPC from a peer and return the reply.
 
-        Just after the process resumes from SIGSTOP, the reply is delayed, so an awaitable is
-        returned instead. Raises `RefusedError` if the Raft group has stopped.
+        Returns an awaitable of a delayed reply if the process has just resumed from SIGSTOP. Raises
+        `RefusedError` if the Raft group has stopped.
         """
         self._run_due_tick()
         handler = getattr(self, f"_{method}_arrived")
@@ -152,13 +152,11 @@ class Group:
         return handler(*body)
 
     def _vote_arrived(self, body: Json) -> Json:
-        """Handle a RequestVote RPC."""
         reply = self.core.vote_requested(VoteRequest.decode(body), self._loop.time())
         self._end_step()
         return reply.encode()
 
     def _snapshot_arrived(self, body: Json, contents: str) -> Json:
-        """Handle an InstallSnapshot RPC whose contents are base64-encoded."""
         request, data = SnapshotRequest.decode(body), base64.b64decode(contents)
         snapshot_lines = self._machine.snapshot_lines
         needed = self.core.needs(request)
@@ -183,7 +181,6 @@ class Group:
         return reply.encode()
 
     def _append_arrived(self, body: Json) -> Json:
-        """Handle an AppendEntries RPC."""
         request = AppendRequest.decode(body)
         try:
             with self._meters.append.timed():
@@ -197,9 +194,11 @@ class Group:
     # -- writes ----------------------------------------------------------------------------
 
     async def write(self, command: Json) -> Json:
-        """Propose a command and return its result once it is applied, or raise `RefusedError`.
+        """Replicate a command, wait until this node has applied it, and return its result.
 
-        Without a quorum this waits forever. If the caller times out, the entry stays in the log.
+        Raises `RefusedError` if this node is not the leader. Without a quorum, the call waits
+        forever. If the caller stops waiting, the command stays in the log and can still be
+        committed.
         """
         with self._meters.write.timed():
             applied = self._propose(COMMAND, command)[1]
@@ -211,7 +210,7 @@ class Group:
             return await applied
 
     async def _wait_for_step(self) -> None:
-        """Wait until the current step ends, when all earlier proposals are on the local disk."""
+        """Wait for the next flush of the log, which writes all earlier proposals to disk."""
         self._steps.append(step := self._loop.create_future())
         await step
 
@@ -223,9 +222,10 @@ class Group:
             await self._wait_for_step()
 
     async def change_voters(self, voters: tuple[int, ...], *, retain: bool) -> None:
-        """Change the set of voters, using joint consensus if it differs from the current set.
+        """Make ``voters`` the voters of the Raft group, through joint consensus.
 
-        With ``retain``, nodes that lose their vote remain as learners.
+        Members that are not in ``voters`` stay as learners if ``retain`` is true, and are otherwise
+        removed.
         """
         old = self.core.membership
         addresses = old.addresses
@@ -351,7 +351,6 @@ class Group:
         self._applied = core.committed
 
     def _build(self) -> None:
-        """Build a snapshot of the entries applied so far."""
         self._building = False
         if self._stopped:
             return

@@ -1,8 +1,8 @@
-"""The meta service's gRPC-web interface, served over HTTP/1.1 on the gRPC port.
+"""The gRPC-web interface of the broker's metadata store, served over HTTP/1.1 on the gRPC port.
 
-A body is a sequence of frames. Each has a flag byte (0 for a message, 0x80 for trailers), a
-big-endian u32 length and a payload. The protobuf messages have only one or two fields, so they are
-encoded by hand.
+An HTTP body is a sequence of frames. Each frame has a flag byte (0 for a message, 0x80 for
+trailers), a big-endian u32 length and a payload. The protobuf messages have only one or two fields,
+so this module encodes them without a protobuf library.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ Messages = list[bytes]
 
 
 class GrpcWeb:
-    """The request handler for gRPC-web calls to the meta service."""
+    """The request handler for gRPC-web calls to the broker's metadata store."""
 
     def __init__(self, service: MetaService) -> None:
         self._service = service
@@ -55,7 +55,7 @@ class GrpcWeb:
         }
 
     def answer(self, request: Request) -> Response | Awaitable[Response]:
-        """Dispatch a gRPC-web request, and return its response or an awaitable of it."""
+        """Handle a gRPC-web request, and return its response or an awaitable response."""
         kind = request.headers.get("content-type", "")
         if request.method != "POST" or not kind.startswith("application/grpc-web"):
             return Response(400, HEADERS)
@@ -116,7 +116,6 @@ class GrpcWeb:
 
 
 def _message(body: bytes, *, in_text: bool) -> bytes:
-    """Return the single message in a request body. Raise ValueError if there is none."""
     if in_text:
         body = base64.b64decode(body, validate=True)
     flag, length = FRAME.unpack_from(body)
@@ -166,7 +165,7 @@ def _varint(value: int) -> bytes:
 
 
 def _field(number: int, payload: bytes) -> bytes:
-    """Encode a length-delimited protobuf field. An empty value is omitted."""
+    """Encode a length-delimited protobuf field. Return no bytes if ``payload`` is empty."""
     return _varint(number << 3 | 2) + _varint(len(payload)) + payload if payload else b""
 
 
@@ -176,7 +175,7 @@ def _text(message: bytes, number: int) -> str:
 
 
 def _fields(message: bytes) -> Iterable[tuple[int, bytes]]:
-    """Yield (number, value) for each length-delimited field, stopping at truncated input."""
+    """Yield the field number and value of each length-delimited field in a protobuf message."""
     at = 0
     while at < len(message):
         tag, at = _read_varint(message, at)

@@ -1,7 +1,8 @@
 """A minimal HTTP/1.1 server with keep-alive, which handles one request per connection at a time.
 
-It also listens on the gRPC port. Connections from other simulated nodes are recognised by their
-first bytes, and are handed over to the RPC server in `peer_frames`.
+It serves the admin port and the gRPC port. Other simulated nodes also connect to the gRPC port, but
+do not use HTTP. The server recognises their first bytes and passes those connections to the RPC
+server in ``peer_frames.py``.
 """
 
 from __future__ import annotations
@@ -116,7 +117,7 @@ class Connection(asyncio.Protocol):
         self._serve()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Cancel the request in progress. Changes that it has already made are not undone."""
+        """Cancel the handler of the client's current request, without undoing its changes."""
         del exc
         if self._task:
             self._task.cancel()

@@ -1,4 +1,4 @@
-"""Bring a starting node into its cluster by recovering, joining a peer or bootstrapping."""
+"""Make a starting node resume its saved cluster, join a running cluster or create a new cluster."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ PROBE = 0.5
 async def enter_cluster(
     settings: Settings, groups: dict[str, Group], meta_client: MetaClient, node_log: LogFile
 ) -> None:
-    """Recover, join or bootstrap the cluster. Raise `GrpcError` if a join is rejected.
+    """Make a starting node a member of a Raft cluster. Raise `GrpcError` if joining fails.
 
-    A node with persisted state recovers from it. A new node joins through the first peer in
-    ``meta_addrs`` that accepts a TCP connection. If no peer does, it bootstraps a single-node
-    cluster.
+    A node with Raft state on disk resumes from that state. A new node joins through the first peer
+    in the ``meta_addrs`` setting that accepts a TCP connection. If no peer does, the node
+    bootstraps a single-node cluster.
     """
     node = settings.node
     node_log.info(MANAGER, "Starting Multi-Raft")

@@ -1,4 +1,4 @@
-"""Open the simulated node's ports on all addresses, as the real broker does."""
+"""Open the simulated node's ports on 0.0.0.0, as the real broker does."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ WEBSOCKET = "network_server::websocket::server"
 
 
 class Listener(NamedTuple):
-    """A messaging port, such as MQTT, that accepts connections but carries no messages.
+    """A messaging port, such as MQTT's, on which the simulator accepts connections but no messages.
 
-    It holds the port's configuration key and the line that is logged at startup.
+    ``setting`` is the configuration key of the port number. ``line`` is logged when the port opens.
     """
 
     setting: str

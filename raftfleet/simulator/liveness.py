@@ -1,8 +1,9 @@
-"""Broker heartbeats, with which the metadata leader detects and unregisters dead brokers.
+"""Heartbeats from brokers to the metadata store, whose leader unregisters dead brokers.
 
-Every broker sends heartbeats to every meta node. This is independent of Raft membership. A stopped
-node stays registered until the leader has received no heartbeat from it for
-``heartbeat_timeout_ms``. A new leader considers only the heartbeats that it received itself.
+These heartbeats are separate from Raft's, and unregistering a broker does not change Raft
+membership. Every broker sends heartbeats to every node of the metadata store. The leader
+unregisters a broker after ``heartbeat_timeout_ms`` without a heartbeat. A new leader considers only
+the heartbeats that it received itself.
 """
 
 from __future__ import annotations
@@ -31,10 +32,10 @@ TARGET = "broker_core::heartbeat"
 
 
 class HeartbeatTracker:
-    """Tracks when each broker last sent a heartbeat, to detect dead brokers.
+    """Tracks the time of each broker's last heartbeat, to detect dead brokers.
 
-    Like the real broker, it uses the wall clock. If the leader's clock jumps in either direction,
-    all brokers therefore appear to time out together.
+    Like the real broker, it uses the wall clock. A jump of the leader's clock in either direction
+    can therefore make all brokers time out together.
     """
 
     def __init__(self, store: Store, timeout: float, period: float, node_log: LogFile) -> None:
@@ -102,15 +103,14 @@ async def send_heartbeats(
     node_log: LogFile,
     register: Callable[[], Awaitable[None]],
 ) -> None:
-    """Send a heartbeat to each meta node in turn, at a fixed interval, forever.
+    """Send this broker's heartbeat to each metadata node in turn, at a fixed interval, forever.
 
-    The timeout for a round equals the interval. An unresponsive meta node uses up the whole
-    timeout, so later nodes in the list get no heartbeat and may unregister healthy brokers. A
-    broker that no meta node recognises registers again. The first round is delayed briefly, so that
-    all meta nodes have applied the registration.
+    All metadata nodes share one timeout per round. If one node hangs, the later nodes in
+    ``addresses`` get no heartbeat and can unregister this broker although it is healthy. The broker
+    calls ``register`` if it finds that it has been unregistered.
     """
     clock = asyncio.get_running_loop().time
-    await asyncio.sleep(preset.retry_pause)
+    await asyncio.sleep(preset.retry_pause)  # lets all metadata nodes apply the registration
     due = clock()
     while True:
         due += preset.broker_heartbeat
@@ -130,7 +130,7 @@ async def send_heartbeats(
 
 
 async def _send_round(meta_client: MetaClient, addresses: list[str], node: int) -> GrpcError | None:
-    """Send one heartbeat to each meta node. Return the last error if none accepted it."""
+    """Send a heartbeat to each address. Return the last error if all of them fail, else None."""
     acknowledged, last = False, None
     for address in addresses:
         try:
@@ -144,7 +144,6 @@ async def _send_round(meta_client: MetaClient, addresses: list[str], node: int) 
 async def _handle_failure(
     error: GrpcError, node: Json, node_log: LogFile, register: Callable[[], Awaitable[None]]
 ) -> None:
-    """Register again if the broker is no longer registered. Log any other heartbeat error."""
     number = node["node_id"]
     if "does not exist" not in str(error):
         node_log.error(TARGET, f"Heartbeat failed for node {number} ({node['grpc_addr']}): {error}")

@@ -1,12 +1,13 @@
 """Write log lines in the format of Rust's `tracing` crate, to stdout and to daily files.
 
-Every line contains ANSI colours, even in files::
+Every line contains ANSI colours, even in files. Without the colours, a line looks like this::
 
     2026-11-23T18:28:39.440341Z  INFO openraft::...::server_state_handler: become leader id=3
 
-The logger's TOML file has one section per output. ``kind`` is console or rolling_file. In
-``targets``, the longest matching ``path`` determines the ``level``. Files are created in
-``directory``, are named ``<prefix>.<UTC day>.log`` and are appended to after a restart.
+A TOML file configures the outputs, with one section for each. An output's ``kind`` is ``console``
+or ``rolling_file``. Its ``targets`` list sets the log level per Rust module path, and the longest
+matching path wins. Log files are named ``<prefix>.<UTC day>.log``, and a restarted node appends to
+them.
 """
 
 from __future__ import annotations
@@ -51,7 +52,7 @@ class Output:
         return cls(targets, str(section["directory"]), str(section["prefix"]))
 
     def wants(self, level: str, target: str) -> bool:
-        """Return whether this output accepts lines of the given level and target."""
+        """Return whether this output logs lines of ``level`` from the Rust module ``target``."""
         key = (level, target)
         if key not in self._wanted:
             paths = [p for p in self._targets if target == p or target.startswith(f"{p}::")]
@@ -62,7 +63,7 @@ class Output:
         return self._wanted[key]
 
     def write(self, day: str, line: bytes) -> None:
-        """Append a line. As in the broker, it is silently lost on a full disk or closed pipe."""
+        """Write a log line. Like the real broker, ignore errors such as a full disk."""
         try:
             os.write(self._open(day), line)
         except OSError:
@@ -83,7 +84,7 @@ class Output:
 
 
 class LogFile:
-    """A node's logger, which writes each line to every output that accepts it."""
+    """A node's logger, which writes to stdout and log files according to their log levels."""
 
     def __init__(self, outputs: list[Output]) -> None:
         self._outputs = outputs
@@ -93,7 +94,7 @@ class LogFile:
         self._write("INFO", target, message, fields)
 
     def info_in(self, span: str, target: str, message: str) -> None:
-        """Log an INFO line with a tracing span name before its target."""
+        """Log an INFO line with the Rust tracing span's name before the module name ``target``."""
         self._write("INFO", target, message, {}, f"{BOLD}{span}{PLAIN}{DIM}:{PLAIN} ")
 
     def warn(self, target: str, message: str, /, **fields: object) -> None:

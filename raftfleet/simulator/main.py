@@ -1,6 +1,6 @@
 """The simulator's entry point, which parses arguments and configuration and runs the node.
 
-The exit statuses match the broker's: 0 after a shutdown (even a forced one), 1 for a startup
+The exit statuses match the real broker's: 0 after a graceful or timed-out shutdown, 1 for a startup
 failure, 2 for a usage error, and 101 for an unusable configuration or data directory.
 """
 

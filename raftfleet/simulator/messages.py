@@ -28,8 +28,9 @@ class VoteRequest(NamedTuple):
 class VoteReply(NamedTuple):
     """A RequestVote reply: whether the vote was granted, and the voter's vote and last log ID.
 
-    Use only ``granted`` to count votes. ``vote`` can name the candidate even in a refusal, because
-    a deposed leader copies that vote from a follower without checking the candidate's log.
+    Count votes by ``granted`` only. A refusal can also have the candidate in ``vote``, because a
+    deposed leader adopts the higher vote in a follower's reply without checking the candidate's
+    log.
     """
 
     granted: bool
@@ -78,9 +79,9 @@ class AppendRequest(NamedTuple):
 
 
 class SnapshotRequest(NamedTuple):
-    """An InstallSnapshot request, sent when a follower needs entries that have been purged.
+    """The metadata of an InstallSnapshot request, for a follower that needs compacted log entries.
 
-    The snapshot's contents are sent separately, because the Raft core does not need them.
+    The snapshot's data is not part of this object, because the Raft algorithm does not need it.
     """
 
     vote: Vote

@@ -1,11 +1,12 @@
 """The broker's client for the meta service (its Raft-backed metadata store), with retries.
 
-A call is tried three times, and each attempt follows at most one redirect to the leader. That
-leader is cached per RPC method, and writes go to it until it becomes unreachable. Other calls try
-the addresses in the ``meta_addrs`` setting, in the lexical order of their keys.
+The client makes at least three attempts to reach a node, and follows at most one redirect to the
+leader per attempt. After a redirect, it sends later writes of the same RPC method straight to that
+leader, until the leader becomes unreachable. Otherwise it tries the addresses in the ``meta_addrs``
+setting in turn.
 
-An attempt times out after 5 s, but that timeout does not apply after a redirect. A call that is
-redirected over a dead connection therefore hangs until the connection itself times out.
+An attempt times out after 5 s, but this timeout does not cover the redirected request. A request
+that is redirected to an unresponsive leader can therefore hang for up to 60 s.
 """
 
 from __future__ import annotations
@@ -43,11 +44,14 @@ LEADER = re.compile(r'rpc_addr: \\"([^"\\]+)')
 
 
 class GrpcError(Exception):
-    """A call to the meta service failed after all retries. The API client receives this message."""
+    """A call to the broker's metadata store was rejected, or failed on every attempt.
+
+    The admin API returns the error message to its client.
+    """
 
 
 class MetaClient:
-    """A meta service client that calls peers over TCP and the local node directly."""
+    """A client for the broker's metadata store, with retries and redirects to the leader."""
 
     def __init__(
         self,
@@ -68,10 +72,10 @@ class MetaClient:
         self.handler: Handler | None = None
 
     def connections_to(self, address: str, pool: str = "broker") -> PeerConnections:
-        """Return the connection pool named ``pool`` for a peer address, creating it on first use.
+        """Return the connection pool for a peer address, creating it on first use.
 
-        Raft RPCs and other broker RPCs use separate pools. A node therefore has no Raft connection
-        to a peer until it has been a candidate or leader.
+        ``pool`` is ``"raft"`` for Raft RPCs and ``"broker"`` for all other RPCs. Because the pools
+        are separate, a node opens no Raft connection until it becomes a candidate or leader.
         """
         key = (address, pool)
         if key not in self._links:
@@ -88,9 +92,9 @@ class MetaClient:
         service: str = "PlacementService",
         only: str | None = None,
     ) -> Json:
-        """Call a meta service method with retries and return its result, or raise `GrpcError`.
+        """Call a metadata store RPC with retries. Return its result or raise `GrpcError`.
 
-        If ``only`` is set, that address is used instead of trying all addresses in turn.
+        The attempts go to the address ``only`` if it is set, and otherwise to each node in turn.
         """
         name = f"{service}/{method}"
         error = GrpcError("no meta service address")

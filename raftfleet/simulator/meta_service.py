@@ -35,7 +35,7 @@ MIN_VOTERS = 2
 
 
 class MetaService:
-    """The RPC handlers of the meta service. `dispatch` selects one by method name."""
+    """The RPC handlers of the meta service, which is the broker's Raft-backed metadata store."""
 
     def __init__(
         self,
@@ -80,7 +80,10 @@ class MetaService:
         }
 
     def dispatch(self, method: str, body: Json) -> Json:
-        """Call an RPC handler and return its result or an awaitable. May raise `RefusedError`."""
+        """Run the handler of an RPC method, and return its result or an awaitable result.
+
+        Raises `RefusedError` if the method is unknown or the handler rejects the request.
+        """
         handler = self._methods.get(method)
         if handler is None:
             raise RefusedError(f"unknown method {method}")
@@ -93,23 +96,24 @@ class MetaService:
         return (self.store.keys if self._stale_data is None else self._stale_data).get(key, "")
 
     def serve_stale(self) -> None:
-        """Simulate the ``stale-reads`` bug: serve reads from a frozen copy for `STALE` seconds."""
+        """Briefly serve reads from a frozen copy, to simulate the bug ``stale-reads``."""
         if self._stale_data is None:
             self._stale_data = dict(self.store.keys)
             asyncio.get_running_loop().call_later(STALE, self._stop_serving_stale)
 
     def save_for_stale_reads(self) -> None:
-        """Copy this node's data as it loses leadership, to serve outdated reads from later.
+        """Save a copy of the key-value data when this node loses leadership.
 
-        This is the first step of the simulated bug ``old-answers``.
+        The simulated bug ``old-answers`` serves reads from this copy if the node is re-elected
+        soon.
         """
         self._saved_data = asyncio.get_running_loop().time(), dict(self.store.keys)
 
     def serve_saved(self) -> None:
-        """Simulate the ``old-answers`` bug: a re-elected leader serves outdated reads.
+        """Briefly serve reads from the data that this node had when it last lost leadership.
 
-        For `STALE` seconds, reads use the data that was saved when the node lost leadership. This
-        happens only if that was less than `RECENT` seconds ago.
+        This simulates the bug ``old-answers`` in a re-elected leader. It does nothing if the node
+        lost leadership 8 or more seconds ago.
         """
         loop, (when, values) = asyncio.get_running_loop(), self._saved_data
         if self._stale_data is None and loop.time() - when < RECENT:
@@ -120,7 +124,7 @@ class MetaService:
         self._stale_data = None
 
     def status(self) -> Json:
-        """Return the local metrics of every Raft group, by name."""
+        """Return this node's status (term, leader, log indexes) in each Raft group, by name."""
         return {name: group.status() for name, group in self.groups.items()}
 
     def _summary(self) -> Json:
@@ -137,11 +141,11 @@ class MetaService:
     # -- writes ----------------------------------------------------------------------------
 
     async def set(self, body: Json) -> None:
-        """Write a key through the metadata Raft group."""
+        """Set a key by committing the write in the Raft group that stores metadata."""
         await self._write({"do": "set", **body})
 
     async def delete(self, body: Json) -> None:
-        """Delete a key through the metadata Raft group."""
+        """Delete a key by committing the deletion in the Raft group that stores metadata."""
         await self._write({"do": "delete", **body})
 
     async def _create_tenant(self, body: Json) -> None:
@@ -200,7 +204,7 @@ class MetaService:
         self._pusher.push("node", node["node_id"], node)
 
     async def remove_node(self, body: Json) -> None:
-        """Unregister a broker and push the change to all caches."""
+        """Remove a broker from the list of registered brokers, and from every broker's cache."""
         await self._write({"do": "remove_node", **body})
         self._pusher.push("node", body["node_id"], None)
 
@@ -233,7 +237,7 @@ class MetaService:
         self._log.info(SERVICES, f"Node {node} ({address}) successfully joined the cluster")
 
     async def _leave(self, body: Json) -> None:
-        """Remove a node from every Raft group, unless any would be left with too few voters.
+        """Remove a node from every Raft group, unless fewer than two voters would remain in one.
 
         If the leader removes itself, it steps down and the remaining voters hold an election.
         """

@@ -53,7 +53,7 @@ class LockedError(Exception):
 
 
 class Node:
-    """A simulated broker, which owns the data directory, Raft groups, cache and meta service."""
+    """One simulated broker, with its data directory, Raft groups, cache and metadata store."""
 
     def __init__(
         self,
@@ -113,9 +113,9 @@ class Node:
         return self._incarnation == 1
 
     def random(self, purpose: str) -> Random:
-        """Return a random number generator for one named ``purpose``.
+        """Return a new random number generator. ``purpose`` is a label such as ``"shutdown"``.
 
-        If ``RAFTFLEET_SIMULATOR_SEED`` is set, its sequence depends only on that seed, the purpose,
+        If ``RAFTFLEET_SIMULATOR_SEED`` is set, the generator is seeded with that value, the label,
         the node ID and the number of times that the node has started.
         """
         if self._seed is None:
@@ -146,7 +146,7 @@ class Node:
     # -- Raft ------------------------------------------------------------------------------
 
     def open_groups(self) -> None:
-        """Load every Raft group from disk. A node that was leader resumes as leader."""
+        """Load and start every Raft group. A node that stopped as leader resumes as leader."""
         node_log = self.node_log
         names = self.settings.groups
         offsets, datas = (sum(n.startswith(kind) for n in names) for kind in ("offset", "data"))

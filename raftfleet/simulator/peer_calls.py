@@ -1,13 +1,13 @@
 """The client side of RPCs between nodes, multiplexed over a few TCP connections per peer.
 
-During a network partition, these connections behave like the broker's HTTP/2 channels:
+During a network partition, these connections behave like the real broker's HTTP/2 connections:
 
-* A call that times out is cancelled, but its connection stays open. When the partition heals, the
-  call and its cancellation can arrive together, and the call is then never executed.
-* TCP retransmits. Packets dropped by the sender's own firewall do not count as sent, so the first
-  call after healing succeeds. If they are dropped on another host, TCP backs off exponentially.
-* A connection that is silent for 30 s gets a keepalive, and is closed if there is no reply within
-  another 60 s. A leader therefore takes 90 s to notice a follower whose firewall drops packets.
+* A call that times out is cancelled, but its connection stays open. If the peer receives the call
+  and its cancellation together after the partition heals, it does not execute the call.
+* If the sender's own firewall dropped the packets, the first call after the partition succeeds.
+  If another host dropped them, TCP's exponential backoff delays the recovery.
+* The client sends a keepalive after 30 s of silence, and closes the connection after another 60 s
+  without a reply. A leader therefore keeps its connection to a partitioned follower for 90 s.
 """
 
 from __future__ import annotations

@@ -29,7 +29,7 @@ LENGTH = struct.Struct("<I")
 
 
 class PeerProtocol(asyncio.Protocol):
-    """An asyncio protocol for length-prefixed JSON frames, which it delivers in batches."""
+    """An asyncio protocol that sends and receives length-prefixed JSON frames between nodes."""
 
     def __init__(
         self, on_frames: Callable[[list[Json]], None], on_lost: Callable[[], None]
@@ -41,7 +41,7 @@ class PeerProtocol(asyncio.Protocol):
         self.last_received = 0.0
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Store the transport and start the idle timer."""
+        """Store the transport, and record the current time as the connection's last activity."""
         self.transport = transport  # type: ignore[assignment]
         self.last_received = asyncio.get_running_loop().time()
 
@@ -62,7 +62,7 @@ class PeerProtocol(asyncio.Protocol):
             self._on_frames(frames)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Call the ``on_lost`` callback."""
+        """Mark the connection as closed and call the ``on_lost`` callback."""
         del exc
         self.transport = None
         self._on_lost()
@@ -87,9 +87,9 @@ def serve_calls(handler: Handler) -> PeerProtocol:
 
 
 class _Calls:
-    """The RPCs in progress on one incoming connection.
+    """The RPCs that a node is executing for one incoming connection.
 
-    A cancelled call is not started, or is interrupted at its next await. Its writes are not undone.
+    If the client cancels a call, the node skips or interrupts it, but does not undo its writes.
     """
 
     def __init__(self, handler: Handler) -> None:

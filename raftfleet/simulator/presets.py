@@ -1,8 +1,9 @@
 """Timing presets for a simulated node's elections, startup and shutdown.
 
 All values are in seconds, except ``snapshot_every`` and ``log_kept``, which count log entries. A
-pair is a range that is sampled uniformly. The election, snapshot and connection values are the
-settings of openraft 0.9 and the broker. The rest were measured on the real broker.
+pair of numbers is a range from which the node picks a random value. The election, snapshot and
+connection values are copied from the settings of the real broker and its Raft library, openraft
+0.9. The other values were measured on the real broker.
 """
 
 from __future__ import annotations
@@ -25,8 +26,8 @@ class Preset(NamedTuple):
     """The timing parameters of one simulated node, such as its election timeout.
 
     A follower starts an election after it has had no contact with the leader for ``lease`` seconds
-    plus a random timeout from the range ``election``. Timers are checked only every ``tick``
-    seconds, so heartbeats are usually further apart than ``heartbeat``.
+    plus a random timeout from the range ``election``. A node checks its timers only every 1.5 x
+    ``heartbeat`` seconds, so that is the usual interval between heartbeats.
     """
 
     heartbeat: float
@@ -76,7 +77,7 @@ class Preset(NamedTuple):
 
     @property
     def longer_log_wait(self) -> float:
-        """The extra seconds before a node's next election if it saw a peer with a longer log."""
+        """The seconds by which a candidate delays its next election if a voter had a newer log."""
         return 2 * self.election[1]
 
 

@@ -59,7 +59,7 @@ class Histogram:
         return self.count - self.failed
 
     def lines(self, name: str, labels: str) -> Iterator[str]:
-        """Yield the histogram's exposition lines for one label set."""
+        """Yield the histogram's sum, count and bucket lines in the Prometheus text format."""
         yield f"{name}_sum{{{labels}}} {self.sum}"
         yield f"{name}_count{{{labels}}} {self.count}"
         total = 0

@@ -1,4 +1,4 @@
-"""Track the entries that a leader has proposed but not yet applied, and their waiting clients."""
+"""Track the log entries that a leader has proposed, so that clients get the results of writes."""
 
 from __future__ import annotations
 
@@ -40,7 +40,10 @@ class Proposals:
             known[1].set_result(result)
 
     def refuse_replaced(self, core: Core, applied: int) -> None:
-        """Fail proposals that a new leader has overwritten, with a redirect to that leader."""
+        """Fail the pending writes whose log entries a new leader has overwritten.
+
+        Each waiting client gets an error that names the new leader.
+        """
         replaced = [
             index
             for index, (position, _) in self._waiting.items()

@@ -1,26 +1,20 @@
-"""The Raft algorithm for one Raft group, with no clock, network or disk access of its own.
+"""The Raft algorithm for one Raft group, without any clock, network or disk access.
 
-The caller supplies the time, delivers messages, and flushes storage before sending any message. The
-observable behaviour follows openraft 0.9, which differs from the Raft paper as follows:
+The caller supplies the time, delivers messages, and flushes storage before sending any message.
 
-* A follower waits for the leader's lease plus its own election timeout, which is drawn once at
-  startup. A candidate that lost an election waits only for its own timeout.
-* There is no pre-vote. A vote is refused during a known leader's lease, or if the voter's log is
-  longer. A voter that refuses because of its log does not raise its term.
-* A leader does not step down when it loses its quorum. It grants votes like any other node, and
-  its lease counts from its election, so a candidate with an equal log can depose it.
-* A node that restarts with a committed vote for itself resumes as leader in the same term.
-* A leader sends its snapshot if it has purged entries that a follower needs. The follower then
-  discards its log up to the snapshot's last index and treats that index as committed.
+The algorithm imitates openraft 0.9, the real broker's Raft library. It differs from the Raft paper
+as follows:
 
-One rule is stricter than openraft's. Within a term, only a candidate can switch its vote to a
-greater candidate, whereas openraft lets any voter switch. That is safe in openraft because it
-orders votes by term and node before the committed flag. Here a leader outranks every candidate of
-its term, and randomised tests with openraft's rule committed two different entries at one index.
+* A follower starts an election only after the leader lease and then its own election timeout have
+  expired. A node picks its random election timeout once, at startup.
+* A node refuses vote requests until its current leader's lease has expired.
+* A node that refuses a candidate with an outdated log does not adopt the candidate's term.
+* A leader's own lease counts from its election and is not renewed. Afterwards the leader votes
+  for any candidate with a higher term and an up-to-date log.
+* A leader that restarts resumes as leader in the same term.
 
-Adopting openraft's ordering too would be safe, but allows two leaders in one term, which monitoring
-reports as a violation. With three nodes, the rules differ only if two candidates start concurrently
-and a leaderless third node receives both requests.
+There is no pre-vote, and a leader does not step down when it loses its quorum. Unlike openraft,
+this implementation never elects two leaders in one term.
 """
 
 from __future__ import annotations
@@ -97,12 +91,12 @@ class Core:
 
     @property
     def membership(self) -> Membership:
-        """The effective membership configuration."""
+        """The latest membership configuration in the log, whether or not it is committed."""
         return self.log.membership[1]
 
     @property
     def role(self) -> str:
-        """The node's Raft role, with openraft's name for it."""
+        """The node's Raft role: ``Leader``, ``Candidate``, ``Follower`` or ``Learner``."""
         if self.leadership:
             return LEADER
         if self.node not in self.membership.voters:
@@ -164,7 +158,7 @@ class Core:
         self.vote_requests += [(peer, request) for peer in sorted(others)]
 
     def vote_requested(self, request: VoteRequest, now: float) -> VoteReply:
-        """Handle a RequestVote request. The reply contains this node's vote after the decision."""
+        """Grant or refuse a RequestVote request, and return the reply."""
         self.observer.vote_requested(self, request, now)
         refusal = self._refusal(request, now)
         if refusal:
@@ -185,13 +179,25 @@ class Core:
         return f"by vote: !(req.vote({request.vote}) >= my_vote({self.vote}))"
 
     def _can_adopt(self, vote: Vote) -> bool:
+        # Within a term, only a candidate can switch its vote to a greater candidate. openraft lets
+        # any voter switch, which is safe there because it orders votes by term and node before the
+        # committed flag. Here a leader outranks every candidate of its term, and randomised tests
+        # with openraft's rule committed two different entries at one index.
+        #
+        # Adopting openraft's ordering too would be safe, but allows two leaders in one term, which
+        # monitoring reports as a violation. With three nodes, the rules differ only if two
+        # candidates start concurrently and a leaderless third node receives both requests.
         if vote <= self.vote:
             return False
         is_candidate = self.vote.node == self.node and not self.vote.committed
         return vote.committed or vote.term > self.vote.term or is_candidate
 
     def vote_answered(self, peer: int, requested: Vote, reply: VoteReply, now: float) -> None:
-        """Handle a RequestVote reply by counting the vote or adopting the voter's higher vote."""
+        """Count a RequestVote reply, and become leader if a quorum has granted the vote.
+
+        If the voter reports a newer term or supports a higher-ranking candidate, this node ends its
+        candidacy.
+        """
         if self.granted is None or requested != self.vote:
             self.observer.stale(requested, "VoteResponse")
             return
@@ -292,9 +298,9 @@ class Core:
         return applied - covered >= self.preset.snapshot_every
 
     def snapshot_built(self, snapshot: Snapshot) -> None:
-        """Record that a snapshot is on disk, and purge the log entries that it covers.
+        """Record that a snapshot is on disk, and compact the log.
 
-        The newest of those entries are retained. The preset's ``log_kept`` sets how many.
+        The log keeps the last ``preset.log_kept`` entries that the snapshot covers.
         """
         self.snapshot = snapshot
         self.storage.save_snapshot(snapshot)
@@ -304,7 +310,7 @@ class Core:
             self.storage.purge(end)
 
     def commit(self, index: int) -> None:
-        """Advance the commit index. A lower index is ignored."""
+        """Advance the commit index to ``index``, unless it is already that high."""
         if index > self.committed:
             self.committed = index
             self.storage.save_committed(index)
@@ -330,7 +336,10 @@ class Core:
         sent: float,
         now: float,
     ) -> None:
-        """Handle the reply to a replication request that was sent at time ``sent``."""
+        """Process a follower's reply to an AppendEntries or InstallSnapshot request.
+
+        ``sent`` is the time at which the leader sent the request.
+        """
         if self.leadership is None or request.vote != self.vote:
             if reply.higher:
                 self.observer.stale(request.vote, "HigherVote")
@@ -342,7 +351,7 @@ class Core:
             self._step_down_if_removed()
 
     def flushed(self) -> None:
-        """Record that the local log is on disk, so that the leader counts towards the quorum."""
+        """Record that the log is on disk, so that a leader's own copy counts towards a quorum."""
         if self.leadership:
             self.leadership.matched = self.log.next - 1
             self.leadership.advance()
@@ -390,7 +399,7 @@ class Leadership:
         self.follow_membership()
 
     def follow_membership(self) -> None:
-        """Add and remove replication targets to match the current membership."""
+        """Start tracking the replication progress of new members, and forget removed members."""
         core = self._core
         wanted = set(core.membership.addresses) - {core.node}
         for peer in wanted - self.followers.keys():
@@ -399,7 +408,7 @@ class Leadership:
             del self.followers[peer]
 
     def tick(self, now: float) -> None:
-        """Mark a heartbeat as due for every follower if the interval has passed."""
+        """Mark a heartbeat as due for every follower if the heartbeat interval has passed."""
         if now >= self._next_heartbeat:
             self._next_heartbeat = now + self._core.preset.heartbeat
             for progress in self.followers.values():
@@ -408,10 +417,10 @@ class Leadership:
     # -- replication -----------------------------------------------------------------------
 
     def request_for(self, peer: int) -> AppendRequest | SnapshotRequest | None:
-        """Return the next request for a peer, or None if there is nothing to send.
+        """Return the leader's next request for a follower, or None if there is nothing to send.
 
-        The request carries entries, a new commit index or a heartbeat. A peer that needs purged
-        entries gets the snapshot.
+        The request is InstallSnapshot if the follower needs entries that have been compacted.
+        Otherwise it is AppendEntries.
         """
         progress = self.followers.get(peer)
         if progress is None:
@@ -463,7 +472,10 @@ class Leadership:
     # -- commitment ------------------------------------------------------------------------
 
     def advance(self) -> None:
-        """Commit the highest entry held by a quorum, if it is from this term (Raft 5.4.2)."""
+        """Advance the commit index to the last entry that a quorum has stored.
+
+        That entry must be from the leader's current term (section 5.4.2 of the Raft paper).
+        """
         core = self._core
         matched = {peer: p.matched for peer, p in self.followers.items()}
         index = min(
@@ -478,10 +490,7 @@ class Leadership:
             core.commit(entry.id.index)
 
     def quorum_acked(self, now: float) -> float | None:
-        """Return the latest time at which a quorum is known to have accepted this leader, or None.
-
-        This is the send time of the newest request that a quorum acknowledged.
-        """
+        """Return when the leader sent the latest request that a quorum acknowledged, or None."""
         acked = {p: f.acked for p, f in self.followers.items() if f.acked is not None}
         times = [
             _majority_value(config, {**acked, self._core.node: now}) for config in self._configs
@@ -513,7 +522,7 @@ class Observer:
         """Called just before the node starts an election."""
 
     def vote_changed(self, old: Vote, new: Vote) -> None:
-        """Called when the node's vote changes."""
+        """Called when the node moves to a new term, votes for a candidate or accepts a leader."""
 
     def vote_requested(self, core: Core, request: VoteRequest, now: float) -> None:
         """Called when a RequestVote request arrives, before ``core`` handles it."""
@@ -531,7 +540,10 @@ class Observer:
         """Called when a message is ignored because it was sent under an outdated term or vote."""
 
     def log_lost(self, position: LogId) -> None:
-        """Called when a follower has lost entries that it had acknowledged up to ``position``."""
+        """Called on the leader when a follower has lost log entries that it had acknowledged.
+
+        ``position`` is the last entry that the follower had acknowledged.
+        """
 
     def elected(self, core: Core) -> None:
         """Called when a quorum has voted for this node."""

@@ -1,4 +1,4 @@
-"""Log Raft events with the same messages and log targets as openraft."""
+"""Log Raft events with the same messages as openraft, the real broker's Raft library."""
 
 from __future__ import annotations
 
@@ -36,13 +36,16 @@ BACKOFF = (
 
 
 def moment() -> str:
-    """Return the current time of day in openraft's format."""
+    """Return the current UTC time as ``HH:MM:SS.ffffff``, for use in Raft log messages."""
     now = time.time()
     return time.strftime("%H:%M:%S", time.gmtime(now)) + f".{int(now % 1 * 1_000_000):06}"
 
 
 class RaftLines(Observer):
-    """The Raft event logger of one Raft group. As in openraft, its lines do not name the group."""
+    """Writes the log messages for one Raft group's elections, replication and shutdown.
+
+    As in the real broker, most messages do not name the Raft group.
+    """
 
     def __init__(self, node_log: LogFile, node: int, snapshots: SnapshotLines) -> None:
         self._log = node_log
@@ -66,10 +69,7 @@ class RaftLines(Observer):
         )
 
     def vote_changed(self, old: Vote, new: Vote) -> None:
-        """Log that the node's vote changed, with the same lines as openraft.
-
-        Like openraft, this adds a warning if the new vote is for another node.
-        """
+        """Log that the node's term, or the candidate or leader that it supports, has changed."""
         self._log.info(VOTES, f"vote is changing from {old} to {new}")
         if new.node == self._node:
             return
@@ -118,7 +118,10 @@ class RaftLines(Observer):
         )
 
     def vote_duration(self, group: str, address: str, seconds: float, limit: float | None) -> None:
-        """Log a warning if a RequestVote RPC was slow, or timed out after ``limit`` seconds."""
+        """Log a warning if a RequestVote RPC timed out or took more than a second.
+
+        ``limit`` is the timeout that expired, or None if the RPC did not time out.
+        """
         what = f"machine={group}, op=vote, target={address}"
         if limit is not None:
             self._log.warn(CONNECTION, f"Raft RPC timed out. {what}, timeout={limit:g}s")
@@ -174,7 +177,7 @@ class RaftLines(Observer):
         self._log.info(STATES, "quit leader", id=self._node)
 
     def transition(self, previous: int | None) -> None:
-        """Log the broker's own message that this node became leader of the metadata Raft group."""
+        """Log that this node became the leader of the Raft group that stores metadata."""
         before = "None" if previous is None else f"Some({previous})"
         self._log.info(
             LEADERSHIP,
@@ -210,7 +213,7 @@ class RaftLines(Observer):
         self._log.info(CORE, received, target=peer, higher_vote=higher, sender_vote=mine)
 
     def membership_changed(self, before: object, after: object, followers: int) -> None:
-        """Log openraft's warnings about replies that a membership change has made obsolete."""
+        """Log that each follower's reply was ignored because the membership had changed."""
         for _ in range(followers):
             self._log.warn(
                 CORE,

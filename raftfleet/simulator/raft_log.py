@@ -15,7 +15,7 @@ __all__ = ["Log"]
 
 
 class Log:
-    """The entries of a Raft log, with an index of its membership entries.
+    """A Raft log in memory, which also tracks the membership changes among its entries.
 
     ``purged`` is the ID of the last entry that was removed by compaction.
     """
@@ -29,7 +29,7 @@ class Log:
 
     @property
     def first(self) -> int:
-        """The first index that has not been purged."""
+        """The index of the first entry that compaction has not removed."""
         return self.purged.index + 1 if self.purged else 0
 
     @property
@@ -39,44 +39,46 @@ class Log:
 
     @property
     def last(self) -> LogId | None:
-        """The ID of the last entry, even if it has been purged."""
+        """The ID of the last entry, even if compaction has removed it, or None for a new log."""
         return self.entries[-1].id if self.entries else self.purged
 
     @property
     def membership(self) -> tuple[LogId | None, Membership]:
-        """The latest membership in the log, committed or not, and its log ID."""
+        """The latest membership entry, committed or not, as (log ID, membership)."""
         return self.memberships[-1] if self.memberships else (None, Membership((), ()))
 
     def membership_at(self, index: int) -> tuple[LogId | None, Membership]:
-        """Return the membership that was effective at an index, and its log ID."""
+        """Return the last membership entry at or before ``index``, as (log ID, membership)."""
         known = [m for m in self.memberships if _index(m[0]) <= index]
         return known[-1] if known else (None, Membership((), ()))
 
     def at(self, index: int) -> Entry | None:
-        """Return the entry at an index, or None if it is purged or beyond the end."""
+        """Return the entry at ``index``, or None if it has been compacted or does not exist yet."""
         place = index - self.first
         return self.entries[place] if 0 <= place < len(self.entries) else None
 
     def position(self, index: int) -> LogId | None:
-        """Return the log ID at an index, which must be in the log or be the last purged index."""
+        """Return the ID of the entry at ``index``, or None if the log does not have that entry.
+
+        Of the compacted entries, only the last one's ID is still available.
+        """
         if self.purged and index == self.purged.index:
             return self.purged
         entry = self.at(index)
         return entry.id if entry else None
 
     def holds(self, position: LogId | None) -> bool:
-        """Return whether the log has an entry with this log ID, for Raft's consistency check.
+        """Return whether the log ID ``position`` passes the AppendEntries consistency check.
 
-        The result is also True for None, which stands for the start of the log. It is True for an
-        ID before the last purged entry too, because purged entries are committed and cannot
-        conflict.
+        It passes if the log has an entry with that ID. None (the start of the log) always passes.
+        So does an ID before the last compacted entry, because compacted entries are committed.
         """
         if position is None or position.index < self.first - 1:
             return True
         return self.position(position.index) == position
 
     def between(self, start: int, end: int) -> list[Entry]:
-        """Return the available entries with ``start <= index < end``."""
+        """Return the entries with ``start <= index < end`` that are in the log."""
         low = max(0, start - self.first)
         return self.entries[low : max(low, end - self.first)]
 
@@ -98,7 +100,7 @@ class Log:
         return entry is not None and entry.id[:2] == position[:2]
 
     def append(self, entry: Entry) -> None:
-        """Append an entry, whose index must equal `next`."""
+        """Append an entry. Raise ValueError unless its index directly follows the last entry's."""
         if entry.id.index != self.next:
             raise ValueError(f"entry {entry.id} does not fit at {self.next}")
         self.entries.append(entry)
@@ -112,7 +114,10 @@ class Log:
             self.memberships.pop()
 
     def purge(self, index: int) -> None:
-        """Remove all entries up to and including ``index``, but keep the effective membership."""
+        """Compact the log by removing all entries up to and including ``index``.
+
+        The current membership stays available even if its entry is removed.
+        """
         position = self.position(index)
         if position is None:
             raise ValueError(f"entry {index} is not held and cannot be purged")

@@ -1,9 +1,8 @@
-"""Send a Raft group's RPCs: vote requests to all voters, and entries to each follower.
+"""Send a Raft group's RPCs: vote requests to all voters, and log entries to each follower.
 
-Each follower has at most one request in flight. As in openraft, a connection failure starts a
-backoff that lasts until the follower responds again. During the backoff, pending entries are
-retried every half second, and otherwise only heartbeats are sent. A request that merely times out
-starts no backoff.
+The leader has at most one request in flight per follower. After a connection failure, it backs off
+until the follower responds again. While backing off, it retries unsent entries every half second,
+or sends only heartbeats if there are no such entries. A timeout does not cause a backoff.
 """
 
 from __future__ import annotations
@@ -92,7 +91,6 @@ class Replication:
         self._after_step()
 
     async def _replicate(self, peer: int, wake: asyncio.Event) -> None:
-        """Replicate to one peer until the Raft group stops."""
         number = 0
         # A cancelled task runs until its next await, and could send entries that were never
         # flushed.
@@ -134,7 +132,6 @@ class Replication:
         self._after_step()
 
     async def _stream(self, peer: int, request: SnapshotRequest, number: int) -> Json:
-        """Send a snapshot with its contents."""
         self._raft_lines.snapshots.streaming(request.snapshot, number)
         try:
             contents = base64.b64encode(self._contents(request.snapshot)).decode("ascii")

@@ -204,7 +204,7 @@ class Settings:
 
     @property
     def groups(self) -> tuple[str, ...]:
-        """The names of the Raft groups: one for metadata, plus the offset and data groups."""
+        """The names of the broker's Raft groups: ``metadata_0``, ``offset_N`` and ``data_N``."""
         runtime = self.tree["meta_runtime"]
         offsets, datas = runtime["offset_raft_group_num"], runtime["data_raft_group_num"]
         return (
@@ -215,7 +215,7 @@ class Settings:
 
     @property
     def address(self) -> str | None:
-        """The node's own gRPC address, from the list of cluster nodes in ``meta_addrs``."""
+        """This node's gRPC address in the ``meta_addrs`` setting, or None if it is not listed."""
         return self.meta_addrs.get(str(self.node))
 
     def port(self, path: str) -> int:
@@ -226,7 +226,7 @@ class Settings:
         return int(value)
 
     def dump(self) -> str:
-        """Return the configuration as JSON for the log. Like the broker's, it includes secrets."""
+        """Return the configuration as JSON for the log, including secrets as in the real broker."""
         return json.dumps(self.tree, indent=2, ensure_ascii=False)
 
 
@@ -237,7 +237,7 @@ def load(path: str) -> Settings:
 
 
 def load_outputs(path: str) -> Json:
-    """Return the sections of the logger configuration by name, or raise `SettingsError`."""
+    """Read the logger's TOML file and return its sections by name, or raise `SettingsError`."""
     return _read(path, f'Logging configuration file "{path}" does not exist')
 
 

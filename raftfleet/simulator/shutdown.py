@@ -51,7 +51,7 @@ def exit_now(status: int) -> NoReturn:
 
 
 class Shutdown:
-    """The handler that shuts a node down on SIGINT or SIGTERM, once `install` has been called."""
+    """Shuts a simulated node down when it receives SIGINT or SIGTERM."""
 
     def __init__(self, node: Node) -> None:
         self._node = node
@@ -82,7 +82,7 @@ class Shutdown:
         self._node.node_log.info(DAEMON, text)
 
     async def _next_poll(self) -> None:
-        """Sleep until the real broker would next poll its stop flag."""
+        """Sleep for a random time, because the real broker notices a signal only by polling."""
         await asyncio.sleep(self._random.uniform(0, self._preset.poll))
 
     async def _stop(self) -> None:

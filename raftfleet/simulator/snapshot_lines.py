@@ -30,7 +30,7 @@ STREAM = "openraft::replication::ReplicationCore<_, _, _>::stream_snapshot"
 
 
 class SnapshotLines:
-    """The snapshot event logger of one Raft group."""
+    """Writes the log messages for building, sending and installing one Raft group's snapshots."""
 
     def __init__(self, node_log: LogFile, group: str) -> None:
         self._log = node_log

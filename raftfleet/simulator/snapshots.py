@@ -1,7 +1,7 @@
-"""Store snapshots on disk, one file each, keeping the newest five per Raft group.
+"""Store Raft snapshots on disk as compressed JSON files, keeping the newest five per Raft group.
 
-A file is written under a temporary name and then renamed, so it is always complete. It contains
-compressed JSON, and like the broker's it is a few kilobytes in size.
+Each file is written under a temporary name and then renamed, so a crash leaves no partial snapshot.
+A file is a few kilobytes in size, like the real broker's snapshots.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class SnapshotFiles:
         self._prefix = snapshot_name(group, 0)[:-1]
 
     def save(self, snapshot: Snapshot, data: bytes) -> list[Path]:
-        """Write and sync a snapshot file. Return the older files that should be deleted."""
+        """Write and sync a snapshot file. Return the obsolete files for the caller to delete."""
         self._directory.mkdir(parents=True, exist_ok=True)
         path = self._path(snapshot)
         dumping = path.with_suffix(".dumping")

@@ -1,7 +1,7 @@
-"""The broker's startup sequence, from opening the gRPC port to the last protocol port.
+"""The simulated broker's startup sequence, from opening the gRPC port to the messaging ports.
 
-The order of steps, their concurrency and the log lines match the real broker. So do the errors that
-abort startup with status 1, which can occur even after the "cluster is ready" line.
+The steps, log lines and startup errors match the real broker's. Startup can still fail with exit
+status 1 after the node has logged "cluster is ready".
 """
 
 from __future__ import annotations
@@ -42,10 +42,10 @@ FIRST_CHECK_SUCCEEDS = 0.55
 
 
 async def start(node: Node) -> None:
-    """Run a node's startup sequence, or raise `StartError`.
+    """Open a simulated broker's ports and make it join the cluster, or raise `StartError`.
 
-    Joining the cluster and starting the broker run concurrently. A node can therefore log that the
-    cluster is ready although its own join is rejected.
+    The node tests whether the cluster accepts writes while it is still joining. It can therefore
+    log "cluster is ready" and then fail to join.
     """
     await _open_servers(node)
     if node.settings.address is None:
@@ -96,10 +96,10 @@ async def _bind(
 
 
 async def _check_port(node: Node, server: str, port: int) -> None:
-    """Imitate the broker's check of a local port, whose first attempt sometimes needs a retry.
+    """Imitate the real broker's check that its own port is open, which sometimes needs a retry.
 
-    When nodes start simultaneously, a node that needs no retry can finish before its peers open
-    their ports. It then bootstraps the cluster, and the peers join it.
+    The random retry staggers nodes that start simultaneously. The fastest node can then find no
+    peer and bootstrap the cluster, and the other nodes join it.
     """
     if node.random(server).random() >= FIRST_CHECK_SUCCEEDS:
         await asyncio.sleep(node.preset.look)

@@ -23,8 +23,9 @@ __all__ = ["StateMachine"]
 class StateMachine:
     """Applies one Raft group's commands and snapshots to the node's local data.
 
-    Installing a received snapshot takes ``install`` seconds. With ``imports_nothing``, the snapshot
-    is marked as installed but the data stays unchanged, which is a bug of the real broker.
+    The ``install`` argument is the number of seconds that installing a received snapshot takes.
+    ``imports_nothing`` simulates a bug of the real broker, which reports a snapshot as installed
+    without loading its data.
     """
 
     def __init__(
@@ -72,7 +73,7 @@ class StateMachine:
         return self._files.load(snapshot)
 
     def keep(self, request: SnapshotRequest, data: bytes) -> None:
-        """Persist a received snapshot. This must happen before the log is purged."""
+        """Save a received snapshot to disk. Call this before compacting the log."""
         if self._imports_nothing:
             data = pack(self._store.dump(self._group))
         self._save(request.snapshot, data)

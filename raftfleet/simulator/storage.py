@@ -1,8 +1,8 @@
 """The write-ahead log (WAL) of a Raft group, which survives SIGKILL at any point.
 
 Each record is a length and a CRC-32 (two little-endian u32 values), followed by JSON. A torn record
-at the end was never acknowledged, so it is discarded at the next start. The file is rewritten when
-most of its entries have been purged.
+at the end was never acknowledged, so it is discarded at the next start. The file is rewritten once
+log compaction has made most of its records obsolete.
 """
 
 from __future__ import annotations
@@ -82,16 +82,19 @@ class Storage(Protocol):
         """Record that the entries from ``index`` onwards were truncated."""
 
     def save_committed(self, index: int) -> None:
-        """Record the commit index. It does not have to survive a power loss."""
+        """Record the commit index. The record is not required to survive a power loss."""
 
     def save_snapshot(self, snapshot: Snapshot) -> None:
-        """Record a locally built snapshot whose file is already on disk."""
+        """Record the metadata of a snapshot that this node has built and written to disk."""
 
     def purge(self, index: int) -> None:
-        """Record that the entries up to and including ``index`` were purged."""
+        """Record that log compaction removed the entries up to and including ``index``."""
 
     def install(self, snapshot: Snapshot) -> None:
-        """Record that a received snapshot, already on disk, replaces the entries it covers."""
+        """Record that a snapshot from the leader replaces the log up to the snapshot's last index.
+
+        The snapshot's file must already be on disk.
+        """
 
     def flush(self) -> None:
         """Make all recorded changes durable."""
@@ -140,12 +143,15 @@ class WalFile:
         self._write("committed", index, durable=False)
 
     def save_snapshot(self, snapshot: Snapshot) -> None:
-        """Record a locally built snapshot whose file is already on disk."""
+        """Record the metadata of a snapshot that this node has built and written to disk."""
         self.saved.snapshot = snapshot
         self._write("snapshot", snapshot.encode())
 
     def purge(self, index: int) -> None:
-        """Record a purge up to ``index``, and rewrite the file if most records are obsolete."""
+        """Record that log compaction removed the entries up to and including ``index``.
+
+        The file is then rewritten if most of its records are obsolete.
+        """
         self._write("purge", index)
         if self._records > MAX_RECORDS_PER_ENTRY * (
             len(self.saved.log.entries) + MAX_RECORDS_PER_ENTRY
@@ -153,13 +159,16 @@ class WalFile:
             self._rewrite()
 
     def install(self, snapshot: Snapshot) -> None:
-        """Record that a received snapshot, already on disk, replaces the entries it covers."""
+        """Record that a snapshot from the leader replaces the log up to the snapshot's last index.
+
+        The snapshot's file must already be on disk.
+        """
         self.saved.snapshot = snapshot
         self.saved.committed = snapshot.last.index
         self._write("install", snapshot.encode())
 
     def flush(self) -> None:
-        """Write the pending records, and call fdatasync if any of them must be durable."""
+        """Write the pending records to disk. A change of only the commit index is not synced."""
         while self._pending:
             del self._pending[: os.write(self._fd, self._pending)]
         if self._needs_sync and time.monotonic() - self._synced >= self._synced_every:

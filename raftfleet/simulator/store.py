@@ -67,7 +67,7 @@ class Store:
         return {"shards": sorted(self.shards)} if group.startswith("data") else {}
 
     def restore(self, contents: Json) -> int:
-        """Replace a Raft group's data with the output of `dump`. Return the number of records."""
+        """Replace a Raft group's data with a snapshot's. Return the number of items loaded."""
         if "tenants" in contents:
             self.tenants = {tenant["tenant_name"]: tenant for tenant in contents["tenants"]}
             self.nodes = {node["node_id"]: node for node in contents["nodes"]}
@@ -135,7 +135,7 @@ class Store:
 
 
 def encode_tenant(tenant: Json) -> bytes:
-    """Encode a tenant with bincode, as in a `ListTenant` response."""
+    """Encode a tenant in Rust's bincode format, for the response to the `ListTenant` RPC."""
     limits = [tenant["config"][name] for name in TENANT_LIMITS]
     return b"".join(
         [
@@ -148,7 +148,7 @@ def encode_tenant(tenant: Json) -> bytes:
 
 
 def encode_node(node: Json) -> bytes:
-    """Encode a registered node with bincode, as in a `NodeList` response."""
+    """Encode a registered node in Rust's bincode format, for the response to the `NodeList` RPC."""
     addresses = [a for protocol in node["extend"].values() for a in protocol.values()]
     return b"".join(
         [

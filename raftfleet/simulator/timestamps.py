@@ -35,7 +35,7 @@ class Timestamps:
         self._led, self._applied = led, applied
 
     def stopped(self) -> None:
-        """Record that the Raft group stopped."""
+        """Record the time at which the Raft group stopped on this node."""
         self._write("stopped", self._applied)
 
     def _write(self, what: str, number: int) -> None:

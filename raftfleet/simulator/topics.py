@@ -1,4 +1,4 @@
-"""Create the broker's inner (system) topics during startup, which fails without them."""
+"""Create the broker's system topics during startup. Startup fails if they cannot be created."""
 
 from __future__ import annotations
 
@@ -29,11 +29,11 @@ MQTT = "MqttService"
 
 
 async def create_topics(node: Node, topics: Sequence[str]) -> None:
-    """Create each inner topic that is not in this broker's cache, together with its shard.
+    """Create the system topics that are missing from this broker's cache, or raise `StartError`.
 
-    A topic counts as created once its cache update arrives. If another broker creates the topic
-    after this one loaded its cache but before it registered, the update never arrives and startup
-    fails.
+    The broker waits until the leader pushes each new topic to its cache. Like the real broker, it
+    has a race here. It misses the push, and fails to start, if another broker creates the topic
+    just before this broker registers.
     """
     random = node.random("topics")
     if "engine" not in node.settings.tree["roles"] or not node.settings.engine_paths:

@@ -1,6 +1,7 @@
-"""Immutable, ordered Raft values: log IDs, votes, memberships, entries and snapshots.
+"""Immutable Raft values: log IDs, votes, memberships, entries and snapshots.
 
-Their string forms, such as ``T1-N2-33`` and ``T1-N2:committed``, match openraft's logs.
+Log IDs and votes print as in the real broker's logs. For example, ``T1-N2-33`` is the entry at
+index 33, proposed by node 2 in term 1.
 """
 
 from __future__ import annotations
@@ -40,17 +41,18 @@ class LogId(NamedTuple):
         return f"T{self.term}-N{self.node}-{self.index}"
 
     def status(self) -> Json:
-        """Return the value in the JSON format of the status API."""
+        """Return the log ID as JSON values, for the response to the `ClusterStatus` RPC."""
         leader = {"term": self.term, "node_id": self.node}
         return {"leader_id": leader, "index": self.index}
 
 
 class Vote(NamedTuple):
-    """The candidate or leader that a node supports in a term, as in openraft.
+    """A term, together with the candidate or leader that a node supports in that term.
 
-    Votes are ordered, and a node replaces its vote only with a greater one. ``committed`` means
-    that a quorum granted the vote, so ``node`` is or was the leader of ``term``. Among candidates
-    of one term the higher node ID is greater, which avoids split votes.
+    ``committed`` means that a quorum has elected ``node`` as the leader of ``term``. Votes compare
+    by term, then by ``committed``, then by node ID. A node replaces its vote only with a greater
+    vote. Of two candidates in one term, the lower node ID therefore yields, which avoids split
+    votes.
     """
 
     term: int
@@ -61,7 +63,7 @@ class Vote(NamedTuple):
         return f"T{self.term}-N{self.node}:{'committed' if self.committed else 'uncommitted'}"
 
     def status(self) -> Json:
-        """Return the value in the JSON format of the status API."""
+        """Return the vote as JSON values, for the response to the `ClusterStatus` RPC."""
         leader = {"term": self.term, "node_id": self.node}
         return {"leader_id": leader, "committed": self.committed}
 
@@ -83,7 +85,7 @@ class Membership(NamedTuple):
 
     @property
     def voters(self) -> frozenset[int]:
-        """The IDs of all nodes in any voter set."""
+        """The IDs of all voters. During joint consensus, these are the old and new voters."""
         return frozenset(node for config in self.configs for node in config)
 
     @property
@@ -92,25 +94,28 @@ class Membership(NamedTuple):
         return dict(self.nodes)
 
     def quorum(self, granted: frozenset[int] | set[int]) -> bool:
-        """Return whether the given nodes form a majority of every voter set."""
+        """Return whether the nodes in ``granted`` are a majority of the voters.
+
+        During joint consensus, they must be a majority of both the old and the new voters.
+        """
         return bool(self.configs) and all(
             2 * len(granted.intersection(config)) > len(config) for config in self.configs
         )
 
     def status(self) -> Json:
-        """Return the value in the JSON format of the status API."""
+        """Return the membership as JSON values, for the response to the `ClusterStatus` RPC."""
         return {
             "configs": [list(config) for config in self.configs],
             "nodes": {str(n): {"node_id": n, "rpc_addr": addr} for n, addr in self.nodes},
         }
 
     def encode(self) -> Json:
-        """Encode the value for the write-ahead log and RPCs."""
+        """Encode the membership as JSON values, for the write-ahead log and RPCs."""
         return [self.configs, self.nodes]
 
     @classmethod
     def decode(cls, data: Json) -> Membership:
-        """Decode a value from the output of `encode`."""
+        """Decode a membership from a write-ahead log record or an RPC."""
         configs, nodes = data
         return cls(tuple(tuple(c) for c in configs), tuple((n, addr) for n, addr in nodes))
 
@@ -123,13 +128,13 @@ class Entry(NamedTuple):
     data: Any = None
 
     def encode(self) -> Json:
-        """Encode the value for the write-ahead log and RPCs."""
+        """Encode the log entry as JSON values, for the write-ahead log and RPCs."""
         data = self.data.encode() if self.kind == MEMBERSHIP else self.data
         return [self.id, self.kind, data]
 
     @classmethod
     def decode(cls, data: Json) -> Entry:
-        """Decode a value from the output of `encode`."""
+        """Decode a log entry from a write-ahead log record or an RPC."""
         position, kind, value = data
         if kind == MEMBERSHIP:
             value = Membership.decode(value)
@@ -145,12 +150,12 @@ class Snapshot(NamedTuple):
     membership: Membership
 
     def encode(self) -> Json:
-        """Encode the value for the write-ahead log and RPCs."""
+        """Encode the snapshot's metadata as JSON values, for the write-ahead log and RPCs."""
         return [self.name, self.last, self.membership_at, self.membership.encode()]
 
     @classmethod
     def decode(cls, data: Json) -> Snapshot:
-        """Decode a value from the output of `encode`."""
+        """Decode a snapshot's metadata from a write-ahead log record or an RPC."""
         name, last, at, membership = data
         return cls(name, LogId(*last), log_id(at), Membership.decode(membership))
 
