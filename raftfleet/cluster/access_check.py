@@ -39,10 +39,9 @@ def check_access(control: Control, *, writes: bool) -> None:
 def refusals(
     system: System, accesses: Mapping[str, tuple[Access, Transport]], *, writes: bool
 ) -> list[RaftfleetError]:
-    """Send test requests to all nodes in parallel, and return the distinct access errors.
+    """Send test requests to all nodes, and return the errors that show that access is denied.
 
-    With ``writes``, permission to write is checked too. A node that does not respond yields no
-    error.
+    If ``writes`` is true, permission to write is checked too. Unresponsive nodes are ignored.
     """
 
     def ask(connection: tuple[Access, Transport]) -> RaftfleetError | None:
@@ -69,7 +68,6 @@ def _refusal(
 def _tls_mismatch(
     system: System, at: Access, transport: Transport, reason: str
 ) -> RaftfleetError | None:
-    """Return an error if `api_scheme` does not match whether the node's port uses TLS."""
     node, ports = at.node, [port for port in system.ports(at.node) if not port.beside]
     if not ports:
         return None

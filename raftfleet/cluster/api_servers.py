@@ -112,7 +112,10 @@ class _Clients:
         self._dialogues: dict[str, Dialogue] = {}
 
     def apply_until(self, server: _Server, ended: threading.Event) -> None:
-        """Update a ConfigMap every half second until ``ended`` is set, then delete it."""
+        """Keep updating a test ConfigMap through one API server, and record each result.
+
+        When ``ended`` is set, the updates stop and the ConfigMap is deleted.
+        """
         name = f"raftfleet-{server.name.replace(':', '-').lower()}"
         path = f"{_OBJECTS}/{name}"
         for turn, host in zip(count(), cycle(server.hosts)):
@@ -157,7 +160,6 @@ class _Clients:
         return f"HTTP status {answer['status']}{message}"[:_LONGEST_REASON]
 
     def _dialogue(self, host: str) -> Dialogue:
-        """Return the session with the process that sends requests from a host; start it if needed."""
         with self._lock:
             known = self._dialogues.get(host)
             if known is None or known.over:

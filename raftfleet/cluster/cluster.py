@@ -52,13 +52,13 @@ __all__ = ["Cluster", "describe_cluster", "display_name", "simulated_nodes"]
 
 
 _DEFAULT_EXITS = ExitTimes(bound=30.0, watchdog=None)
-"""Exit times for adapters without `timing`. The bound equals the default grace period of a stop."""
+"""Shutdown timeouts for a system whose adapter specifies none."""
 
 
 def display_name(group: str, nodes: Sequence[Node]) -> str:
     """Return the name of a cluster in journals and metrics.
 
-    It is `raft_cluster` of the first node, or else the nodes' inventory group.
+    The name is the first node's variable `raft_cluster`. It defaults to the inventory group.
     """
     return str(nodes[0].variables.get("raft_cluster", group))
 
@@ -148,15 +148,24 @@ class _DependentNodes(Protocol):
 class Cluster:
     """Gives access to the process, API, status and log of every node in one inventory group.
 
-    It includes nodes outside `--limit` and nodes on failed hosts.
+    Nodes outside `--limit` and nodes on failed hosts are included.
 
-    ``name`` is the inventory group. ``transports`` holds the connection to each node's host.
-    ``period`` and ``timeout`` (seconds) apply to status polls. ``root`` overrides the directory in
-    which hosts store the nodes' PIDs. ``holder`` identifies this controller. If it is given, hosts
-    reject all changes until the cluster lock (``lock``) is acquired.
+    Args:
+        name: The inventory group.
+        system: The adapter for the product under test.
+        nodes: The nodes of the cluster.
+        transports: The connection to each node's host.
+        recorder: Writes the journal.
+        clock: The controller's clock.
+        period: The seconds between two status polls of a node.
+        timeout: The timeout of a status poll, in seconds.
+        root: Overrides the directory in which the hosts store the nodes' PIDs.
+        holder: Identifies this controller. If set, every change requires the cluster lock.
+        lock_ttl: The seconds after which the cluster lock expires unless it is renewed.
 
-    The attribute ``settings`` holds the settings that the nodes run with. ``led`` maps each node to
-    the Raft groups, with their terms, that it led just before its latest fault.
+    Attributes:
+        settings: The settings that the nodes run with.
+        led: For each node, the Raft groups (with terms) that it led before its latest fault.
     """
 
     def __init__(
@@ -242,7 +251,7 @@ class Cluster:
         return display_name(self.name, self.nodes)
 
     def process(self, name: str) -> NodeProcess:
-        """Return a node's process."""
+        """Return the object that starts, stops and inspects the named node's process."""
         if name not in self._processes:
             close = nearest(name, self._processes)
             hint = f"did you mean {close}?" if close else f"its nodes: {', '.join(self.names)}"
@@ -284,23 +293,28 @@ class Cluster:
         return reported
 
     def data_folder(self, name: str) -> str:
-        """Return the path of a node's data directory as the node sees it, or "" if it is unknown.
+        """Return the path of a node's data directory, or "" if it is unknown.
 
-        If the node's settings do not specify it, it is derived from the process's open files.
+        For a containerized node, the path is inside the container. If the node's settings name no
+        directory, it is derived from the process's open files.
         """
         configured = self.system.data_folder(self.settings.as_running(name))
         shell = self.process(name).shell
         return configured or shell.ask("data_folder.sh", timeout=_VERSION).last("folder")
 
     def deployed(self, name: str, path: str, digest: str) -> None:
-        """Store a deployed binary's digest, to verify at the next start that the node runs it."""
+        """Remember the checksum of a binary that was just deployed for a node.
+
+        When the node next starts, raftfleet verifies that it runs this binary.
+        """
         self.process(name).deployed[path] = digest
         self.recorder.record(ev.NodeDeployed(node=name, path=path, digest=digest))
 
     def find_residue(self) -> tuple[list[Residue], dict[str, RaftfleetError]]:
-        """Return the faults that interrupted runs left on the hosts.
+        """Find the faults that interrupted runs left on the hosts.
 
-        The second result maps each node whose host could not be queried to the error.
+        Returns the faults, and a mapping from node name to error for the hosts that did not
+        respond.
         """
         by_node: dict[str, list[Residue]] = {}
 
@@ -343,7 +357,7 @@ class Cluster:
         return {name: settings[name] for name in self.names if name in settings}
 
     def restore_dependents(self, names: Sequence[str] = ()) -> None:
-        """Restart the systemd units and other nodes that went down when these nodes were stopped.
+        """Restart the systemd units and nodes that stopped because they depend on the named nodes.
 
         ``names`` defaults to all nodes. Raises `NodeError` if a dependent unit or node does not
         start.
@@ -472,8 +486,9 @@ class Cluster:
     ) -> Stopped:
         """Send a signal to a node and wait up to ``grace`` seconds for it to exit.
 
-        With ``heals``, the host restarts the node by itself if this run dies. ``with_all`` also
-        kills the rest of the Kubernetes control plane on the host.
+        If ``heals`` is true, the host restarts the node by itself if raftfleet crashes. If
+        ``with_all`` is true, the other Kubernetes control plane components on the host are killed
+        too.
         """
         process = self.process(name)
         timing = self.system.timing
@@ -500,11 +515,10 @@ class Cluster:
         self.led |= {name: self.recorder.cluster_state.leads(name) for name in names}
 
     def wipe(self, names: Sequence[str]) -> dict[str, tuple[str, ...]]:
-        """Empty the data directories of stopped nodes. Return the non-empty directories by node.
+        """Delete the data of stopped nodes. Return, by node, the directories that contained data.
 
-        Once all nodes are empty, whether wiped together or one by one, the journal records that a
-        new cluster begins. If a node cannot be wiped, `NodeError` is raised before any of its data
-        is removed.
+        Once every node has been wiped, the journal records that a new cluster begins. If a node
+        cannot be wiped, `NodeError` is raised before any of its data is removed.
         """
         wiped = {name: self.process(name).wipe() for name in names}
         cluster_state = self.recorder.cluster_state
@@ -523,8 +537,8 @@ class Cluster:
     ) -> None:
         """Make a node a learner or a voter, or remove it from the cluster.
 
-        With ``heals``, a removal is noted on the node's host, so that `raftfleet heal` can add the
-        node back if this run dies.
+        If ``heals`` is true, a removal is recorded on the node's host, so that `raftfleet heal` can
+        add the node back if raftfleet crashes.
         """
         self.process(name)
         undo = self.lock.holder.lines() if self.lock and heals else ""
@@ -544,8 +558,8 @@ class Cluster:
     def remember_logs(self, names: Sequence[str] = ()) -> list[str]:
         """Save the current size of these nodes' logs, so that only later lines are collected.
 
-        ``names`` defaults to all nodes. Returns the nodes whose disks are full. Unreachable hosts
-        are recorded in the journal.
+        ``names`` defaults to all nodes. Returns the nodes that cannot log because their disks are
+        full. An unreachable host is recorded in the journal and raises no error.
         """
         full: list[str] = []
 
@@ -557,9 +571,10 @@ class Cluster:
         return sorted(full)
 
     def collect_logs(self, names: Sequence[str] = ()) -> None:
-        """Fetch and parse the new log lines of these nodes (default: all), and record any exits.
+        """Fetch and parse the new log lines of these nodes (default: all nodes).
 
-        An unreachable host or a missing log is recorded in the journal and raises no error.
+        Node processes that have exited are recorded in the journal. So are unreachable hosts and
+        missing logs, which raise no error.
         """
 
         def collect(name: str) -> None:

@@ -63,7 +63,7 @@ class ContainerSetup(Record, frozen=True):
         }
 
     def _published(self, port: Port) -> tuple[str, int] | None:
-        """Return the host's address and port number for a port of the container."""
+        """Return the host address and port on which a container port is published, if it is."""
         known = self.inspection["NetworkSettings"]["Ports"] or {}
         for binding in known.get(f"{port.number}/{port.protocol}") or ():
             return binding["HostIp"], int(binding["HostPort"])

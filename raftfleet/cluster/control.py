@@ -1,6 +1,7 @@
 """`Control` is the interface through which tasks and drills inspect and change a cluster.
 
-Changes require the cluster lock. In a drill, faults that would break the quorum can be refused.
+Every change requires the cluster lock, which keeps other raftfleet runs away. During a drill,
+faults that would break the quorum are refused unless the drill allows quorum loss.
 """
 
 from __future__ import annotations
@@ -50,14 +51,15 @@ _ASK_TIMEOUT: Final = 20.0
 class Control:
     """The interface through which tasks, faults and drills act on a cluster during one run.
 
-    ``limit`` lists the nodes that tasks are allowed to change (None for all nodes). Undoing faults
-    ignores it. Once ``stop`` is set, waits raise `InterruptedRun`, but faults are still undone.
+    ``limit`` lists the nodes that tasks are allowed to change (None for all nodes). Setting the
+    event ``stop`` interrupts the run, so that waits raise `InterruptedRun`. Neither prevents faults
+    from being undone.
 
-    Three callbacks connect the cluster to its DCS (the configuration store of Patroni).
-    ``stop_store`` stops DCS members, ``watch_store`` records the DCS leader, and
-    ``neighbour`` returns the `Control` of the DCS, or of the cluster that uses this one as its DCS.
+    The three callbacks serve a Patroni cluster and its DCS (configuration store), which is a second
+    cluster. ``stop_store`` stops DCS members. ``watch_store`` records the DCS leader. ``neighbour``
+    returns the `Control` of the other one of the two clusters.
 
-    The attribute ``given_up`` holds the reasons why tasks made the current drill inconclusive.
+    If a task declares the current drill inconclusive, the attribute ``given_up`` holds the reason.
     """
 
     def __init__(
@@ -107,9 +109,10 @@ class Control:
 
     @contextmanager
     def drill_safety(self, *, guarded: bool, heals: bool) -> Iterator[None]:
-        """Switch on a drill's safety measures during the `with` block. Both are off otherwise.
+        """Set a drill's safety measures for the duration of the `with` block.
 
-        ``guarded`` refuses faults that would break the quorum. ``heals`` marks faults to be undone.
+        If ``guarded`` is true, faults that would break the quorum are refused. If ``heals`` is
+        true, faults are undone when the drill ends, even if raftfleet crashes.
         """
         self._guarded, self._heals = guarded, heals
         try:
@@ -120,8 +123,8 @@ class Control:
     def stop_store(self, members: int | None, seconds: float) -> tuple[str, ...]:
         """Stop members of the DCS (Patroni's configuration store) for ``seconds``.
 
-        ``members`` is the number to stop; None means enough to break the quorum of the DCS. Returns
-        their names after restarting them.
+        ``members`` is how many to stop. None means enough to break the quorum of the DCS. Returns
+        the names of the members that were stopped.
         """
         if self._stop_store is None:
             raise UsageError(
@@ -183,9 +186,9 @@ class Control:
         return tuple(name for name in self.cluster.names if name in removed)
 
     def look(self) -> RaftView:
-        """Check all node processes, wait for the nodes' statuses, and return the cluster state.
+        """Refresh every node's process state and status, and return the resulting cluster state.
 
-        Raises `UnreachableError` with every host that did not respond.
+        Raises an `UnreachableError` that lists the hosts that did not respond.
         """
         failed = self.cluster.find()
         if failed:
@@ -208,8 +211,9 @@ class Control:
     def await_steady(self, foresee: Callable[[RaftView], None] | None = None) -> str | None:
         """Wait until the running nodes agree on the leader and the rest of the cluster state.
 
-        Returns None on success, otherwise the reason. ``foresee`` is a callback that receives the
-        cluster state and raises an error if the drill cannot run on that cluster.
+        Returns None on success, or a message that explains why they do not agree. The optional
+        callback ``foresee`` receives the cluster state. It can raise an error to reject a cluster
+        that is unsuitable for the drill.
         """
         view = self.look()
         if not view.up:
@@ -247,9 +251,9 @@ class Control:
         )
 
     def nodes_of_other_users(self, user: str) -> dict[str, str]:
-        """Return the nodes whose commands do not run as ``user``, each with its actual user.
+        """Find the nodes on whose hosts raftfleet runs commands as a user other than ``user``.
 
-        The host is queried unless the inventory sets `become` to ``user``.
+        Returns a mapping from node name to that other user.
         """
         owners = {}
         for node in self.nodes:
@@ -266,10 +270,11 @@ class Control:
     # --- changes -----------------------------------------------------------------------------
 
     def acquire_lock(self) -> None:
-        """Acquire the cluster lock, which every change requires, unless it is already held.
+        """Acquire the cluster lock, which a run must hold before it changes the cluster.
 
-        The lock is kept until the run ends. Raises `LockHeldError` if another controller holds it,
-        and `InterruptedRun` if the run was interrupted.
+        Nothing happens if this run already holds the lock. The lock is kept until the run ends.
+        Raises `LockHeldError` if another controller holds it, and `InterruptedRun` if the run was
+        interrupted.
         """
         self.waits.raise_if_interrupted()
         if self.cluster.lock is not None:
@@ -298,10 +303,11 @@ class Control:
         return any(self.cluster.wipe(names).values())
 
     def keep_down(self, names: Collection[str]) -> bool:
-        """Cancel the automatic restart of those nodes in ``names`` that an interrupted run stopped.
+        """Prevent the hosts from restarting the named nodes automatically.
 
-        A host restarts such a node by itself once that run's cluster lock expires. Returns whether
-        any restart was cancelled.
+        If a run stops a node and is then interrupted, the host restarts the node once that run's
+        cluster lock expires. This method cancels such pending restarts, and returns whether there
+        were any.
         """
         chosen = [name for name in names if self.limit is None or name in self.limit]
         left = self.cluster.find_residue()[0] if chosen else ()

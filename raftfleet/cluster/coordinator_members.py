@@ -23,13 +23,13 @@ _GRACE: Final = 30.0
 def stop_store_members(
     control: Control, find_store: Callable[[], Control], count: int | None, seconds: float
 ) -> tuple[str, ...]:
-    """Stop ``count`` members of the DCS (Patroni's configuration store) for ``seconds``.
+    """Stop members of the DCS (Patroni's configuration store) for ``seconds``.
 
-    The DCS leader is stopped first. Returns the members' names after restarting them. If this run
-    dies, their hosts restart them. ``find_store`` returns the `Control` of the DCS.
+    ``count`` is how many to stop, beginning with the DCS leader. None means enough to break the
+    quorum of the DCS. ``find_store`` returns the `Control` of the DCS. Returns the names of the
+    members that were stopped. If raftfleet crashes, their hosts restart them.
 
-    By default it stops enough members to break the quorum of the DCS. The journal records such an
-    outage as a fault on all nodes of the cluster that uses the DCS.
+    If the DCS loses its quorum, the journal records a fault on every node that uses the DCS.
     """
     store, record = find_store(), control.recorder.record
     members = store.look().leaders_last[::-1]

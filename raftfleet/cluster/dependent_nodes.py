@@ -71,11 +71,11 @@ class DependentNodes:
         self._lock = threading.Lock()
 
     def check(self, targets: Mapping[str, str]) -> None:
-        """Raise `TaskError` if systemd would stop nodes needed for a quorum along with the targets.
+        """Raise `TaskError` if stopping the targets would break a quorum through unit dependencies.
 
-        ``targets`` maps the nodes to be stopped to their signals. The affected nodes can belong to
-        another cluster, such as a Patroni cluster that uses this cluster as its configuration
-        store.
+        ``targets`` maps each node to be stopped to the signal that it will receive. systemd also
+        stops the nodes whose units depend on a target's unit. Those nodes can belong to another
+        cluster, such as a Patroni cluster that uses this cluster as its configuration store.
         """
         affected = self._affected(targets)
         if not affected or not any(control.guarded for control in self._controls()):
@@ -90,10 +90,11 @@ class DependentNodes:
                 raise with_cause(error, targets, names) from None
 
     def before_stop(self, name: str, signal: str, *, heals: bool) -> None:
-        """Check the quorum, then stop the nodes whose systemd units depend on this node's unit.
+        """Stop the nodes whose systemd units depend on the unit of a node that is about to stop.
 
         systemd would stop them anyway, but an explicit stop is recorded in the journal and so is
-        not mistaken for a crash. This applies only to clusters in which a drill is running.
+        not mistaken for a crash. Only clusters with a running drill are handled. Raises `TaskError`
+        if the stops would break a quorum.
         """
         affected = self._affected({name: signal})
         if not affected:
@@ -120,7 +121,6 @@ class DependentNodes:
         return [self._control, *filter(None, [self.neighbour()])]
 
     def _affected(self, targets: Mapping[str, str]) -> list[tuple[_Control, list[str]]]:
-        """Return each cluster in which systemd would also stop nodes, with those nodes' names."""
         cluster = self._control.cluster
         stops = [(cluster.process(name).supervision, signal) for name, signal in targets.items()]
         if not any(target.stopped_by(signal) for target, signal in stops):

@@ -36,11 +36,11 @@ class DependentUnits:
         self._unconfirmed: set[str] = set()
 
     def expect(self, units: Iterable[str]) -> None:
-        """Add units that have to be active once the node runs again."""
+        """Remember systemd units that stopped with the node and have to be restarted with it."""
         self._unconfirmed.update(map(plain, units))
 
     def restore(self) -> None:
-        """Start the units that stopped with the node, wait for them, and record the result.
+        """Restart the systemd units that stopped with the node, and record which became active.
 
         Nothing is started while the node is down. Raises `NodeError` if a unit does not start.
         """

@@ -1,6 +1,7 @@
-"""Discovers the configuration of externally managed nodes, so that the inventory can omit it.
+"""Discovers the configuration of nodes that raftfleet did not deploy.
 
-It inspects the running process, or the command that the supervisor would start. It is read-only.
+The inventory can then omit that configuration. Discovery inspects the running process or, for a
+stopped node, the command line in its unit or container. It changes nothing on the host.
 """
 
 from __future__ import annotations
@@ -110,7 +111,6 @@ def _with_certificates(
 
 
 def _container(reply: Reply, system: System, source: str) -> ContainerSetup | PodSetup | None:
-    """Return the configuration of the node's container or pod, if it has one."""
     if "container" in reply:
         return ContainerSetup.of(_text(reply.last("container")))
     if "manifest" in reply:
@@ -120,7 +120,7 @@ def _container(reply: Reply, system: System, source: str) -> ContainerSetup | Po
 
 
 def _read(shell: HostShell, paths: Sequence[str]) -> dict[str, str]:
-    """Return the contents of those files on the host that are readable, by path."""
+    """Return the contents of files on the host, by path. Unreadable files are omitted."""
     reply = shell.ask("setup.sh", *paths, timeout=_TIMEOUT)
     return {path: _text(text) for text, path in (line.split(" ", 1) for line in reply.all("file"))}
 
@@ -150,7 +150,6 @@ def _process(
 
 
 def _no_such(node: Node, reply: Reply) -> UsageError:
-    """Return the error for a unit or container that does not exist, with the closest name."""
     wanted = next(str(node.variables[name]) for name in FOREIGN if node.variables.get(name))
     close = nearest(wanted, map(plain, reply.all("known")))
     return UsageError(
@@ -162,7 +161,6 @@ def _no_such(node: Node, reply: Reply) -> UsageError:
 
 
 def _hidden(node: str, path: str) -> UsageError:
-    """Return the error for a configuration file that the login user cannot read."""
     return UsageError(
         f"{node}: cannot read the node's configuration file {path}",
         hint=f"allow `cat -- {path}` in sudoers (docs/attach.md), or set raft_node_id and all "

@@ -24,9 +24,9 @@ if TYPE_CHECKING:
 __all__ = ["DrillWrites"]
 
 _BEFORE: Final = 5
-"""Writes to acknowledge through each node before the first fault: the drills' default evidence."""
+"""How many writes each node has to acknowledge before the first fault is injected."""
 _BASELINE: Final = 3
-"""Writes to acknowledge through a node before it counts as serving again."""
+"""How many writes a node has to acknowledge before it counts as serving clients again."""
 _FIRST_WRITES: Final = 20.0
 _LAST_WRITES: Final = 5.0
 
@@ -43,10 +43,10 @@ class DrillWrites:
         self._drills = 0
 
     def begin(self, rates: Rates, verification: Verification | None = None) -> str | None:
-        """Start the write workload, and wait for the first acknowledged writes through every node.
+        """Start the write workload, and wait until every node has acknowledged a few writes.
 
-        Returns None on success. On timeout, returns a message that names the nodes still waited
-        for.
+        Returns None on success. On timeout, returns a message that names the nodes with too few
+        writes.
         """
         self._drills += 1
         cluster = self._cluster
@@ -66,7 +66,8 @@ class DrillWrites:
     def observe_for(self, seconds: float) -> None:
         """Keep the workload running for ``seconds``, to reveal delayed effects of the faults.
 
-        Afterwards, wait briefly for any live node that has not acknowledged writes in that time.
+        The period is extended by a few seconds if a live node has acknowledged too few writes in
+        it.
         """
         before = self.traffic.acknowledged() if self.traffic else {}
         self._waits.let_pass(seconds, "delayed effects of the faults")
@@ -75,11 +76,10 @@ class DrillWrites:
         self._waits.raise_if_interrupted()
 
     def await_writes_without(self, victim: str, timeout: float | None) -> str | None:
-        """Wait until writes succeed through nodes other than ``victim``. Return a message on timeout.
+        """Wait until writes succeed through nodes other than the fault's target, ``victim``.
 
-        In a leader-based system, one acknowledged write shows that the leader no longer waits for
-        the missing follower. In a leaderless system, every remaining node has to acknowledge
-        writes.
+        Returns None on success, or a message on timeout. In a leader-based system, one acknowledged
+        write is enough. In a leaderless system, every remaining node has to acknowledge writes.
         """
         traffic, cluster_state = self.traffic, self._cluster.recorder.cluster_state
         others = [
@@ -152,11 +152,11 @@ class DrillWrites:
         return acknowledged
 
     def read_back(self, timeout: float | None) -> tuple[dict[str, int], str | None]:
-        """Pause the writers and read the workload's keys from every live node's local data.
+        """Check that every live node's local data contains the workload's acknowledged writes.
 
-        It first waits for the nodes to catch up with the leader, unless there is no quorum. Returns
-        the number of missing acknowledged writes per node, and why the nodes had not caught up (or
-        None).
+        Writing is paused meanwhile. If there is a quorum, the nodes first get time to catch up with
+        the leader. Returns a pair: the number of missing writes per node, and a warning if the data
+        may be outdated (otherwise None).
         """
         traffic = self._writing()
         with traffic.paused():

@@ -14,7 +14,7 @@ AFTER_LOSS = (
 
 
 class Fence:
-    """Holds a run's fencing token for the cluster lock, and tracks whether it is still valid.
+    """Holds the fencing token that proves to the hosts that this run holds the cluster lock.
 
     Each host verifies the token before it allows a change. ``roots`` maps each host to the
     directory of its lock file.
@@ -26,7 +26,7 @@ class Fence:
         self._closed = "the cluster lock has not been taken"
 
     def valid_token(self) -> str:
-        """Return the cluster lock's fencing token, or raise `LockLostError` if it is invalid."""
+        """Return the fencing token, or raise `LockLostError` if the cluster lock is not held."""
         if self._closed:
             raise LockLostError(self._closed, hint=AFTER_LOSS)
         return self.token

@@ -30,11 +30,11 @@ _LONGER = 5.0
 
 
 class Residue(Record, frozen=True):
-    """A fault on a node that an interrupted run (``by``) did not undo.
+    """A fault that an interrupted raftfleet run left on a node.
 
-    ``fault`` is the fault's ID, such as ``pause-1f2e3d4c``, and is empty for a stopped node.
-    ``removed`` means that the node was also removed from the cluster. ``dependents`` are the
-    systemd units that have to be restarted together with the node.
+    ``by`` identifies that run. ``fault`` is the fault's ID, such as ``pause-1f2e3d4c``, and is
+    empty if the node was stopped or removed. ``removed`` is true if the node was removed from the
+    cluster. ``dependents`` are the systemd units that have to be restarted together with the node.
     """
 
     node: str
@@ -87,9 +87,9 @@ def _holder(reply: Reply, record: str) -> Holder:
 def take_over(lock: ClusterLock, clock: Clock, *, stop: threading.Event | None = None) -> str:
     """Take over the cluster lock from a run that has died, and return a description of that run.
 
-    Returns "" if the lock was free or had expired. If the holder's process is on another machine,
-    this waits for the lock to expire. If the holder renews the lock meanwhile, it is alive:
-    `LockHeldError` is then raised immediately and nothing is changed.
+    Returns "" if the lock was free or had expired. A run on another machine counts as dead only
+    once its lock expires, so this function waits for that. It raises `LockHeldError` as soon as the
+    other run renews the lock.
     """
     deadline = Deadline.after(lock.ttl + _LONGER, clock)
     first = _expiries(lock)

@@ -30,7 +30,7 @@ __all__ = ["METHODS", "HostClocks", "bounds", "combined", "meet"]
 
 
 def meet(trusted: Interval, other: Interval) -> Interval:
-    """Return the intersection of two intervals, or ``trusted`` if they do not overlap."""
+    """Return the intersection of two time intervals, or the first interval if they are disjoint."""
     if not trusted.overlaps(other):
         return trusted
     return Interval(max(trusted.lo, other.lo), min(trusted.hi, other.hi))
@@ -54,9 +54,9 @@ _TIMEOUT = 10.0
 
 
 def bounds(reply: Reply) -> list[HostClock]:
-    """Return bounds on the offset between a host's clock and the controller's, from one reply.
+    """Derive bounds on a host's clock offset from the output of a script that ran on the host.
 
-    The bounds follow from the host's timestamps in the reply and from the round-trip time.
+    The bounds follow from the host's timestamps in the output and from the round-trip time.
     """
     if "began" not in reply or "ended" not in reply:
         return []
@@ -82,9 +82,10 @@ def _bound(reply: Reply, first: float, last: float, tick: float) -> HostClock:
 
 
 def combined(samples: Iterable[HostClock], theirs: float) -> HostClock | None:
-    """Convert the host's time ``theirs`` to an interval on the controller's clock.
+    """Convert ``theirs``, a time on a host's clock, to an interval on the controller's clock.
 
-    The result allows for clock drift. It is None if the clock ``samples`` contradict each other.
+    ``samples`` are measurements of the offset between the two clocks. The interval allows for clock
+    drift. Returns None if the measurements contradict each other.
     """
     lows, highs = [], []
     for sample in samples:
@@ -98,7 +99,7 @@ def combined(samples: Iterable[HostClock], theirs: float) -> HostClock | None:
 
 
 class HostClocks:
-    """A thread-safe store of clock samples for every host, used to convert timestamps."""
+    """Converts timestamps between each host's clock and the controller's clock. Thread-safe."""
 
     def __init__(
         self, recorder: Recorder, clock: Clock, methods: tuple[str, ...] = _READING
@@ -111,7 +112,7 @@ class HostClocks:
         self._readings: dict[str, list[tuple[HostClock, float]]] = {}
 
     def read(self, shell: HostShell) -> HostClock:
-        """Measure the offset between a host's clocks and the controller's, and record it.
+        """Measure and record the offset between a host's clock and the controller's clock.
 
         The measurement is repeated a few times if it is imprecise.
         """
@@ -176,7 +177,7 @@ class HostClocks:
         )
 
     def theirs(self, shell: HostShell, ours: float) -> float:
-        """Convert the controller's time ``ours`` to the best estimate on a host's boot clock."""
+        """Estimate what a host's boot clock shows when the controller's clock shows ``ours``."""
         self.fresh(shell)
         with self._lock:
             latest = self._readings[shell.host][-1][0]

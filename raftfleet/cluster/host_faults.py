@@ -38,39 +38,39 @@ __all__ = ["FaultPlan", "HostFaults"]
 
 _TIMEOUT: Final = 20.0
 _PREPARE: Final = 2.0
-"""Minimum lead time in seconds for a fault that all hosts inject simultaneously."""
+"""A fault that hosts inject simultaneously is scheduled at least this many seconds ahead."""
 _SLOWER: Final = 4
-"""The lead time is also at least this multiple of the time that arming took, for busy hosts."""
+"""For busy hosts, it is scheduled further ahead: this many times the duration of its setup."""
 _APART: Final = 0.01
 """Maximum seconds between the first and the last host for a fault to count as simultaneous."""
 _NO_MOMENTS: Final[Mapping[str, float]] = MappingProxyType({})
 
 
 class FaultPlan(Record, frozen=True):
-    """The specification of one fault on the hosts of the ``targets`` nodes.
+    """Describes how to inject and undo one fault with shell scripts on the target hosts.
 
     Attributes:
         kind: The kind of fault, and the prefix of its ID.
-        shown: The kind that is recorded in the journal.
+        shown: The name of the fault in the journal.
         targets: The target nodes.
         functions: A shell script that defines ``fault_check`` (prints ``missing`` and each missing
             prerequisite), ``fault_inject``, ``fault_holds`` (tests whether the fault is in effect)
             and ``fault_undo`` (must be idempotent).
         variables: The shell variables for these functions, by target node.
         peers: The nodes from which the targets are partitioned.
-        in_effect: Returns whether the effect is also visible from outside the host.
-        does: A description per target for `--plan`, where ``shown`` is not enough.
+        in_effect: A callback that checks from outside the hosts that the fault took effect.
+        does: The text that `--plan` prints for each target instead of ``shown``.
         clock_ahead: The seconds by which the fault advances the targets' clocks.
         settings: The fault's intensity parameters, for the journal.
-        unseen: Returns why the effect could not be observed, or "". It is called after the hosts'
-            prerequisites are checked.
+        unseen: A callback that returns why raftfleet would be unable to verify the fault's effect,
+            or "" if it can. It is called after the hosts' prerequisites are checked.
         rights: The root commands that are needed on externally managed hosts, as keys of
             `ExternalSupervisor.root_commands` and `ExternalSupervisor.fault_commands`.
-        concurrently: All hosts inject the fault at the boot-clock time ``moment`` and report the
-            actual time as ``cut_at``. Such a fault ends the nodes, so the hosts also receive the
-            variables of `NodeProcess.start_again`. Logs are collected first, because their last
-            lines may be lost.
-        reboots: The fault resets the hosts, which then boot again.
+        concurrently: Whether all hosts inject the fault at the same instant, as in a power failure.
+            The script receives the planned boot-clock time in ``moment``, and prints the actual
+            time as ``cut_at``. Because such a fault kills the nodes, the script also receives the
+            variables of `NodeProcess.start_again`, and the logs are collected beforehand.
+        reboots: Whether the fault forcibly reboots the hosts.
     """
 
     kind: str
@@ -104,9 +104,9 @@ class HostFaults:
         return self._watchdogs.of(self._cluster.system, self._cluster.process(node).shell)
 
     def check_watchdogs(self, fault: str, nodes: Sequence[str]) -> None:
-        """Raise `TaskError` if killing or stalling these nodes would trigger a kernel watchdog.
+        """Raise `TaskError` if killing or pausing these nodes would make a watchdog reboot a host.
 
-        The watchdog would reset the node's whole host. `allow_host_reset` permits that.
+        Nodes that set `allow_host_reset` are exempt.
         """
         refuse_host_reset(fault, map(self.watchdog, nodes))
 
@@ -128,7 +128,6 @@ class HostFaults:
         return "; ".join(problems) or plan.unseen()
 
     def _missing_privileges(self, node: str) -> tuple[MissingPrivilege, ...]:
-        """Return the missing privileges on a node's host, which is queried once per run."""
         if node not in self._missing_by_node:
             shell = self._cluster.process(node).shell
             running = self._cluster.settings.as_running(node)
@@ -272,8 +271,8 @@ class HostFaults:
     def undo_on(self, fault: str, nodes: Sequence[str]) -> tuple[Interval, str]:
         """Undo the fault with this ID on these nodes' hosts, even if another run injected it.
 
-        Returns when it was undone and by whom: "us", or "deadman" if a host's dead man's switch had
-        already done it. Raises `NodeError` if a host could not undo it.
+        Returns a pair: the time of the undo, and "us" or "deadman". "deadman" means that a host had
+        already undone the fault by itself. Raises `NodeError` if a host could not undo it.
         """
 
         def step(node: str) -> Reply:
@@ -308,7 +307,6 @@ def _how_to_allow(refused: Sequence[MissingPrivilege]) -> str:
 
 
 def _in_parallel(nodes: Sequence[str], step: Callable[[str], Reply]) -> dict[str, Reply]:
-    """Run a step for all nodes in parallel. Raise the first error after all have finished."""
     with ThreadPoolExecutor(len(nodes), "fault") as pool:
         steps = {node: pool.submit(step, node) for node in nodes}
     return {node: future.result() for node, future in steps.items()}

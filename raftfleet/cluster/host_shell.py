@@ -43,15 +43,15 @@ __all__ = [
 ]
 
 FENCED = 97
-"""The exit status of a command that a host rejected because this run does not hold the lock."""
+"""The exit status with which a host rejects a command from a run without the cluster lock."""
 
 _ON_HOST = Path(__file__).parent / "on_host"
 _RUN_ONCE = frozenset(
     {"fault.sh", "files_before.sh", "keep_down.sh", "start.sh", "stop.sh", "wipe.sh"}
 )
-"""Scripts that are not idempotent. After a broken connection only their result is fetched."""
+"""Scripts that are not idempotent. After a broken connection they are not run again."""
 _LOCK = "lock.sh"
-"""This script is not retried here, because the cluster lock has its own deadlines and retries."""
+"""`HostShell` does not retry this script, because `ClusterLock` has its own retries."""
 _LONGEST_LINE = 80_000
 """A longer script is sent on standard input, because Linux limits an argument to 128 KiB."""
 _LOGGED = ("act", "fault", "signal", "step")
@@ -121,7 +121,7 @@ class Reply(Record, frozen=True):
         return self._values.get(key, [])
 
     def pair(self, key: str) -> tuple[float, float]:
-        """Return the two numbers in the script's last `KEY VALUE` output line with this key."""
+        """Parse the value of the script's last output line with this key as a pair of numbers."""
         first, second = self.last(key).split()
         return float(first), float(second)
 
@@ -200,9 +200,9 @@ class HostShell(Record, frozen=True):
     def arming(self, undo: str, by: str, **variables: str | float) -> dict[str, str]:
         """Return two scripts with which a host undoes a fault by itself if raftfleet crashes.
 
-        ``undo_script`` runs the shell code ``undo``, which can use these ``variables`` and the
-        functions of `state.sh`. ``deadman`` starts that script when the cluster lock expires.
-        ``by`` identifies this run.
+        The script under the key ``undo_script`` runs the shell code ``undo``, with ``variables``
+        set and the functions of `state.sh` defined. The script under the key ``deadman`` starts the
+        first script when the cluster lock expires. ``by`` identifies this run.
         """
         token = self.fence.valid_token() if self.fence else ""
         about = [f"# by {line}" for line in by.splitlines()]

@@ -1,20 +1,18 @@
-"""The cluster lock: a lease on a majority of the hosts that admits one controller at a time.
+"""The cluster lock, which lets only one controller (raftfleet process) change a cluster at a time.
 
-A record on each host contains the holder's token and two deadlines on that host's boot clock. Until
-``holds``, no other controller can acquire the lock there. Until ``acts``, the host accepts the
-holder's commands. The separate deadlines let a host rely on the majority without contacting it:
+The lock is a lease that a majority of the hosts must grant. It expires ``ttl`` seconds after its
+last renewal. Each host stores the holder's token and two deadlines on its own boot clock:
 
-* After each renewal, a majority holds the lock for at least ``ttl`` seconds from the start of that
-  renewal.
-* ``acts`` is ``ttl`` plus a reading of the host's clock from *before* the start of a renewal that a
-  majority granted. Until ``acts``, a majority therefore holds the lock, even if this host missed
-  later requests.
+* Until the deadline ``holds``, the host grants the lock to no other controller.
+* Until the deadline ``acts``, the host accepts commands from the holder.
 
-A host thus never accepts commands from a second controller while the first still holds the lock.
-A controller that was suspended until its lock expired is rejected by every host, even if no other
-controller acquired the lock. Clocks can differ, but must run at about the same rate (``_DRIFT``).
-The epoch increases with each new holder. It shows the order of holders, and lets a host reject a
-delayed request from an earlier holder.
+The controller moves ``acts`` only after a majority has granted a renewal. It sets ``acts`` to
+``ttl`` after a clock reading taken *before* that renewal. A majority therefore holds the lock until
+``acts``, and a host can accept commands without contacting the other hosts. Every host rejects a
+controller that was suspended until its lock expired.
+
+The hosts' clocks can differ, but must run at about the same rate. Each new holder gets a higher
+epoch number, which lets a host reject delayed requests from an earlier holder.
 """
 
 from __future__ import annotations
@@ -109,7 +107,10 @@ class ClusterLock:
 
     @property
     def held(self) -> bool:
-        """Whether this run acquired the cluster lock and has not released it. It may be lost."""
+        """Whether this run has acquired the cluster lock and not yet released it.
+
+        The value stays true if the lock expires in between.
+        """
         return self._renewer is not None
 
     def look(self) -> dict[str, LockStatus | RaftfleetError]:
@@ -121,12 +122,14 @@ class ClusterLock:
     def acquire(
         self, *, timeout: float = _ACQUIRE_TIMEOUT, stop: threading.Event | None = None
     ) -> str:
-        """Acquire the lock and renew it in the background. Do nothing if it is already held.
+        """Acquire the cluster lock, and keep renewing it in the background.
 
-        The lock is taken over if it has expired, or if its holder was a process on this machine
-        that has ended. Returns a description of the lock that was taken over, or "". Raises
-        `LockHeldError` if no majority grants the lock within ``timeout`` seconds, and
-        `UnreachableError` if too few hosts respond.
+        Nothing happens if this run already holds the lock. Another run's lock is taken over if it
+        has expired, or if that run was on this machine and has died. Returns a description of that
+        run's lock, or "" if there was none.
+
+        Raises `LockHeldError` if no majority of the hosts grants the lock within ``timeout``
+        seconds, and `UnreachableError` if too few hosts respond.
         """
         if self.held:
             return ""
@@ -195,7 +198,6 @@ class ClusterLock:
             self._renew()
 
     def _take(self, statuses: Mapping[str, LockStatus], dead: set[str]) -> RaftfleetError | None:
-        """Request the lock on every host. Return the error if no majority grants it."""
         began = self._clock.boottime()
         replies = self._hosts.ask(lambda host: self._take_variables(statuses.get(host), dead))
         if self._grant(began, replies) >= self._hosts.majority:
@@ -231,7 +233,6 @@ class ClusterLock:
     # --- renewing ----------------------------------------------------------------------------
 
     def _renew(self) -> int:
-        """Renew the cluster lock on every host, and return how many hosts granted it."""
         start = self._clock.boottime()
         limit = _ticks(self._ttl * (1 - _DRIFT))
         acts = {host: read + limit for host, read in self._proven.items()}
@@ -277,7 +278,6 @@ class ClusterLock:
         return len(granted)
 
     def _renew_until_released(self) -> None:
-        """Renew until the lock is released or lost."""
         while True:
             with self._wakeup:
                 if not self._ending:
@@ -383,7 +383,10 @@ class LockHosts:
     def ask(
         self, variables_for: Callable[[str], Mapping[str, str | float]]
     ) -> dict[str, Reply | RaftfleetError]:
-        """Run `lock.sh` on all hosts in parallel. ``variables_for`` returns each host's variables."""
+        """Send a cluster lock request to all hosts, and return each host's reply or error.
+
+        ``variables_for`` takes a host's name and returns the shell variables for that host.
+        """
 
         def run_on(host: str) -> Reply | RaftfleetError:
             variables = {"token": self._fence.token, **variables_for(host)}
@@ -397,7 +400,7 @@ class LockHosts:
             return dict(zip(self._shells, pool.map(run_on, self._shells), strict=True))
 
     def silent(self, seen: Mapping[str, LockStatus | RaftfleetError]) -> RaftfleetError:
-        """Return the error to raise when fewer than a majority of the hosts respond."""
+        """Return the error for a cluster lock request to which too few hosts responded."""
         errors = [result for result in seen.values() if isinstance(result, RaftfleetError)]
         kind = UnreachableError if isinstance(errors[0], UnreachableError) else TaskError
         return kind(

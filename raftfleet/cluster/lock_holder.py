@@ -1,4 +1,4 @@
-"""The holder of the cluster lock, and the state of the lock on one host."""
+"""Value classes that describe which run holds the cluster lock, as stored on each host."""
 
 from __future__ import annotations
 
@@ -64,8 +64,8 @@ class Holder(Record, frozen=True):
     def is_dead(self, us: Holder) -> bool:
         """Return whether the lock holder's process has certainly ended.
 
-        The result is False unless the holder ran on the same machine as ``us``, the current
-        controller.
+        ``us`` is the current controller. Only processes on its machine can be checked, so a holder
+        on another machine counts as alive.
         """
         if not self.system or self.system != us.system or not self.pid.isdecimal():
             return False

@@ -60,9 +60,10 @@ class _File(Record, frozen=True):
     path: str
 
     def begins_as(self, before: _File) -> bool:
-        """Whether this log file starts with the same bytes as ``before``, an earlier listing of it.
+        """Whether this log file starts with the same bytes as in the earlier listing ``before``.
 
-        The result is True if the two cannot be compared, for example without a checksum.
+        Different bytes mean that the file was truncated and rewritten. The result is True if the
+        checksums cannot be compared.
         """
         return "-" in {self.head, before.head} or before.size < _HEAD or self.head == before.head
 
@@ -78,7 +79,6 @@ class _Listing(Record, frozen=True):
 
     @classmethod
     def of(cls, reply: Reply) -> _Listing:
-        """Parse the list of log files that `logs.sh` printed, without duplicates."""
         files = {file.inode: file for file in map(_file, reply.all("file"))}
         beside = {file.inode: file for file in map(_file, reply.all("beside"))}
         unmatched = tuple(reply.all("no")) + tuple(reply.all("no_home"))
@@ -153,7 +153,6 @@ class NodeLogs:
 
     @property
     def _external(self) -> ExternalSupervisor | None:
-        """The systemd unit, container or pod that runs an externally managed node, otherwise None."""
         supervisor = self._shell.supervisor
         return supervisor if isinstance(supervisor, ExternalSupervisor) else None
 
@@ -174,7 +173,7 @@ class NodeLogs:
     def remember(self) -> bool:
         """Save the current size of each log file, so that only later lines are collected.
 
-        Returns False if the disk is full, so that the node cannot log any more.
+        Returns False if the node's disk is full, as a warning that its log will be incomplete.
         """
         try:
             if self._output_supervisor:
@@ -192,8 +191,8 @@ class NodeLogs:
     def follow(self) -> Stream:
         """Start streaming the node's new log lines from its host, like `tail -f`.
 
-        The stream's first line is the word ``following``. Raises `TaskError` if the output of an
-        externally managed node cannot be read.
+        The stream begins with the line ``following``, which signals that tailing has started.
+        Raises `TaskError` if the output of an externally managed node cannot be read.
         """
         if self._output_supervisor and not self._since:
             raise _unreadable(self._output_supervisor)
@@ -217,7 +216,11 @@ class NodeLogs:
         return self._system.redact(b"\n".join(parts))
 
     def messages_in(self, line: bytes) -> Iterator[tuple[float, Interval | None, str]]:
-        """Parse a log line into its timestamp, that time on the controller, and its message."""
+        """Parse a log line, and yield a tuple of three values for each message in it.
+
+        The values are the logged Unix timestamp, the corresponding interval on the controller's
+        clock (None if unknown), and the message text.
+        """
         if self._output_supervisor:
             printed = self._output_supervisor.output_lines(line.decode("utf-8", "replace"))
             records: Sequence[LogLine] = [self._record_of(entry) for entry in printed]
@@ -237,9 +240,9 @@ class NodeLogs:
     def collect(self) -> None:
         """Fetch the node's new log lines and store them in the run directory.
 
-        Known events, such as the start of a snapshot, and counts of known error patterns are
-        recorded in the journal. A log that cannot be fetched is recorded as missing and raises no
-        error.
+        The journal records the lines that report events such as a snapshot, and how often each of
+        the product's known error messages occurred. A log that cannot be fetched is recorded as
+        missing and raises no error.
         """
         if self._logs is None:
             reason = f"the adapter of {self._system.name} does not implement `logs`"
@@ -404,10 +407,6 @@ class NodeLogs:
         return str(path)
 
     def _add_lines(self, content: bytes) -> float | None:
-        """Parse log content, and keep its lines for the later search for known error patterns.
-
-        Returns the time of the last line on the controller's clock.
-        """
         return self._add(self._parse(self._system.redact(content)))
 
     def _add(self, records: Sequence[tuple[float, str, str, str]]) -> float | None:
@@ -444,7 +443,6 @@ class NodeLogs:
         return self._logs.parse(text) if self._logs else ()
 
     def _record_markers(self, content: bytes, start: int) -> None:
-        """Record in the journal the log lines that report known events, such as a snapshot."""
         offset = start
         for line in content.splitlines(keepends=True):
             text_only = _CONTROL.sub(b"", line) if b"\x1b" in line else line

@@ -47,7 +47,8 @@ _WORDS: Final[Mapping[MemberState, str]] = {
 class MemberChanges:
     """Sends membership changes to the leader and waits until they take effect.
 
-    ``check`` is called while waiting, and raises an error if polling the nodes has failed.
+    The callback ``check`` is called during each wait. It raises an error if the background polling
+    of the nodes has crashed.
     """
 
     def __init__(
@@ -78,10 +79,10 @@ class MemberChanges:
         """Ask the leader to change a node's membership, and wait until all Raft groups report it.
 
         A rejected request is retried, because many systems reject changes while the previous change
-        is still in progress. Raises `TaskError` with the last reason after ``timeout`` seconds.
+        is still in progress. Raises `TaskError` after ``timeout`` seconds.
 
-        ``undo`` identifies this run. If it is given, a removal is noted on the node's host, so that
-        `raftfleet heal` can add the node back.
+        To make a removal recoverable, pass this run's identity as ``undo``. The node's host stores
+        it, so that `raftfleet heal` can add the node back if raftfleet crashes.
         """
         if to is not MemberState.VOTER:
             self._note(name, to, undo)
@@ -95,7 +96,10 @@ class MemberChanges:
             self._note(name, to)
 
     def _note(self, name: str, to: MemberState, undo: str = "") -> None:
-        """Note a node's new membership on its host, for its next start and `raftfleet heal`."""
+        """Store a node's new membership state in a file on its host.
+
+        The node's next start and `raftfleet heal` read that file.
+        """
         shell = self._shells[name]
         home = str(shell.node.home)
         shell.change("member.sh", timeout=_NOTE, home=home, joins=str(JOINS), to=to, undo=undo)
@@ -131,7 +135,6 @@ class MemberChanges:
         self._recorder.record(ev.MemberChanged(node=name, to=to, at=_changed_at(cluster_state)))
 
     def _ask(self, name: str, to: MemberState) -> WriteOutcome:
-        """Send one request to the leader to change a node's membership, and return the outcome."""
         part = needed(self._system.membership, "membership", self._system)
         leaders = self._recorder.cluster_state.leaders()
         leader = leaders.get(self._system.groups[0]) or next(iter(leaders.values()), None)

@@ -22,7 +22,7 @@ _GRACE: Final = 30.0
 
 
 class Members:
-    """The membership of a cluster, as its leaders report it."""
+    """Queries which nodes are voters or learners, and adds removed nodes back to the cluster."""
 
     def __init__(self, cluster: Cluster, waits: Waits) -> None:
         self._cluster = cluster
@@ -43,11 +43,14 @@ class Members:
             )
 
     def may_wipe(self, name: str) -> bool:
-        """Return whether raftfleet created the node's data directories and so may empty them."""
+        """Return whether raftfleet is allowed to delete the node's data.
+
+        It is allowed to empty only data directories that it created itself.
+        """
         return not self._cluster.process(name).has_unmarked_data()
 
     def has_old_data(self, name: str) -> bool:
-        """Whether a node that this run removed still has the data of its former membership."""
+        """Whether this run removed the node from the cluster and has not yet wiped its data."""
         cluster_state = self._recorder.cluster_state
         return name in cluster_state.removed and not cluster_state.node(name).wiped
 
@@ -63,8 +66,8 @@ class Members:
         """Add a removed node back to the cluster as a voter.
 
         If the removal had completed, the node's old data is wiped first. Ctrl-C does not interrupt
-        this, because it undoes a fault. After a `TaskError` or `NodeError`, the call can be
-        repeated.
+        this method, so that the cluster is not left with a missing member. If it raises `TaskError`
+        or `NodeError`, it is safe to call again.
         """
         cluster, waits = self._cluster, Waits(self._cluster)
         with cluster.observing():
@@ -89,7 +92,6 @@ class Members:
             cluster.start([name])
 
     def _rejoin_empty(self, name: str, state: MemberState | None) -> None:
-        """Wipe a node, add it as a learner and start it."""
         cluster = self._cluster
         if cluster.stop(name, "TERM", _GRACE).ending is Ending.ALIVE:
             raise NodeError(

@@ -1,4 +1,4 @@
-"""Finds, starts and stops one node's process and wipes its data, recording each step."""
+"""Finds, starts and stops one node's process, wipes its data, and records each step."""
 
 from __future__ import annotations
 
@@ -51,10 +51,10 @@ _WIPE = 120.0
 _TIMEOUT = 10.0
 _LAST_LINES = 15
 _RECENT = 120
-"""Seconds of a supervisor's captured output that are searched for the last lines."""
+"""How many seconds of a node's most recent output are fetched to quote in an error message."""
 _LONGEST_LINE = 300
 _SENT_BY_SYSTEMD = frozenset({-signals.SIGKILL, -signals.SIGABRT})
-"""The exit statuses after systemd's stop timeout and its watchdog."""
+"""The exit statuses of a process that systemd killed after a stop or watchdog timeout."""
 
 
 class NodeProcess:
@@ -81,7 +81,7 @@ class NodeProcess:
         self._stopping: Incarnation | None = None
         self._lost = ""
         self.host_resets = False
-        """Whether the host is being reset. The code that resets it then records the node's exit."""
+        """Whether a fault is rebooting the host. That fault then records the node's exit."""
 
     @property
     def name(self) -> str:
@@ -129,10 +129,10 @@ class NodeProcess:
             return True
 
     def reconcile(self) -> bool:
-        """Check the process on the host, record any change, and return whether it is running.
+        """Return whether the node's process is running, and record any change in the journal.
 
-        This is called when a node stops responding. An unexpected exit is recorded with its status.
-        It does not wait for a stop or start in progress.
+        This is called when a node stops responding, to detect a crash. While raftfleet is starting
+        or stopping the node or rebooting its host, it returns True without checking.
         """
         if self.host_resets or not self._lock.acquire(blocking=False):
             return True
@@ -153,7 +153,7 @@ class NodeProcess:
         return process
 
     def lost(self, error: UnreachableError) -> None:
-        """Record that the host is unreachable, unless this error was already recorded."""
+        """Record that the node's host is unreachable, unless the same error was just recorded."""
         if self._lost != error.message:
             self._lost = error.message
             self._recorder.record(ev.HostLost(host=self.shell.host, reason=error.message))
@@ -209,7 +209,10 @@ class NodeProcess:
         )
 
     def ended_by_reset(self, at: Interval) -> None:
-        """Record that a forced reboot ended the node's process, and whether the node runs again."""
+        """Record that a forced reboot killed the node at the time ``at``.
+
+        If the node has started again since the reboot, that start is recorded too.
+        """
         with self._lock:
             ended = self._recorder.cluster_state.node(self.name).incarnation
             if ended is not None:
@@ -231,10 +234,10 @@ class NodeProcess:
     # --- start -----------------------------------------------------------------------------
 
     def start(self, *, begins: bool = False) -> bool:
-        """Start the node's process. Return False if it was already running.
+        """Start the node's process without waiting for it to serve. Return False if it was running.
 
-        With ``begins``, the node bootstraps a fully stopped cluster. The call returns as soon as
-        the process exists. Raises `NodeError` if the host cannot start it.
+        If ``begins`` is true, the node bootstraps a cluster in which no other node is running.
+        Raises `NodeError` if the host cannot start the node.
         """
         with self._lock:
             self._clocks.fresh(self.shell)
@@ -339,7 +342,10 @@ class NodeProcess:
     # --- output ----------------------------------------------------------------------------
 
     def last_output(self, process: Process | None) -> str:
-        """Return the last lines of a node's output, or else of its log, with secrets masked."""
+        """Return the last lines of a node's stdout and stderr, with secrets masked.
+
+        If the node printed nothing, the last lines of its log file are returned instead.
+        """
         logs, supervisor, output = self._system.logs, self.supervisor, ""
         if (
             isinstance(supervisor, ExternalSupervisor)
@@ -377,10 +383,9 @@ class NodeProcess:
     def stop(self, signal: str, grace: float, *, undo: str = "", with_all: bool = False) -> Stopped:
         """Send a signal to the node and wait up to ``grace`` seconds for it to exit.
 
-        The host measures when the signal was sent and when the process exited. If ``undo`` (the
-        identity of this run) is given, the host restarts the node by itself if this run dies.
-        ``with_all`` also kills the rest of the Kubernetes control plane on the host. Raises
-        `UsageError` for an unknown signal.
+        To have the host restart the node if raftfleet crashes, pass this run's identity as
+        ``undo``. If ``with_all`` is true, the other Kubernetes control plane components on the host
+        are killed too. Raises `UsageError` for an unknown signal.
         """
         being_stopped = self._stopping
         if stopping.signal_number(signal) == signals.SIGKILL and being_stopped is not None:
@@ -423,9 +428,10 @@ class NodeProcess:
         )
 
     def start_again(self, undo: str) -> Mapping[str, str]:
-        """Return the shell variables that let the host restart the node by itself if this run dies.
+        """Return the shell variables with which the host restarts the node if raftfleet crashes.
 
-        ``undo`` is the identity of this run. If it is empty, no restart is arranged.
+        ``undo`` identifies this run. If it is empty, the variables are empty and the node stays
+        down.
         """
         known = self._recorder.cluster_state.node(self.name).incarnation
         if known is None or not undo:
@@ -434,15 +440,16 @@ class NodeProcess:
         return {"undo": undo, "start_again": armed["undo_script"]}
 
     def arming(self, undo: str, by: str, **variables: str) -> Mapping[str, str]:
-        """Return the scripts that make the host run the shell code ``undo`` if this run dies.
+        """Return the scripts with which the host undoes a fault by itself if raftfleet crashes.
 
-        The code can start the node with `$start_script`. ``by`` identifies this run.
+        ``undo`` is the shell code that undoes the fault. It can start the node by running
+        `$start_script`. ``by`` identifies this run.
         """
         how = {"start_script": host_script("start.sh"), **self._how_to_start()}
         return self.shell.arming(undo, by, **how, **variables)
 
     def keep_down(self) -> None:
-        """Cancel the host's pending automatic restart of a node that an interrupted run stopped."""
+        """Keep a node down that an interrupted run stopped, by cancelling its automatic restart."""
         self.shell.change("keep_down.sh", timeout=_TIMEOUT)
 
     def has_unmarked_data(self) -> bool:

@@ -1,4 +1,7 @@
-"""Determines the settings that nodes run with, from their last deployment and their own reports."""
+"""Determines the settings that the nodes actually run with, which can differ from the inventory.
+
+The sources are the configuration files on the hosts and the nodes' APIs.
+"""
 
 from __future__ import annotations
 
@@ -72,14 +75,14 @@ class NodeSettings:
 
     @property
     def missing_timing_hint(self) -> str:
-        """Advice on configuring the election timing if it is unknown, otherwise ""."""
+        """A hint that tells the user how to set the election timeout, or "" if it is known."""
         return missing_timing_hint(self._system, self.nodes[0])
 
     def compare(self) -> tuple[str, ...]:
-        """Read the nodes' actual settings, and return messages on how they differ from the inventory.
+        """Return a warning for each node setting whose actual value differs from the inventory.
 
-        Both the deployed files and the running nodes are consulted. Unresponsive nodes are skipped.
-        The messages are also recorded in the journal.
+        The actual values come from the deployed files and from the running nodes. Unresponsive
+        nodes are skipped. The warnings are also recorded in the journal.
         """
         return (*self._compare_deployed(), *self.compare_running())
 
@@ -93,7 +96,7 @@ class NodeSettings:
         return texts
 
     def as_running(self, name: str) -> Node:
-        """Return a node with the settings that it reports added to its inventory variables.
+        """Return a copy of a node, with the settings that its API reports added as variables.
 
         Inventory variables take precedence. Nothing is added if the node does not respond.
         """
@@ -104,7 +107,6 @@ class NodeSettings:
         return replace(node, variables={**reported, **node.variables})
 
     def _compare_deployed(self) -> Iterator[str]:
-        """Yield a message for each deployed setting that differs from the inventory."""
         deployments: dict[str, Deployed] = {}
 
         def read(name: str) -> None:
@@ -125,7 +127,6 @@ class NodeSettings:
         )
 
     def _compare_running(self) -> Iterator[str]:
-        """Yield a message for each setting of a running node that differs from the inventory."""
         reported: dict[str, Mapping[str, object]] = {}
         errors: dict[str, str] = {}
 
@@ -164,7 +165,6 @@ class NodeSettings:
             yield self._record_warning(text)
 
     def _differ(self, by_node: Mapping[str, Sequence[str]], advice: str) -> Iterator[str]:
-        """Record and yield a message for each setting that differs from the inventory."""
         for names, text in describe_differences(by_node, advice):
             yield self._record_warning(text, names)
 
@@ -174,7 +174,7 @@ class NodeSettings:
 
 
 def missing_timing_hint(system: System, node: Node) -> str:
-    """Return advice on configuring the election timing, if the system needs it and it is unknown."""
+    """Return a hint on how to set the election timeout, or "" if none is needed."""
     if system.timing is None or system.timing.elections(node) is not None:
         return ""
     return system.why_lacking.get("timing", "")

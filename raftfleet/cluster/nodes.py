@@ -23,9 +23,9 @@ _ROOT = PurePosixPath("/")
 
 
 def make_nodes(system: System, hosts: Mapping[str, Mapping[str, object]]) -> tuple[Node, ...]:
-    """Return the nodes of a cluster from its inventory hosts and their templated variables.
+    """Create the nodes of a cluster. ``hosts`` maps each inventory host to its rendered variables.
 
-    Raises `UsageError` for a missing or repeated ``raft_node_id`` and for a cluster without nodes.
+    Raises `UsageError` if there are no hosts, or if ``raft_node_id`` is missing or not unique.
     """
     if not hosts:
         raise UsageError("the cluster has no nodes", hint="name an inventory group that has hosts")

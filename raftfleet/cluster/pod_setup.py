@@ -26,9 +26,10 @@ class PodSetup(Record, frozen=True):
 
     @classmethod
     def of(cls, text: str, programs: Collection[str], source: str) -> PodSetup:
-        """Parse a manifest, selecting the container that runs one of the binaries in ``programs``.
+        """Parse a static pod's manifest, and select the container that runs the node.
 
-        Raises `UsageError`, prefixed with ``source``, if the manifest does not describe a pod.
+        ``programs`` are the possible names of the node's binary. Raises `UsageError` if the text is
+        not a pod manifest. ``source`` names the manifest in that error.
         """
         try:
             spec = yaml.safe_load(text)["spec"]
@@ -59,9 +60,9 @@ class PodSetup(Record, frozen=True):
 
     @property
     def liveness_probe(self) -> tuple[str, float]:
-        """The name of the pod's liveness probe, and the seconds that the node must hang to fail it.
+        """The liveness probe's display name, and the seconds until it kills a hung node.
 
-        The kubelet kills the node when the probe fails. Without a probe, the value is ("", 0.0).
+        The value is ("", 0.0) if the pod has no liveness probe.
         """
         probe = self.container.get("livenessProbe")
         if not probe:
@@ -70,10 +71,10 @@ class PodSetup(Record, frozen=True):
         return "the kubelet (liveness probe)", float(period * (failures - 1))
 
     def api_variables(self, node: str, ports: Sequence[Port]) -> dict[str, object]:
-        """Return no extra `api_*` variables, because a pod on the host network needs none.
+        """Return the `api_*` variables needed to reach the pod: none, if it uses the host network.
 
-        Raises `UsageError` if the pod has its own network. Its address must then be in the
-        inventory.
+        Raises `UsageError` if the pod has its own network, because the user then has to set
+        `api_address` in the inventory.
         """
         del ports
         if self.spec.get("hostNetwork"):

@@ -40,7 +40,7 @@ class PortStatus(Record, frozen=True):
 
 
 def look(shell: HostShell, ports: Sequence[Port]) -> PortStatus:
-    """Ask the host for a node's process and its ports, in the node's own network namespace."""
+    """Check on a node's host whether the node's process is running and listens on these ports."""
     return _port_status(shell.ask("ports.sh", timeout=_TIMEOUT), ports)
 
 
@@ -67,7 +67,10 @@ def _port_status(reply: Reply, ports: Sequence[Port]) -> PortStatus:
 
 
 def holders(shell: HostShell, foreign: dict[Port, tuple[str, ...]]) -> list[str]:
-    """Return a message for each port in ``foreign`` that names the process occupying it."""
+    """Describe which other process occupies each of these ports that a node needs.
+
+    ``foreign`` maps each port to the inodes of the sockets that are bound to it.
+    """
     if not foreign:
         return []
     wanted = " ".join(inode for inodes in foreign.values() for inode in inodes)

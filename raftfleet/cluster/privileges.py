@@ -91,9 +91,10 @@ class MissingPrivilege(Record, frozen=True):
 def missing_privileges(
     system: System, cluster: str, node: Node, transport: Transport
 ) -> tuple[MissingPrivilege, ...]:
-    """Check a node's host for missing privileges. Nodes that raftfleet deployed need none.
+    """Return the sudo privileges and tools that drills need on a node's host but that are missing.
 
-    Raises `UnreachableError` if the host does not respond.
+    Only externally managed nodes are checked. Raises `UnreachableError` if the host does not
+    respond.
     """
     supervisor = external_supervisor(system, node, cluster)
     if supervisor is None:
@@ -131,7 +132,7 @@ def missing_privileges(
 def _for_dependents(
     system: System, shell: HostShell, unit: ExternalUnit
 ) -> Iterator[MissingPrivilege]:
-    """Yield the missing sudo privileges for handling systemd units that depend on the node's."""
+    """Yield the missing sudo privileges for systemd units that depend on the node's unit."""
     dependents = read_supervision(shell, system).dependents
     if not dependents:
         return
@@ -168,9 +169,9 @@ def _closed_logs(system: System, node: Node, shell: HostShell) -> Iterator[Missi
 
 
 def _broad_grant(use: str, command: str) -> str:
-    """Describe the broader access that a sudoers line for this command would grant.
+    """Describe the risk of allowing this command in sudoers, for example that it grants root.
 
-    Returns "" if the line allows only that one command.
+    Returns "" if the sudoers line would allow nothing but one fixed command.
     """
     has_wildcard = any(character in command for character in "*?[")
     return _GRANTS.get(use, _ANY_ARGUMENTS if has_wildcard else "")

@@ -26,9 +26,9 @@ _READING = 120.0
 """The timeout in seconds for hashing a binary on a slow host."""
 _TICK = 0.01
 _WAITER_LAG = 0.02
-"""Seconds that the waiter (the node's parent shell) can take to wake up and read the clock.
+"""The maximum seconds between a node's exit and the exit time that its host records.
 
-Measured on an idle host: 0.2-0.4 ms, and up to 2.3 ms for systemd's exit timestamp.
+The delay measured on an idle host is 0.2-0.4 ms with a parent shell, and up to 2.3 ms with systemd.
 """
 
 
@@ -46,7 +46,7 @@ class ExitRecord(Record, frozen=True):
 
 
 class Process(Record, frozen=True):
-    """One run of a node's process, from its start to its exit, as recorded on its host.
+    """One lifetime of a node's process, from its start to its exit, as recorded on its host.
 
     ``began`` is its start time on the host's boot clock. ``sigign`` lists the signals that it
     ignored at its start. ``console`` is the offset in the node's output file at which its output
@@ -130,10 +130,10 @@ def exit_in(reply: Reply) -> ExitRecord | None:
 
 
 def program_of(shell: HostShell, incarnation: Incarnation) -> Program | None:
-    """Return the path and digest of the binary that a node's process runs.
+    """Return the path and SHA-256 digest of the binary that a node's process runs.
 
-    Returns None if the process has ended or the binary cannot be read. For a script, /proc/PID/exe
-    is the interpreter, so the file on its command line is used.
+    If the process runs a script, the result describes the script and not its interpreter. Returns
+    None if the process has ended or the file cannot be read.
     """
     pid, start, home = incarnation.pid, incarnation.start_time, str(shell.node.home)
     reply = shell.ask("program.sh", timeout=_READING, pid=pid, start=start, home=home)

@@ -21,8 +21,8 @@ LAG = 100
 """A node that lags behind its leader by more than this many entries does not count for a quorum.
 
 A lagging node cannot acknowledge new entries until it has caught up. A smaller lag can be a
-sampling artefact: the indices of two nodes can be recorded 0.2 s apart, which is 100 entries at 500
-writes per second. At a drill's 10 writes per second, this lag corresponds to ten seconds.
+measurement error: two nodes can be sampled 0.2 s apart, which is 100 entries at 500 writes per
+second.
 """
 
 
@@ -52,9 +52,10 @@ def check_fault_allowed(cluster_state: ClusterState, nodes: Sequence[str]) -> No
 
 
 def is_too_soon(cluster_state: ClusterState, nodes: Sequence[str]) -> bool:
-    """Return whether stopping these nodes would break the quorum now, but not after a short wait.
+    """Return whether it is unsafe to stop these nodes now, but likely to become safe soon.
 
-    That is the case if enough other nodes are running but are still electing or catching up.
+    That is the case if enough other nodes for a quorum are running, but they are still electing a
+    leader or catching up.
     """
     away = {
         *nodes,

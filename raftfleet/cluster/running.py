@@ -31,9 +31,9 @@ _CONTAINER: Final = re.compile(r"(?:libpod-(?:payload-)?|docker[-/])([0-9a-f]{64
 class RunningNode(Record, frozen=True):
     """A node process that was discovered on a host.
 
-    ``variables`` are the inventory variables that name its systemd unit, container or pod. If it
-    has none of these, ``place`` describes where the process runs. ``name`` distinguishes it from
-    other nodes on the host.
+    ``variables`` are the inventory variables that name its systemd unit, container or pod. If none
+    of these was identified, ``place`` describes where the process runs. ``name`` distinguishes the
+    node from other nodes on the host.
     """
 
     program: str
@@ -43,9 +43,10 @@ class RunningNode(Record, frozen=True):
 
 
 def running_nodes(transport: Transport, programs: Iterable[str]) -> tuple[RunningNode, ...]:
-    """Return the processes on a host that run these binaries, one per unit or container.
+    """Find the nodes on a host by looking for processes of the binaries named in ``programs``.
 
-    Raises `UnreachableError` if the host does not respond.
+    Processes in the same systemd unit or container count as one node. Raises `UnreachableError` if
+    the host does not respond.
     """
     names = f"set -- {' '.join(map(quote, programs))}"
     script = "\n".join([names, IN_MANIFEST, UNIT_OF_CONTAINER, host_script("running.sh")])

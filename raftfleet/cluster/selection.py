@@ -22,14 +22,16 @@ SELECTORS = ("all", "any", "down", "follower", "leader", "leader of GROUP")
 
 
 class RaftView(Record, frozen=True):
-    """A snapshot of the cluster state that is shared by all hosts of a task.
+    """A snapshot of the cluster state, from which playbook tasks select their target nodes.
 
-    ``leaders`` maps each Raft group to its leader or None, and ``terms`` to the leader's term.
-    ``down`` lists the nodes whose process is not running. ``log_keeps`` is the number of entries
-    that a node can miss and still catch up without a snapshot (0 if unknown). ``stopped_leave``
-    means that gracefully stopped nodes leave the quorum, whereas killed nodes still count.
-    ``upgraded`` lists the nodes that this run upgraded and did not roll back. ``quorum`` is the
-    number of nodes that must be running to elect a leader.
+    Attributes:
+        leaders: The leader of each Raft group, or None.
+        terms: The term of each Raft group's leader.
+        down: The nodes whose process is not running.
+        log_keeps: How many entries a node can miss without needing a snapshot (0 if unknown).
+        stopped_leave: Whether a graceful stop removes a node from the set of voters.
+        upgraded: The nodes that this run upgraded and did not roll back.
+        quorum: How many nodes must be running to elect a leader.
     """
 
     nodes: tuple[str, ...]
@@ -119,9 +121,10 @@ def view_of(cluster: Cluster) -> RaftView:
 
 
 def select(view: RaftView, wanted: str | Sequence[str]) -> tuple[str, ...]:
-    """Return the nodes that ``node:`` selects, in order. The selector ``any`` picks at random.
+    """Return the names of the nodes that a task's ``node:`` argument selects.
 
-    Raises `TaskError` for an unknown name or a selector that matches no node.
+    The selector ``any`` picks a running node at random. Raises `TaskError` for an unknown name, or
+    if a selector such as ``leader`` matches no node.
     """
     if isinstance(wanted, list | tuple):
         return tuple(dict.fromkeys(node for word in wanted for node in select(view, word)))
@@ -174,7 +177,6 @@ def possible(view: RaftView, wanted: str | Sequence[str]) -> frozenset[str]:
 
 
 def _selector(value: object) -> str:
-    """Convert the templated value of a task's ``node:`` argument to a string."""
     if value is None:
         raise TaskError(
             "a node's name is expected, but the value is none",

@@ -36,9 +36,9 @@ _MOST_PORTS = 4
 
 
 class Readiness(Record):
-    """Tracks a started node until it is up.
+    """Checks whether a started node is up: listening on its ports and recognized as a voter.
 
-    ``unmet`` describes the condition that it does not meet yet, and is empty once the node is up.
+    ``unmet`` describes why the node is not up yet, and is empty once it is.
     """
 
     process: NodeProcess
@@ -75,7 +75,6 @@ class Readiness(Record):
         return True
 
     def _ports(self) -> list[Port]:
-        """Return the ports on which the node's own process has to listen."""
         return [port for port in self.system.ports(self.process.shell.node) if not port.beside]
 
     def _write(
@@ -102,7 +101,10 @@ class Readiness(Record):
         return NodeError(f"{self.process.name} {how}\n{self.explain()}")
 
     def explain(self) -> str:
-        """Return the node's last output, and the other processes that use its ports."""
+        """Return diagnostics for a node that did not come up.
+
+        The text quotes the node's last output, and names any other process that occupies its ports.
+        """
         status = look(self.process.shell, self._ports())
         lines = [phrases.LAST_LINES, self.process.last_output(status.process)]
         lines += holders(self.process.shell, status.foreign)
@@ -128,9 +130,9 @@ def _shown(ports: Sequence[Port]) -> str:
 
 
 def _not_a_voter(cluster_state: ClusterState, node: str) -> tuple[str, tuple[str, ...]]:
-    """Return why a started node is not yet a working voter, or "" if it is.
+    """Check whether a started node has become a working voter.
 
-    The second result lists the live nodes that confirm it as a voter, and is empty on failure.
+    Returns ("", the live nodes that list it as a voter) if it has, and (the reason, ()) otherwise.
     """
     live = cluster_state.live()
     if node not in live:
@@ -151,7 +153,7 @@ def _not_a_voter(cluster_state: ClusterState, node: str) -> tuple[str, tuple[str
 
 _CHECK_EVERY = 0.1
 _QUORUM_WAIT = 1.0
-"""Seconds that a node has to be waiting for a quorum before the next node is started."""
+"""The seconds to wait for a node that has no quorum before the next node is started."""
 
 
 def _accepts_writes(cluster_state: ClusterState) -> bool:
@@ -194,8 +196,8 @@ class Starter:
     ) -> bool:
         """Start a node and wait until it is up. Return False if it was already running.
 
-        With ``begins``, the node bootstraps the cluster and has to come up alone. Raises
-        `NodeError` if it exits or is not up within ``timeout`` seconds.
+        If ``begins`` is true, the node bootstraps the cluster and has to come up without other
+        nodes. Raises `NodeError` if it exits or is not up within ``timeout`` seconds.
         """
         self._bootstrap_node = process.name if begins else ""
         started = self.launch(process, begins=begins)
@@ -224,7 +226,7 @@ class Starter:
             self._await(timeout, stop)
 
     def forget(self, name: str) -> None:
-        """Stop waiting for a node, because it is being stopped."""
+        """Stop waiting for a started node to come up, because it is about to be stopped again."""
         self._pending.pop(name, None)
 
     def _await(self, timeout: float, stop: threading.Event | None) -> None:
@@ -255,7 +257,7 @@ class Starter:
             wait.last_seen = ""
 
     def _wait_for_others(self) -> bool:
-        """Return whether the started nodes that are not up yet all need more nodes for a quorum."""
+        """Return whether every node that is not up yet is blocked by a missing quorum."""
         if self._bootstrap_node in self._pending:
             return False
         cluster_state = self._recorder.cluster_state

@@ -1,7 +1,8 @@
 """Renders a node's start script, and compares deployed settings with the inventory.
 
-A node always starts with the settings of its last deployment, so a variable that was given only to
-`up` survives a restart in a drill. Differences are reported before anything is changed.
+A node always starts with the settings of its last deployment. For example, a variable that was
+passed only to `raftfleet up` still applies when a drill restarts the node. These settings can
+therefore differ from the inventory.
 """
 
 from __future__ import annotations
@@ -28,7 +29,10 @@ if TYPE_CHECKING:
 __all__ = ["START", "Deployed", "describe_differences", "differences", "start_file"]
 
 START: Final = PurePosixPath("config/start.sh")
-"""The start script's path relative to the node's home. Earlier versions did not create it."""
+"""The start script's path, relative to the node's home directory.
+
+Nodes deployed by early raftfleet versions have no such script.
+"""
 
 _TIMEOUT = 10.0
 _ENVIRONMENT = ".env"
@@ -62,9 +66,10 @@ class Deployed(Record, frozen=True):
 
     @classmethod
     def on(cls, shell: HostShell, system: System, nodes: Sequence[Node]) -> Deployed | None:
-        """Read the deployed settings from the host, or return None if there are none.
+        """Read a node's deployed settings from its host, or return None if it was never deployed.
 
-        ``nodes`` are all nodes of the cluster.
+        ``nodes`` lists all nodes of the cluster, which are needed to render the expected
+        configuration.
         """
         node, deploy = shell.node, system.deploy
         if deploy is None or is_externally_managed(node.variables):
@@ -90,7 +95,11 @@ class Deployed(Record, frozen=True):
 def describe_differences(
     by_node: Mapping[str, Sequence[str]], advice: str
 ) -> Iterator[tuple[tuple[str, ...], str]]:
-    """Yield the affected nodes and a message for each distinct difference in ``by_node``."""
+    """Yield (node names, warning) for each setting that differs from the inventory.
+
+    ``by_node`` lists each node's differences. Nodes with the same difference share one warning,
+    which ends with ``advice``.
+    """
     nodes: dict[str, list[str]] = {}
     for name, node_differences in by_node.items():
         for difference in node_differences:

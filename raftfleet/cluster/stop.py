@@ -1,8 +1,8 @@
-"""Stops a node's process with a single command on its host, which also times the exit.
+"""Stops a node's process and measures how long it takes to exit.
 
-Measuring on the host excludes SSH latency. The precision depends on the interpreter that the host
-has. Python and Perl are notified of the exit through a pidfd, and also report their own scheduling
-delay. A plain shell has a resolution of 10 ms.
+A single command on the host does both, so SSH latency does not affect the measurement. If the host
+has Python or Perl, a pidfd reports the exit immediately. Otherwise a shell polls for it, with a
+resolution of 10 ms.
 """
 
 from __future__ import annotations
@@ -40,13 +40,13 @@ _MARGIN = 15.0
 
 _RIGHTS = "docs/attach.md lists what sudo must allow"
 _ASKED = 0.001
-"""Maximum seconds between systemd's timestamp of a stop and its signal."""
+"""The maximum seconds between systemd's timestamp of a stop and the signal that it sends."""
 _SHELL_TICK = 0.01
 _SHELL_LAG = 0.05
 
 
 class Ending(enum.StrEnum):
-    """How an attempt to stop a node ended, for example whether the node exited or is alive."""
+    """The outcome of an attempt to stop a node."""
 
     EXITED = "exited"
     ALIVE = "alive"
@@ -107,10 +107,11 @@ def stop(
 ) -> Stopped:
     """Send a signal to a node's process, wait for its exit and record the result.
 
-    ``incarnation`` holds the PID and start time of the process. If ``undo`` is given, the host
-    restarts the node by itself if raftfleet crashes. ``undo`` identifies this run, and
-    ``how_to_start`` holds the shell variables for that restart. ``with_all`` also kills the rest of
-    the Kubernetes control plane on the host.
+    ``incarnation`` holds the PID and start time of the process. If ``with_all`` is true, the other
+    Kubernetes control plane components on the host are killed too.
+
+    To have the host restart the node if raftfleet crashes, pass this run's identity as ``undo``
+    and the shell variables for the start script as ``how_to_start``.
     """
     name = signal.upper().removeprefix("SIG")
     led = recorder.cluster_state.leads(shell.node.name)
@@ -167,9 +168,9 @@ def stop(
 def arming(
     shell: HostShell, incarnation: Incarnation, undo: str, how_to_start: Mapping[str, str]
 ) -> dict[str, Any]:
-    """Return the scripts with which the host restarts a stopped node if this run dies.
+    """Return the scripts with which the host restarts a stopped node if raftfleet crashes.
 
-    ``undo`` is the identity of this run. If it is empty, so are the scripts.
+    ``undo`` identifies this run. If it is empty, the scripts are empty and the node stays down.
     """
     if not undo:
         return {"undo_script": "", "deadman": ""}
@@ -183,7 +184,7 @@ def arming(
 
 
 def _record_running(shell: HostShell, recorder: Recorder) -> None:
-    """Record the node's current process after a broken connection, if the host responds."""
+    """After a broken connection, reconnect and record whether the node is still running."""
     try:
         running = find(shell)
     except UnreachableError:

@@ -1,4 +1,4 @@
-"""Formats missing privileges as a sudoers file, with a warning above every line that grants broad access."""
+"""Generates a sudoers file that grants the privileges that raftfleet is missing on the hosts."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ _DRILLS: Final = {
 def sudoers_text(missing: Iterable[MissingPrivilege], *, broad: bool) -> list[str]:
     """Return the lines of a sudoers file that allows the missing commands.
 
-    Lines that grant more than one fixed command are included only with ``broad``. Hosts that need
-    different lines get separate sections.
+    Rules that would grant broad access, such as root, are omitted unless ``broad`` is true. Hosts
+    that need different rules get separate sections.
     """
     by_node: dict[str, dict[str, MissingPrivilege]] = {}
     for privilege in missing:

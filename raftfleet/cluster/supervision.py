@@ -36,7 +36,7 @@ class Supervision(Record, frozen=True):
     """
 
     machine: str = ""
-    """Equal for all nodes that one systemd instance runs, whatever the inventory calls their hosts."""
+    """Identifies the systemd instance that runs the node. Nodes on one machine share it."""
     unit: str = ""
     stopped_by_stop: tuple[str, ...] = ()
     """The active units that stop when raftfleet stops the node gracefully."""
@@ -49,7 +49,7 @@ class Supervision(Record, frozen=True):
     """systemd allows `start_burst` starts within this many seconds. 0 means no limit."""
     killer: str = ""
     kills_after: float = 0.0
-    """`killer` kills the node after at least this many seconds without a response."""
+    """The seconds that a node can hang before its systemd watchdog or liveness probe kills it."""
     refusal: str = ""
     """Why the node must not be stopped; empty if it can be."""
     hint: str = ""
@@ -59,7 +59,7 @@ class Supervision(Record, frozen=True):
         return self.stopped_by_kill if signal_number(signal) == SIGKILL else self.stopped_by_stop
 
     def check_stop(self, node: str) -> None:
-        """Raise `TaskError` if the node could not be restored after a stop."""
+        """Raise `TaskError` if the node or a dependent unit could not restart after a stop."""
         if self.refusal:
             raise TaskError(f"{node} must not be stopped: {self.refusal}", hint=self.hint or None)
 

@@ -35,7 +35,7 @@ _NO_NODE = ("", Interval(0.0, 0.0))
 
 
 def why_undetectable(system: System, condition: str) -> str:
-    """Return why a node state that a fault waits for cannot be detected, or "" if it can.
+    """Return why raftfleet cannot detect the node state ``condition``, or "" if it can.
 
     Some states, such as taking a snapshot, are visible only in the logs of certain products.
     """
@@ -84,7 +84,6 @@ class Trigger:
         return node
 
     def _seen(self, cluster_state: ClusterState) -> tuple[str, Interval] | None:
-        """Return the first node to enter the state that the fault waits for and when, or None."""
         if self._triggers.cancelled:
             return _NO_NODE
         holds = self._condition.came_to(cluster_state)
@@ -152,7 +151,7 @@ class Triggers:
     def beside(self, work: Callable[[], Any]) -> None:
         """Run ``work``, which waits for a node state and injects a fault, in a background thread.
 
-        `results` and `cancel` wait for the thread. Raises `TaskError` outside a drill.
+        Call `results` to collect its return value. Raises `TaskError` if no drill is running.
         """
         if not self._in_drill:
             raise TaskError(
@@ -177,7 +176,10 @@ class Triggers:
         return [future.result() for future in ended]
 
     def cancel(self) -> None:
-        """Cancel background faults that have not started yet, and wait for those being injected."""
+        """Cancel the faults that still wait in the background for a node state.
+
+        If a fault is already being injected, this method waits for the injection to finish.
+        """
         self.cancelled = True
         self.cluster.recorder.wake()
         futures.wait(self._background)

@@ -31,7 +31,10 @@ _ASK: Final = 5.0
 
 
 def no_way_back(system: System, versions: Mapping[str, str], new: str) -> str:
-    """Return why a rollback is impossible once all nodes run ``new``, or "" if no reason is known."""
+    """Return why the cluster could not be rolled back after a full upgrade to version ``new``.
+
+    ``versions`` maps each node to its current version. Returns "" if no obstacle is known.
+    """
     reasons = (system.no_way_back(old, new) for old in sorted({*versions.values()}))
     return next(filter(None, reasons), "")
 
@@ -39,8 +42,8 @@ def no_way_back(system: System, versions: Mapping[str, str], new: str) -> str:
 class Upgrades:
     """Records node upgrades, and rolls back the binaries and configuration that raftfleet deployed.
 
-    Data is never rolled back, because a node would lose acknowledged writes and its vote. If this
-    run dies during an upgrade, the host of the stopped node rolls it back by itself.
+    Data is never rolled back, because a node would lose acknowledged writes and its Raft vote. If
+    raftfleet crashes while a node is stopped for an upgrade, the node's host performs the rollback.
     """
 
     def __init__(self, cluster: Cluster, waits: Waits) -> None:
@@ -51,10 +54,10 @@ class Upgrades:
         self._wants_way_back = False
 
     def foresee(self, names: Collection[str], *, one_way: bool, same_version: bool) -> None:
-        """Check before an upgrade that it changes the version and can be rolled back.
+        """Raise `TaskError` if a planned upgrade keeps the same version or is irreversible.
 
-        Raises `TaskError` otherwise. ``same_version`` skips the first check, and ``one_way`` skips
-        the second.
+        ``same_version`` permits an unchanged version. ``one_way`` permits an upgrade that cannot be
+        rolled back.
         """
         cluster = self._cluster
         new = cluster.system.version_to_deploy(cluster.nodes[0])
@@ -73,7 +76,6 @@ class Upgrades:
         self._check_way_back(versions, new)
 
     def _check_way_back(self, versions: Mapping[str, str], new: str) -> None:
-        """Raise `TaskError` if a rollback is required but impossible once all nodes run ``new``."""
         why = no_way_back(self._cluster.system, versions, new)
         if why and self._wants_way_back:
             raise TaskError(
@@ -89,10 +91,9 @@ class Upgrades:
         self._cluster.recorder.record(UpgradeBegan(node=name))
 
     def go_back(self, name: str) -> None:
-        """Roll back a node's binaries and configuration. They take effect at its next start.
+        """Restore a node's pre-upgrade binaries and configuration, for use at its next start.
 
-        If all nodes are already upgraded, the cluster is first told to accept the old version
-        again.
+        If every node has been upgraded, the cluster is first told to accept the old version again.
         """
         cluster, before = self._cluster, self._before.get(name)
         all_upgraded = {*cluster.recorder.cluster_state.upgraded} >= {*cluster.names}
@@ -145,10 +146,11 @@ class Upgrades:
                 yield f"{name}: {reason}"
 
     def end(self, name: str, *, back: bool) -> str:
-        """Finish a node's upgrade, or its rollback if ``back`` is set. Return the node's version.
+        """Finish a node's upgrade, or its rollback if ``back`` is true. Return its version.
 
-        The node is started if necessary and has to catch up with the leader. Raises `NodeError` on
-        timeout, and `TaskError` if upgrading all nodes to this version would prevent a rollback.
+        The node is started if necessary. Raises `NodeError` if it does not catch up with the leader
+        in time. Raises `TaskError` if the new version would rule out a rollback once every node
+        runs it.
         """
         self._cluster.process(name).record_external_start()
         self._cluster.start([name])
@@ -168,9 +170,10 @@ class Upgrades:
         return version
 
     def _files(self, name: str, step: str) -> None:
-        """Back up, restore or discard the copy of a node's pre-upgrade files, according to ``step``.
+        """Manage the backup of a node's pre-upgrade files on its host.
 
-        Nothing is done for an externally managed node.
+        ``step`` is "keep" (create the backup), "restore" or "end" (delete it). Externally managed
+        nodes have no backup.
         """
         cluster, process = self._cluster, self._cluster.process(name)
         deploy, shell = cluster.system.deploy, process.shell

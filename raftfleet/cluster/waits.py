@@ -30,11 +30,11 @@ _FIRST_STATUS = 5.0
 
 
 class Failover(Record, frozen=True):
-    """The progress of a failover after a fault on a node that was leader.
+    """The progress of a failover after a fault was injected into a leader.
 
     ``moved`` maps Raft groups to their newly elected leaders. ``back`` lists the Raft groups that
-    the node still leads in its old term, for example because it returned before an election.
-    ``waiting`` maps the remaining Raft groups to the reason why they have not failed over yet.
+    the old leader still leads, for example because it recovered before an election. ``waiting``
+    maps the remaining Raft groups to the reason why they have not failed over yet.
     """
 
     moved: Mapping[str, Leader]
@@ -82,10 +82,9 @@ def failover(
 
 
 def _blocked_groups(cluster_state: ClusterState, victim: str, now: float | None) -> dict[str, str]:
-    """Return the replication groups of a leaderless cluster still blocked by the loss of a node.
+    """Return, by replication group, why a leaderless cluster has not recovered from losing a node.
 
-    Each maps to the reason, for example that another node still lists the lost node (``victim``) as
-    a member.
+    For example, a surviving node still lists the lost node (``victim``) as a member.
     """
     staying = set(cluster_state.live(now)).difference(cluster_state.isolated, [victim])
     if victim in cluster_state.live(now) and victim not in cluster_state.isolated:
@@ -101,9 +100,10 @@ def _blocked_groups(cluster_state: ClusterState, victim: str, now: float | None)
 
 
 def _remains_leader(cluster_state: ClusterState, victim: str, now: float | None) -> bool:
-    """Return whether the partitioned node ``victim`` has stayed leader beyond the failover time.
+    """Return whether the partitioned node ``victim`` is legitimately keeping its leadership.
 
-    This applies only to faults during which the product allows a node to remain leader.
+    That is assumed if the product needs no failover for this kind of fault, and the time in which a
+    failover would have happened has passed.
     """
     timing = cluster_state.cluster.timing if cluster_state.cluster else None
     faults = [fault.kind for fault in cluster_state.faults.values() if victim in fault.targets]
@@ -139,10 +139,10 @@ class Waits:
         return disagreement(self._recorder.cluster_state) or "they did not agree in time"
 
     def failover(self, victim: str, timeout: float | None = None) -> str | None:
-        """Wait until each Raft group that ``victim`` led has a leader again.
+        """Wait for a failover away from ``victim``, the leader into which a fault was injected.
 
-        Returns None if every group has elected a new leader. Returns a message on timeout, or if
-        ``victim`` is still leader in its old term.
+        Returns None once every Raft group that it led has a new leader. Returns a message on
+        timeout, or if ``victim`` turns out to be still the leader in its old term.
         """
         led = self._cluster.led.get(victim, {})
         self.until(
@@ -159,8 +159,8 @@ class Waits:
     ) -> str | None:
         """Wait until these nodes (default: all running nodes) have caught up with the leader.
 
-        They have to reach the log index that the leader has when the wait begins, or once it is
-        elected. Returns None on success, or a message on timeout.
+        The target is the leader's log index at the start of the wait, so ongoing writes do not move
+        it. Returns None on success, or a message on timeout.
         """
         marks: dict[str, int] = {}
 
@@ -186,7 +186,10 @@ class Waits:
         return None if met else "a node is still behind its leader"
 
     def leaders(self, timeout: float | None = None) -> str | None:
-        """Wait until every Raft group has a leader that a majority reports."""
+        """Wait until every Raft group has a leader that a majority of its nodes recognizes.
+
+        Returns None on success, or a message on timeout.
+        """
 
         def unmet(cluster_state: ClusterState) -> str | None:
             without = [g for g in cluster_state.groups if cluster_state.leader(g) is None]
@@ -198,7 +201,10 @@ class Waits:
         return f"no leader for {', '.join(g for g in view.groups if not view.leaders[g])}"
 
     def answers(self, nodes: Sequence[str], timeout: float | None = None) -> str | None:
-        """Wait until these nodes have reported a status for every Raft group since their last start."""
+        """Wait until these nodes respond to status polls, for every Raft group.
+
+        Returns None on success, or a message on timeout.
+        """
 
         def unmet(cluster_state: ClusterState) -> str | None:
             silent = [
@@ -213,13 +219,13 @@ class Waits:
         return None if met else f"{', '.join(nodes)} did not answer in time"
 
     def ready(self, timeout: float | None = None) -> str | None:
-        """Wait until every node that was started is up."""
+        """Wait until every started node is up. Return a message if some still wait for a quorum."""
         waiting = self._cluster.await_ready(timeout=timeout, stop=self._stop)
         self.raise_if_interrupted()
         return f"{', '.join(waiting)} not up: waiting for a quorum" if waiting else None
 
     def disagreement(self) -> str | None:
-        """Describe which nodes are missing, lagging or in disagreement, or return None if none are.
+        """Return a message if any node is missing, lags or disagrees about the cluster state.
 
         A lagging node first gets time to catch up, because a write may be in progress.
         """
@@ -230,7 +236,7 @@ class Waits:
         return disagreement(self._recorder.cluster_state, nodes=names)
 
     def first_statuses(self, without: Collection[str] = ()) -> None:
-        """Wait for the first status of every running node, except those in ``without``."""
+        """Wait briefly for a status from every running node that is not listed in ``without``."""
 
         def unmet(cluster_state: ClusterState) -> str | None:
             silent = [name for name in silent_nodes(cluster_state) if name not in without]
@@ -245,7 +251,10 @@ class Waits:
             self.until(unmet, "the first status of every running node", _FIRST_STATUS)
 
     def let_pass(self, seconds: float, what: str) -> None:
-        """Sleep for ``seconds`` unless the run is interrupted. The journal records ``what`` as the reason."""
+        """Sleep for ``seconds``, or raise `InterruptedRun` if the run is interrupted meanwhile.
+
+        ``what`` describes the purpose of the wait in the journal.
+        """
         clock = self._cluster.clock
         deadline, wakeup = Deadline.after(seconds, clock), threading.Condition()
         with self._recorder.waiting(what, seconds), wakeup:
@@ -256,10 +265,10 @@ class Waits:
     def until(
         self, unmet: Callable[[ClusterState], str | None], what: str, timeout: float | None
     ) -> bool:
-        """Wait until ``unmet(cluster_state)`` returns None, and return whether it did in time.
+        """Wait for a condition on the cluster state, and return whether it was met in time.
 
-        Until then, ``unmet`` returns a description of the unmet condition. ``what`` names the wait
-        in the journal.
+        The callback ``unmet`` receives the cluster state. It returns None if the condition is met,
+        and an explanation otherwise. ``what`` names the wait in the journal.
         """
         met = self.find(
             lambda cluster_state: True if unmet(cluster_state) is None else None,
@@ -277,10 +286,10 @@ class Waits:
         *,
         last_seen: Callable[[ClusterState], str],
     ) -> T | None:
-        """Poll the nodes until ``look(cluster_state)`` returns a value other than None; return it.
+        """Poll the nodes until the callback ``look`` returns a value, and return that value.
 
-        Returns None on timeout. ``what`` names the wait in the journal, and ``last_seen`` provides
-        the journal's description of the final cluster state.
+        Returns None on timeout. Both callbacks receive the cluster state. The journal names the
+        wait ``what``, and describes the final state with the text that ``last_seen`` returns.
         """
         with self._cluster.observing() as check:
 

@@ -54,7 +54,10 @@ class Watchdog(Record, frozen=True):
 
 
 def refuse_host_reset(fault: str, watchdogs: Iterable[Watchdog | None]) -> None:
-    """Raise `HostResetError` if one of a fault's target nodes has a watchdog and resets are not allowed."""
+    """Raise `HostResetError` if a fault could make a target node's watchdog reboot its host.
+
+    Nodes that set `allow_host_reset` are exempt.
+    """
     for watchdog in watchdogs:
         if watchdog and not watchdog.allowed:
             raise HostResetError(
@@ -109,7 +112,6 @@ def _configured(system: System, shell: HostShell, config: Mapping[str, Any]) -> 
 
 
 def _configuration(reply: Reply) -> dict[str, Any]:
-    """Merge the node's configuration files in order, skipping those that cannot be parsed."""
     config: dict[str, Any] = {}
     for encoded in reply.all("config"):
         with suppress(ValueError, yaml.YAMLError):
@@ -119,7 +121,6 @@ def _configuration(reply: Reply) -> dict[str, Any]:
 
 
 def _is_writable(reply: Reply) -> bool:
-    """Return whether the node's process is permitted to open the device for writing."""
     if "permissions" not in reply:
         return False
     octal, owner, group = reply.last("permissions").split()

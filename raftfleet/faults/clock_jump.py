@@ -25,17 +25,17 @@ __all__ = ["ClockJump"]
 
 _PROGRAM: Final = Path(__file__).with_name("shift_clock.py")
 _MAX_DATE_LAG: Final = 2.5
-"""Seconds that an HTTP Date header can lag: it is truncated, and can be cached for a second."""
+"""The maximum seconds by which an HTTP Date header can lag behind the server's clock."""
 _CONFIRM_TIMEOUT: Final = 6.0
 _POLL_INTERVAL: Final = 0.2
 _TIMEOUT: Final = 2.0
 
 
 class ClockJump(HostFault):
-    """A fault that shifts the nodes' wall clocks by ``seconds``, which can be negative.
+    """A fault that shifts the wall clock of the nodes' processes by ``seconds`` (may be negative).
 
-    The hosts' clocks do not change. The effect is confirmed from the Date header of each node's
-    HTTP responses.
+    Other processes on the hosts keep the true time. The effect is confirmed from the Date header of
+    each node's HTTP responses.
     """
 
     kind: ClassVar[str] = "clock-jump"
@@ -73,10 +73,11 @@ class ClockJump(HostFault):
         )
 
     def _seen(self, control: Control, node: str) -> bool:
-        """Return whether the node's HTTP Date header shows the clock jump before a timeout.
+        """Wait for the node's HTTP Date header to show the clock jump, and return whether it did.
 
-        After a backward jump, some servers repeat their last cached date until the clock catches
-        up. A date that is older than caching can explain therefore confirms a backward jump.
+        A backward jump need not show in full, because some servers repeat their last cached date
+        until the clock catches up. It is enough that the date lags by more than normal caching
+        explains.
         """
         deadline = Deadline.after(_CONFIRM_TIMEOUT, SystemClock())
         while True:
@@ -132,9 +133,9 @@ class _DateRecorder:
         return answer
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Send a query to the node and return its response, without recording a Date header."""
+        """Forward a query to the wrapped API client, and return the node's response."""
         return self._access.ask(question, timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return the node's next responses to polled queries, without recording a Date header."""
+        """Return the next responses to repeated status queries from the wrapped API client."""
         return self._access.latest(questions, timeout=timeout)

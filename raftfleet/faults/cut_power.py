@@ -1,8 +1,8 @@
-"""Shut down a file system without flushing it. Arguments: ``DIRECTORY MOMENT PID...``.
+"""Simulates a power loss on a host by shutting down a file system without flushing it.
 
-This script runs on a host with ``python3 -S -E -c`` and needs Python 3.7 or later. MOMENT is the
-time of the shutdown on CLOCK_BOOTTIME. The processes are stopped first, so that they cannot
-acknowledge a write after the shutdown.
+The arguments are ``DIRECTORY MOMENT PID...``. At the time MOMENT (seconds since boot), the script
+pauses the listed processes and shuts down the file system that contains DIRECTORY. Pausing keeps
+the processes from acknowledging a write after the shutdown. It needs Python 3.7 or later.
 """
 
 from __future__ import annotations

@@ -18,7 +18,7 @@ __all__ = ["Disk", "DiskEffect"]
 DiskEffect = Literal["hang", "delay", "error"]
 _RECORDED_KINDS: Final = {"hang": "hanging-disk", "delay": "slow-disk", "error": "failing-disk"}
 _HANG_SECONDS: Final = 4000.0
-"""The delay in seconds that simulates a hang. strace accepts only slightly more than an hour."""
+"""The delay in seconds that simulates a hanging disk. It is close to strace's maximum."""
 
 
 class Disk(HostFault):

@@ -47,8 +47,8 @@ class Fault(Protocol):
     def inject(self, control: Control) -> bool:
         """Inject the fault and return whether its effect was confirmed.
 
-        An undo record is written to the hosts first, so that `raftfleet heal` can undo the fault if
-        this run is killed.
+        The hosts first store instructions for undoing it, which `raftfleet heal` uses if
+        raftfleet crashes.
         """
         ...
 
@@ -81,16 +81,16 @@ _KINDS: tuple[type[Fault], ...] = (
 """The kinds of faults, in the order in which they are undone."""
 
 _STALLING: tuple[type[HostFault], ...] = (Pause, Disk, CpuLoad, ClockJump, PowerOff)
-"""The faults, besides a kill, that can keep a node from feeding or closing its watchdog device."""
+"""The faults that can make a node miss its watchdog keep-alive, and so reboot its host."""
 
 
 def inject(control: Control, fault: Fault) -> bool:
-    """Check that a fault is safe, acquire the cluster lock, and inject the fault.
+    """Check that a fault is safe, inject it, and return whether its effect was confirmed.
 
-    Returns whether its effect was confirmed. Raises `TaskError` if the cluster would lose its
-    quorum and the drill does not allow that, or if a kernel watchdog would reset a host. Raises
-    `PrerequisiteError` if a tool or privilege is missing to inject or undo the fault. Nothing is
-    changed in these cases.
+    Raises `TaskError` if the fault would break the quorum or make a kernel watchdog reboot a host,
+    unless the user allows that. Raises `PrerequisiteError` if a tool or privilege is missing.
+    Nothing is changed in these cases. Otherwise the cluster lock is acquired first, to exclude
+    other runs.
     """
     control.check_quorum(fault.targets)
     if missing := fault.missing(control):
@@ -105,9 +105,9 @@ def inject(control: Control, fault: Fault) -> bool:
 
 
 def injected_by(modules: Collection[str]) -> list[type[HostFault]]:
-    """Return the classes of the script-based faults that the named playbook modules inject.
+    """Return the `HostFault` classes that correspond to these playbook module names.
 
-    For example, the module `raft_slow_link` yields the `HostFault` whose kind is `slow-link`.
+    For example, `raft_slow_link` corresponds to `SlowLink`.
     """
     hosts = [kind for kind in _KINDS if issubclass(kind, HostFault)]
     return [kind for kind in hosts if f"raft_{kind.kind.replace('-', '_')}" in modules]
@@ -139,8 +139,8 @@ def undo(
 ) -> tuple[str, ...]:
     """Undo the faults that this run injected, and return the names of the affected nodes.
 
-    If ``only`` lists nodes, faults on other nodes stay active. So do the faults in ``keep``, which
-    holds (fault kind, node name) pairs.
+    If ``only`` is given, just the faults on those nodes are undone. ``keep`` lists faults to leave
+    active, as (fault kind, node name) pairs.
     """
     faults = {
         kind: [

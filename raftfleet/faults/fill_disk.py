@@ -37,7 +37,7 @@ class FillDisk(HostFault):
     def of_all(cls, nodes: Sequence[str]) -> Self:
         """Return a dummy fault, used only to check the prerequisites of the nodes' hosts.
 
-        It accepts data on a root file system. Whether the user allows filling that file system is
+        The dummy permits filling the root file system. The user's own `root_disk` setting is
         checked later, when the `raft_fill_disk` task runs.
         """
         return cls(nodes, root_disk=True)
@@ -46,7 +46,8 @@ class FillDisk(HostFault):
     def why_unsupported(cls, control: Control, node: str) -> str:
         """Return why the node's host cannot run the full disk fault, or "" if it can.
 
-        Data on the root file system is not a reason, because a task can allow filling it.
+        A data directory on the root file system passes this check, because a task can permit
+        filling that file system.
         """
         return missing_for_disk_fault(control, cls.of_all([node]).plan(control))
 

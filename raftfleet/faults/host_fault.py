@@ -22,7 +22,7 @@ __all__ = ["HostFault", "functions_of", "missing_for_disk_fault", "neighbour"]
 def functions_of(*scripts: str) -> str:
     """Read the named `.sh` files of the `faults` package and return them as one shell script.
 
-    Include directives in the files are replaced by the included text.
+    Each line `# include FILE` is replaced by the content of that file.
     """
     here = Path(__file__).parent
     texts = ((here / f"{name}.sh").read_text(encoding="utf-8") for name in scripts)

@@ -35,7 +35,10 @@ class KillProcess(HostFault):
 
     @classmethod
     def why_unsupported(cls, control: Control, node: str) -> str:
-        """Return why no child of the node's main process can be killed, or "" if one can."""
+        """Return why this fault cannot run on the node, or "" if it can.
+
+        For example, the node consists of a single process and so has no child process to kill.
+        """
         return cls([node]).missing(control)
 
     def missing(self, control: Control) -> str:

@@ -128,8 +128,8 @@ class LinkFault(HostFault):
 def _addresses(control: Control, nodes: Collection[str]) -> dict[str, list[str]]:
     """Return the IP addresses of each node's host, so that firewall rules can match all of them.
 
-    Nodes can communicate over other addresses than the inventory's. Such an address is omitted if
-    another host or the controller also has it, because it does not identify the node.
+    Nodes can communicate over addresses that the inventory does not list. An unlisted address is
+    omitted if several machines have it, because it would not identify the node.
     """
 
     def ask(node: str) -> set[str]:
@@ -177,7 +177,6 @@ def _connect(control: Control, source: str, target: str, within: float) -> float
 
 
 def _is_controller_address(address: str) -> bool:
-    """Return whether the address belongs to the controller."""
     with suppress(OSError):
         family = socket.AF_INET6 if ":" in address else socket.AF_INET
         with socket.socket(family, socket.SOCK_DGRAM) as probe:

@@ -1,4 +1,4 @@
-"""The fault that cuts nodes off from the service that elects their leader.
+"""The fault that partitions nodes from the external service that elects their leader.
 
 That service is Patroni's DCS (its configuration store) or the Redis Sentinels.
 """

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 __all__ = ["DIRECTIONS", "Partition"]
 
 DIRECTIONS: Final = {"both": "partition", "in": "partition-in", "out": "partition-out"}
-"""Maps the direction of the dropped traffic, as seen by the target nodes, to the recorded kind."""
+"""The fault's name in the journal for each direction in which the targets' traffic is dropped."""
 
 
 class Partition(LinkFault):

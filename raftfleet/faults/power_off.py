@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 __all__ = ["PowerOff"]
 
 _GRACE: Final = 10.0
-"""Seconds that a killed process is given to exit. A pending write may have to fail first."""
+"""Seconds that a killed node gets to exit. A write to the shut-down disk can delay the exit."""
 
 
 class PowerOff(HostFault):
@@ -81,9 +81,9 @@ class PowerOff(HostFault):
 
     @classmethod
     def restore(cls, control: Control, nodes: Sequence[str]) -> None:
-        """Remount the nodes' data file systems after a simulated power loss.
+        """Remount the nodes' data file systems after a power loss, but do not start the nodes.
 
-        If the power loss covered more nodes than ``nodes``, their file systems are remounted too.
+        The file systems of all other nodes that lost power in the same fault are remounted too.
         """
         super().undo(control, nodes)
 

@@ -18,8 +18,8 @@ __all__ = ["RemoveMember"]
 class RemoveMember:
     """A fault that removes a node, running or stopped, from the cluster's membership.
 
-    ``targets``, the nodes that a fault makes unavailable, is empty because a removed node no longer
-    counts towards the quorum. `Members.check_removal` protects the quorum instead.
+    The usual quorum check for faults does not apply, because a removal also shrinks the quorum.
+    ``targets`` is therefore empty, and `Members.check_removal` checks the quorum instead.
     """
 
     kind: ClassVar[str] = "remove-member"
@@ -32,7 +32,7 @@ class RemoveMember:
     def missing(self, control: Control) -> str:
         """Return why the node could not be added back after its removal, or "" if it could.
 
-        A run that does not undo its faults never adds the node back, so it always gets "".
+        The check is skipped if the removal is meant to be permanent.
         """
         return self.cannot_put_back(control, self.node) if control.heals else ""
 

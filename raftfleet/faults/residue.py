@@ -1,4 +1,4 @@
-"""Undo the faults that interrupted runs left behind, using the undo records on the hosts."""
+"""Undoes the faults that interrupted runs left behind, using the records stored on the hosts."""
 
 from __future__ import annotations
 
@@ -20,10 +20,11 @@ __all__ = ["undo_first", "undo_residue"]
 def undo_residue(
     control: Control, residue: Sequence[Residue], report: Callable[[str], None]
 ) -> None:
-    """Undo the faults that interrupted runs left behind, and ``report`` a message for each step.
+    """Undo the faults that interrupted runs left behind.
 
     Partitions, pauses and similar faults are undone first, so that the nodes can respond. Then
-    stopped nodes are started and removed members are added back.
+    stopped nodes are started and removed members are added back. The callback ``report`` receives a
+    message for each step.
     """
 
     def end(record: Residue) -> None:

@@ -1,7 +1,7 @@
-"""Shift the wall clock of selected processes. This script runs on the hosts.
+"""Shifts the wall clock of selected processes. This script runs on the hosts.
 
 A process reads the time through the vDSO, a library that the kernel maps into its memory. This
-script patches the vDSO of each process, which is copy-on-write. The host's clock and
+script patches each selected process's private copy of the vDSO. The host's clock and
 CLOCK_MONOTONIC do not change. It needs only Python 3 on x86-64.
 """
 
@@ -25,12 +25,15 @@ FUNCTIONS = {
     # mov eax, 201; syscall; add rax, SECONDS; test rdi, rdi; je 1f; mov [rdi], rax; 1: ret
     b"__vdso_time": ("b8c90000000f054805", "4885ff7403488907c3"),
 }
-"""Machine code that replaces each wall clock function: the bytes before and after the offset."""
+"""The machine code that replaces each of the kernel's wall clock functions in a process.
+
+Each value is two hex strings. The clock shift in seconds is inserted between them.
+"""
 
 PATCH_TIMEOUT = 5.0
-"""Seconds to keep trying to stop the process while none of its threads is inside the vDSO."""
+"""The timeout in seconds for patching the clock functions of one process."""
 MAX_STOP = 0.02
-"""The longest time in seconds that one attempt stops the process, and the pause between attempts."""
+"""The maximum seconds for which a process is paused in one attempt to patch its clock."""
 PAGE = 4096
 
 
@@ -99,7 +102,10 @@ def stopped_at(process: Path) -> list[int] | None:
 
 
 def replace(pid: int, start: int, image: bytes) -> None:
-    """Stop a process and replace its vDSO at a moment when none of its threads is executing it."""
+    """Overwrite a process's vDSO (the kernel's clock code) at address ``start`` with ``image``.
+
+    The process is paused briefly. If a thread is executing that code, the attempt is repeated.
+    """
     process, deadline = Path(f"/proc/{pid}"), time.monotonic() + PATCH_TIMEOUT
     paused = state(process) in "Tt"
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP, signal.SIGINT, signal.SIGTERM})
@@ -132,7 +138,7 @@ def write(pid: int | str, start: int, image: bytes) -> None:
 def missing_prerequisite(pids: list[int]) -> str:
     """Return why this host cannot shift the clocks of the processes ``pids``, or "" if it can.
 
-    As a test, the script first shifts the clock of its own process.
+    To find out whether the kernel permits the patch, the script tries it on itself.
     """
     if os.uname().machine != "x86_64":
         return "an x86-64 processor, which is needed to shift the clock of a process"
@@ -155,11 +161,11 @@ def missing_prerequisite(pids: list[int]) -> str:
 
 
 def main(act: str, seconds: int, pids: list[int]) -> None:
-    """Run the action ``act`` on the processes ``pids``.
+    """Perform the action ``act`` on the wall clocks of the processes ``pids``.
 
-    The action ``check`` prints why their clocks cannot be shifted, if there is a reason. ``shift``
-    sets their clock offset to ``seconds``. The action named ``is`` exits with status 1 unless every
-    process has that offset.
+    * ``check`` prints why their clocks cannot be shifted, or nothing if they can.
+    * ``shift`` sets their clocks ``seconds`` ahead of the host's clock.
+    * ``is`` exits with status 1 unless all of their clocks are already shifted by ``seconds``.
     """
     if act == "check":
         sys.stdout.write(missing_prerequisite(pids))

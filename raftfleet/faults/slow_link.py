@@ -19,7 +19,7 @@ __all__ = ["SlowLink"]
 
 _PROGRAM: Final = Path(__file__).with_name("slow_queue.py")
 _MIN_OBSERVED_FRACTION: Final = 0.8
-"""The fraction of the minimum delay that probes must show. It is below 1 to allow for noise."""
+"""Test connections must slow down by this fraction of the injected delay to confirm the fault."""
 _TRIES: Final = 20
 
 
@@ -69,10 +69,10 @@ class SlowLink(LinkFault):
         )
 
     def baseline(self, control: Control) -> list[float | None]:
-        """Return the fastest connection time over each link before the fault is injected.
+        """Measure each link's TCP connection time before the fault, as the basis for comparison.
 
-        Test connections are repeated until the two fastest on each link take about the same time.
-        The minimum is used because load on a machine can only make a connection slower.
+        Each link is measured repeatedly and the fastest time is returned, because load on a machine
+        can only make a connection slower. A link that is down yields None.
         """
         close = (1 - _MIN_OBSERVED_FRACTION) / 2 * self._least
         links = [[] if took is None else [took] for took in self.connections(control)]

@@ -1,6 +1,6 @@
-"""Delay and randomly drop the packets in a netfilter queue. This script runs on the hosts.
+"""Delays and randomly drops the packets in a netfilter queue. This script runs on the hosts.
 
-It needs only Python 3 and does not reorder packets. After it exits, packets bypass the queue.
+It needs only Python 3 and does not reorder packets. After it exits, traffic flows normally again.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Sends a write to a node, and follows the redirect if the node rejects it and reports the leader."""
+"""Sends writes to the nodes, and retries a write at the leader if a node redirects it."""
 
 from __future__ import annotations
 
@@ -86,8 +86,8 @@ class WriteClient:
     ) -> list[str]:
         """Delete keys concurrently through the nodes in ``vias``, and return the deleted keys.
 
-        ``keys`` maps each key to the kind of write that created it. ``turn`` shifts which node gets
-        which key, so that a retry can use a different node.
+        ``keys`` maps each key to the kind of write that created it. Pass a different ``turn``
+        number on a retry, so that each key is sent to a different node than before.
         """
 
         def remove_key(item: tuple[str, str]) -> str | None:
@@ -100,9 +100,10 @@ class WriteClient:
             return [key for key in pool.map(remove_key, keys.items()) if key is not None]
 
     def clean_up(self, vias: Sequence[str]) -> list[str]:
-        """Remove the objects that held the keys, such as a table, after the keys are deleted.
+        """Delete the database objects that the workload created for its keys, such as a table.
 
-        Returns an empty list on success, otherwise a description of the failure.
+        The nodes in ``vias`` are tried in order. Returns an empty list on success, otherwise a list
+        with one error message.
         """
         clean_up, timeout = self._clean_up, write_timeout("create")
         for via in vias:
@@ -114,7 +115,6 @@ class WriteClient:
     def _follow(
         self, via: str, send: Callable[[Access, float], WriteOutcome | CasMismatch], timeout: float
     ) -> WriteResult:
-        """Send a write to the node ``via``. If that node redirects it, retry at the leader."""
         legs: list[WriteRequest] = []
         first = self._clock.monotonic()
         until, node = first + timeout, via

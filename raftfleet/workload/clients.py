@@ -28,9 +28,9 @@ __all__ = ["Clients"]
 
 _log = logging.getLogger(__name__)
 _MAX_PERIOD: Final = 5.0
-"""Maximum seconds between two operations of a client.
+"""Maximum seconds between two operations of a client, so that leases are renewed in time.
 
-The interval is one second per node, to keep the load low. The cap ensures timely lease renewal.
+Below this limit, the interval equals the number of nodes, which keeps the total load low.
 """
 
 
@@ -88,7 +88,7 @@ class Clients:
             client.start()
 
     def end(self) -> None:
-        """Stop the clients, release their locks, and raise the first error of a client thread."""
+        """Stop the clients and release their locks. Re-raise any client thread's exception."""
         with self._wakeup:
             self._ending = True
             self._wakeup.notify_all()

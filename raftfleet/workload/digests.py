@@ -1,10 +1,8 @@
-"""Records a hash of each node's complete data, so that the replicas can be compared.
+"""Records a hash of all data on each node, so that the replicas can be compared.
 
-Unlike reading back the drill's keys, this also covers data that other applications wrote.
-
-Hashing a database takes CPU time and can delay the node's commits. If all nodes hashed at the same
-time, no quorum would be left to serve clients promptly. So nodes are hashed one at a time, and only
-if their data is small enough.
+The hash covers both the drill's keys and the data of other applications. Hashing takes CPU time and
+can delay a node's commits. To keep the cluster responsive, nodes are hashed one at a time, and
+large databases are skipped.
 """
 
 from __future__ import annotations
@@ -31,9 +29,9 @@ __all__ = ["DigestReader"]
 
 
 class DigestReader:
-    """Asks each node for a hash of its complete data, and records it in the journal.
+    """Asks each node for a hash of all its data, and records the hash in the journal.
 
-    Setting the event ``stop`` skips the nodes that have not been asked yet.
+    Once the event ``stop`` is set, no further nodes are asked.
     """
 
     def __init__(
@@ -76,7 +74,6 @@ class DigestReader:
     def _survey(
         self, digests: Digests, nodes: Sequence[str], number: int
     ) -> tuple[dict[str, int], int]:
-        """Return the latest revision of each node that reports one, and the largest data size."""
         revisions: dict[str, int] = {}
         largest = 0
         for name in nodes:

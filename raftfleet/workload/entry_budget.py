@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 __all__ = ["EntryBudget", "Pace"]
 
 _SLOW = 0.7
-"""Above this share of the budget, writers run at a quarter of their rate."""
+"""Writers slow down once an unavailable node has missed this fraction of the allowed entries."""
 
 
 class Pace(enum.Enum):
@@ -66,7 +66,6 @@ class EntryBudget:
 
     @staticmethod
     def _logs(cluster_state: ClusterState, group: str, live: set[str]) -> Mapping[str, int]:
-        """Return the last log index of each live node."""
         statuses = {node: cluster_state.status(node, group) for node in live}
         return {
             node: status.last_log

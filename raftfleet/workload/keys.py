@@ -25,7 +25,7 @@ writes, which the new leader could already accept.
 
 
 class Keys(Protocol):
-    """Provides a writer's next key; safe for use by several threads."""
+    """A thread-safe source of the keys and values that a writer sends to the cluster."""
 
     def take(self) -> tuple[str, str] | None:
         """Return the next key and value to write, or None if every key has a write in flight."""
@@ -56,9 +56,10 @@ class Registers:
 
     @classmethod
     def names(cls, prefix: str, replaced: int) -> list[str]:
-        """Return the names of all overwritable keys (registers) that a writer can have used.
+        """Return the names of all keys that a writer with this prefix may have overwritten.
 
-        ``replaced`` is the number of keys that were retired after a write with an unknown outcome.
+        The writer starts with a fixed number of keys, and adds one after each write with an unknown
+        outcome. ``replaced`` is the number of such writes.
         """
         return [f"{prefix}{number}" for number in range(1, cls.COUNT + replaced + 1)]
 
@@ -146,7 +147,7 @@ class WrittenKeys:
                 self._kinds[ended.key] = kind
 
     def add(self, keys: Iterable[str], kind: str) -> None:
-        """Track keys that other clients wrote, such as locks, so that they are deleted at the end."""
+        """Track keys of the lock and compare-and-swap clients, so that they are deleted too."""
         with self._lock:
             self._kinds.update(dict.fromkeys(keys, kind))
 
@@ -174,24 +175,24 @@ class WrittenKeys:
 
     @property
     def created(self) -> frozenset[str]:
-        """The keys whose creation was acknowledged."""
+        """The write-once keys that were acknowledged and have not been deleted."""
         left = self.left
         with self._lock:
             return frozenset(k for k in self._acknowledged if left.get(k) == _CREATE)
 
     @property
     def uncertain(self) -> list[str]:
-        """The create-once keys whose write had an unknown outcome."""
+        """The write-once keys that may or may not exist, because their write was unconfirmed."""
         acknowledged = self.created
         return sorted(
             k for k, kind in self.left.items() if kind == _CREATE and k not in acknowledged
         )
 
     def newer(self, key: str, value: str | None) -> int:
-        """Return how many acknowledged writes to ``key`` a node is missing if it holds ``value``.
+        """Return how many acknowledged writes to ``key`` a node with this ``value`` has lost.
 
-        ``value`` is None if the node does not have the key. A value whose write had an unknown
-        outcome gives 0, because such a write is always the last one to its key.
+        ``value`` is None if the node does not have the key. If the value comes from a write with an
+        unknown outcome, nothing is lost, because no write to that key followed it.
         """
         with self._lock:
             values = self._acknowledged.get(key, [])

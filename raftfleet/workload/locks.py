@@ -35,7 +35,10 @@ class LockRequests:
         self._clock = clock
 
     def take(self, via: str, lock: str) -> int:
-        """Try to acquire a lock through the node ``via``. Return the holder ID, or 0 on failure."""
+        """Try to acquire a distributed lock of the system under test through the node ``via``.
+
+        Returns a random ID that identifies the new holder in later requests, or 0 on failure.
+        """
         holder = random.getrandbits(62) + 1
         return holder if self._ask("take", via, lock, holder) == "ok" else 0
 
@@ -48,7 +51,10 @@ class LockRequests:
         self._ask("release", via, lock, holder)
 
     def other(self, via: str, turn: int) -> str:
-        """Return a running node other than ``via``, round-robin, or ``via`` if there is none."""
+        """Pick a running node other than ``via``, or return ``via`` if there is none.
+
+        Increasing values of ``turn`` rotate through the candidates.
+        """
         live = [name for name in self._accesses if self._runs(name) and name != via]
         return live[turn % len(live)] if live else via
 
@@ -74,7 +80,11 @@ class LockRequests:
 
 
 class Lock:
-    """A contended lock. Each client acquires it, renews it through another node and releases it."""
+    """A test workload in which several clients compete for one distributed lock.
+
+    Each client acquires the lock through its own node, renews it through another node, and releases
+    it.
+    """
 
     def __init__(self, requests: LockRequests, name: str) -> None:
         self._requests = requests
@@ -84,7 +94,7 @@ class Lock:
         self.keys = [name]
 
     def act(self, via: str, at: Access, turn: int) -> None:
-        """Perform the next step (acquire, renew or release) for the client of the node ``via``."""
+        """Acquire, renew or release the lock, as the next step of the client on node ``via``."""
         del at
         holder = self._held.get(via)
         if not holder:
@@ -97,7 +107,7 @@ class Lock:
                 del self._held[via]
 
     def end(self) -> None:
-        """Release the lock for every client that holds it."""
+        """Release the test lock on behalf of every client that believes it holds the lock."""
         for via, holder in self._held.items():
             if holder:
                 self._requests.release(via, self._name, holder)
@@ -116,7 +126,11 @@ class LastingLease:
         self.keys = [name]
 
     def act(self, via: str, at: Access, turn: int) -> None:
-        """Acquire or renew the drill's long-lived lease. Only one client does so in each round."""
+        """Acquire the test lease if it is not held, and otherwise renew it.
+
+        All clients call this with the same ``turn`` number. Only the first of these calls has an
+        effect.
+        """
         del at
         with self._lock:
             if turn == self._turn:
@@ -136,7 +150,6 @@ class LastingLease:
 
 
 def _outcome_of(response: WriteOutcome | CasMismatch) -> tuple[str, str]:
-    """Classify the response to a lock request for the journal; also return any failure reason."""
     match response:
         case Ack():
             return "ok", ""

@@ -1,6 +1,6 @@
 """Reads a drill's keys back from each node's local data, to find lost writes.
 
-If the product's API can list keys, that list is compared with the local data too.
+If the product's API can list keys, it also checks that this list matches the node's local data.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 __all__ = ["ReadBack"]
 
 _BATCH = 25
-"""Keys in one call of `Writes.read`. If the call fails, only the values of this batch are lost."""
+"""The number of keys per read request. A failed request leaves only this many keys unread."""
 _PARALLEL = 4
 """Batches that are read from one node at the same time. Each takes a connection or a client process."""
 _NAMED = 10_000
@@ -76,7 +76,7 @@ class ReadBack:
         self._round = 0
 
     def read(self, nodes: Sequence[str], keys: WrittenKeys) -> dict[str, int]:
-        """Read the keys from these nodes. Return, by node, how many acknowledged writes are missing."""
+        """Read the workload's keys from these nodes; return each node's count of lost writes."""
         self._round += 1
         number = self._round
         with ThreadPoolExecutor(max(1, len(nodes)), "read") as pool:

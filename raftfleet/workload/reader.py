@@ -1,8 +1,7 @@
 """Reads recently acknowledged writes through the nodes round-robin, to detect stale reads.
 
-A deposed leader may still act as leader. Reads therefore go to every running node, including
-paused and partitioned nodes. Their responses during and after the fault show whether they serve
-stale data.
+Reads also go to paused and partitioned nodes, because a deposed leader that has not yet noticed its
+replacement is the most likely source of stale data.
 """
 
 from __future__ import annotations
@@ -29,18 +28,18 @@ __all__ = ["Reader"]
 _log = logging.getLogger(__name__)
 _TIMEOUT = 3.0
 _MAX_IN_FLIGHT = 12
-"""Maximum concurrent reads through one node. A paused node serves its queued reads on resume."""
+"""Maximum concurrent reads through one node. Reads accumulate while a node is paused."""
 _PERIOD = 0.05
 """Minimum seconds between two reads through the same node."""
 _LOCAL_READ_LAG = 24
-"""How many writes old the key is that is read from systems that only offer local reads.
+"""If a system has no linearizable reads, the reader reads the key from this many writes ago.
 
-A replica's local data is allowed to lag slightly.
+A newer key could be missing only because replication is allowed to lag slightly.
 """
 
 
 class Reader:
-    """Reads recently written keys through the nodes, between `start` and `end`, to find stale reads."""
+    """Reads recently written keys through all nodes during a drill, to detect stale reads."""
 
     def __init__(
         self, system: System, accesses: Mapping[str, Access], recorder: Recorder, clock: Clock
@@ -64,7 +63,7 @@ class Reader:
         self._pool = ThreadPoolExecutor(_MAX_IN_FLIGHT * len(self._accesses), "write: read")
 
     def end(self) -> None:
-        """Stop reading, wait for reads in flight, and raise the first error of a reader thread."""
+        """Stop reading and wait for reads in flight. Re-raise any reader thread's exception."""
         with self._lock:
             pool, self._pool = self._pool, None
         if pool is not None:
@@ -86,7 +85,6 @@ class Reader:
                 self._pool.submit(self._read_key, via, self._keys[0])
 
     def _next(self) -> str | None:
-        """Return the node for the next read, or None if no node is ready for another read."""
         cluster_state = self._recorder.cluster_state
         free = [
             name

@@ -35,11 +35,12 @@ _LAST = 4096
 
 
 class ResidualKeys(Record, frozen=True):
-    """The keys that an earlier run wrote and may not have deleted. All begin with ``prefix``.
+    """The workload keys that an earlier run wrote and may not have deleted.
 
-    ``registers`` names the keys that were overwritten repeatedly. ``prefixes`` identifies the
-    write-once keys, and ``created`` names them for systems that cannot list keys. ``unclear`` means
-    that the user may have wanted to keep these keys, so they are not deleted by default.
+    All keys begin with ``prefix``. ``registers`` lists the keys that were overwritten repeatedly.
+    The write-once keys begin with one of ``prefixes``, and are listed in ``created`` for systems
+    that cannot search by prefix. ``unclear`` is true if the run's `keep_data` setting is unknown.
+    Such keys are not deleted by default.
     """
 
     run: str
@@ -53,11 +54,12 @@ class ResidualKeys(Record, frozen=True):
 def find_residual_keys(
     runs: Path, nodes: Collection[NodeIdentity] | None = None
 ) -> Iterator[ResidualKeys]:
-    """Yield the workload keys that earlier runs did not delete, from the journals in ``runs``.
+    """Yield the workload keys that earlier runs did not delete, according to their journals.
 
-    If ``nodes`` is given, only runs against these nodes are considered. Data that a run kept on
-    purpose or that a later run deleted is omitted. A run in progress looks like an interrupted run,
-    so hold the cluster lock when you call this.
+    ``runs`` is the directory that contains the run directories. If ``nodes`` is given, only runs
+    against these nodes are considered. Keys that a run kept on purpose or that a later run deleted
+    are omitted. The caller must hold the cluster lock, because a run in progress would be mistaken
+    for an interrupted run.
     """
     journals: dict[str, Journal] = {}
     for directory in (run for entry in list_runs(runs) for run in runs_of(entry)):
@@ -170,7 +172,7 @@ def remove(
 def _still_stored(
     system: System, accesses: Mapping[str, Access], what: ResidualKeys
 ) -> dict[str, str]:
-    """Return those of an earlier run's keys that exist on any node, each with its kind of write."""
+    """Return the earlier run's keys that still exist on any node, mapped to their kind of write."""
     writes, store = needed(system.writes, "writes", system), system.store
     existing: dict[str, str] = {}
     problem: AccessError | None = None

@@ -24,14 +24,18 @@ _NAME: Final = "shared-"
 _TIMEOUT: Final = 5.0
 _KINDS: Final = ("read", "read", "swap", "swap", "write")
 _MAX_UNKNOWN: Final = 4
-"""Maximum pending writes of unknown outcome per key. Each doubles the possible linearizations."""
+"""After this many writes with an unknown outcome, the clients switch to a new key.
+
+Each such write doubles the number of orders that the linearizability check has to consider.
+"""
 
 
 class SharedKey:
-    """Performs random reads, writes and swaps on a shared key for the linearizability check.
+    """Performs random reads, writes and compare-and-swaps on one key, to test linearizability.
 
-    Writes with an unknown outcome make the key's history hard to check, so the clients move to a
-    new key after several of them. Without linearizable reads, they move after the first.
+    Writes with an unknown outcome make a key's history hard to check, so the clients switch to a
+    new key after several such writes. If the system has no linearizable reads, they switch after
+    the first.
     """
 
     def __init__(
@@ -55,10 +59,10 @@ class SharedKey:
 
     @staticmethod
     def names(used: Iterable[str]) -> dict[str, list[str]]:
-        """Return the keys of the linearizability workload that an interrupted run may have created.
+        """Return the keys that an interrupted run may have created to test linearizability.
 
-        The result is grouped by key prefix. It holds the keys in the run's journal (``used``) and
-        the key that the run would have used next.
+        ``used`` lists the keys in that run's journal. The result maps each key prefix to those keys
+        plus the next key in sequence, whose write may not have reached the journal.
         """
         last: dict[str, int] = {}
         for key in used:

@@ -1,8 +1,8 @@
 """The workload of a drill: writes through every node, reads the data back and deletes it.
 
-Writers continue while nodes are stopped and started. They slow down and then stop before a stopped
-node falls so far behind that it needs a snapshot (`EntryBudget`). They pause while the replicas'
-data is compared.
+Writing continues while nodes are stopped and started. If a stopped node falls so far behind that it
+would soon need a snapshot, the writers slow down and finally stop. They also pause while the
+replicas' data is compared.
 """
 
 from __future__ import annotations
@@ -62,10 +62,10 @@ class Rates(Record, frozen=True):
     entries: int | None = None
 
     def of(self, kind: str, kinds: Sequence[str]) -> float:
-        """Return the writes per second of one ``kind``: "create" (new keys) or "register" (overwrites).
+        """Return the writes per second for one kind of write.
 
-        ``kinds`` are the kinds that the system supports. If there is only one, it gets the total
-        rate.
+        ``kind`` is "create" (new keys) or "register" (overwrites). ``kinds`` lists the kinds that
+        the system supports. If it supports only one, all writes are of that kind.
         """
         creates = min(self.creates, self.total / 2)
         if len(kinds) == 1:
@@ -140,7 +140,7 @@ class Traffic:
         self._pacing.start()
 
     def end(self) -> None:
-        """Stop writing, wait for writes in flight, and raise the error of a failed thread."""
+        """Stop the workload and wait for requests in flight. Re-raise any thread's exception."""
         self._running.clear()
         if self._pacing is not None:
             self._pacing.join()
@@ -239,10 +239,11 @@ class Traffic:
         before: Mapping[str, int] = MappingProxyType({}),
         node: str | None = None,
     ) -> str | None:
-        """Wait until every live node, or only ``node``, has acknowledged at least ``each`` writes.
+        """Wait until each live node has acknowledged the number of writes given in ``each``.
 
-        ``before`` holds each node's count of earlier writes, which are not counted. Returns None on
-        success. On timeout, returns a message that names the nodes with too few writes.
+        If ``node`` is given, only that node is checked. ``before`` holds each node's count of
+        earlier writes, which are subtracted. Returns None on success. On timeout, returns a message
+        that names the nodes with too few writes.
         """
         deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
         what = f"{each} writes through {node or 'every node'}"
@@ -276,7 +277,10 @@ class Traffic:
     # --- bursts ------------------------------------------------------------------------------
 
     def burst(self, kind: str, count: int, vias: Sequence[str]) -> int:
-        """Write ``count`` times, as fast as possible; return how many were acknowledged."""
+        """Send ``count`` writes through the nodes in ``vias`` as fast as possible.
+
+        Returns how many were acknowledged.
+        """
         self._bursts += 1
         shares = [count // len(vias) + (index < count % len(vias)) for index in range(len(vias))]
         writers = [
@@ -297,11 +301,11 @@ class Traffic:
     # --- read-back and clean-up --------------------------------------------------------------
 
     def read_back(self, nodes: Sequence[str]) -> dict[str, int]:
-        """Read the keys from these nodes. Return, by node, how many acknowledged writes are missing."""
+        """Read the workload's keys from these nodes; return each node's count of lost writes."""
         return self._reading.read(nodes, self.written)
 
     def remove(self) -> int:
-        """Delete all keys that may have been written, and return the number that remain."""
+        """Delete the workload's keys from the cluster, and return how many could not be deleted."""
         self.written.add(self._clients.keys, "register")
         for _ in range(_REMOVE_ATTEMPTS):
             left = self.written.left

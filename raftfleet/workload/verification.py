@@ -15,9 +15,9 @@ if TYPE_CHECKING:
 __all__ = ["REQUEST_TIMEOUT", "VARIABLES", "Verification", "format_size"]
 
 VARIABLES: Final = ("compare_data", "compare_data_max_size", "read_back_timeout")
-"""The variables that `Verification.from_variables` reads."""
+"""The playbook variables that configure how the nodes' data is verified after a drill."""
 REQUEST_TIMEOUT: Final = 20.0
-"""Seconds for one request or one batch of keys. Listing thousands of keys is slow on a busy machine."""
+"""The timeout in seconds of one verification request. Listing thousands of keys can be slow."""
 
 _SECONDS_PER_KEY: Final = 0.5
 _MB: Final = 10**6
@@ -31,9 +31,10 @@ _BOOLEANS: Final = {
 class Verification(Record, frozen=True):
     """Settings for verifying the nodes' data at the end of a drill.
 
-    ``timeout`` is the seconds allowed for reading one node's keys; None scales it with the number
-    of keys. ``compare_data`` enables comparing hashes of the nodes' complete data. That comparison
-    is skipped if a node holds more than ``max_size`` bytes, because hashing delays other clients.
+    ``timeout`` is the seconds allowed for reading the workload's keys from one node. If it is None,
+    the limit grows with the number of keys. If ``compare_data`` is true, each node also hashes all
+    its data, and the hashes are compared. Hashing delays other clients, so it is skipped if a node
+    holds more than ``max_size`` bytes.
     """
 
     timeout: float | None = None
@@ -54,13 +55,13 @@ class Verification(Record, frozen=True):
         return self.timeout or REQUEST_TIMEOUT + _SECONDS_PER_KEY * keys
 
     def describe_timeout(self) -> str:
-        """Return the text that `--plan` shows for the timeout of reading the written keys back."""
+        """Describe the time limit for reading the workload's keys back, for `--plan` output."""
         if self.timeout:
             return f"within {self.timeout:g} s"
         return f"within {REQUEST_TIMEOUT:g} s plus {_SECONDS_PER_KEY:g} s per key"
 
     def describe_comparison(self) -> str:
-        """Return the text that `--plan` shows for comparing hashes of the nodes' complete data."""
+        """Describe whether the drill will hash each node's data, for the output of `--plan`."""
         if not self.compare_data:
             return "do not hash the nodes' data (compare_data is false)"
         limit = format_size(self.max_size)

@@ -25,7 +25,7 @@ _log = logging.getLogger(__name__)
 
 
 _REPORT_AFTER = 1.0
-"""Seconds after which missed slots are reported, even if writes are still blocked."""
+"""While writes are being skipped, the journal is updated after at most this many seconds."""
 
 
 class Missed(Record, frozen=True):
@@ -56,10 +56,10 @@ class Schedule:
         self._reason = ""
 
     def take(self, now: float, *, free: int | None = None) -> tuple[list[float], list[Missed]]:
-        """Return the scheduled times of the writes that are due at ``now``, and the skipped writes.
+        """Return two lists: the scheduled times of the writes to send now, and the skipped writes.
 
-        A write is skipped if too many are in flight. ``free`` is the most writes that the caller
-        can send now.
+        A write is skipped if too many are in flight. ``free`` optionally limits how many writes the
+        caller can send now.
         """
         sent: list[float] = []
         missed: list[Missed] = []
@@ -141,7 +141,7 @@ class Writer:
     # --- on schedule -------------------------------------------------------------------------
 
     def begin(self, period: float, after: float = 0.0) -> None:
-        """Start sending a write every ``period`` seconds, with an initial delay of ``after``."""
+        """Start sending a write every ``period`` seconds, beginning in ``after`` seconds."""
         self._ending = False
         self._open(period)
         self._thread = threading.Thread(
@@ -150,7 +150,7 @@ class Writer:
         self._thread.start()
 
     def end(self) -> None:
-        """Stop sending, wait for writes in flight, and raise the first unexpected error."""
+        """Stop sending and wait for writes in flight. Re-raise any write thread's exception."""
         with self._wakeup:
             self._ending = True
             self._wakeup.notify_all()
@@ -185,7 +185,6 @@ class Writer:
         self._recorder.record(ev.WriterStopped(writer=self._journal_name))
 
     def _send_due(self, schedule: Schedule, pool: ThreadPoolExecutor) -> None:
-        """Send the writes that are due, and wait until the next one is."""
         with self._wakeup:
             slots, missed = schedule.take(self._clock.monotonic())
         self._record_missed(missed)

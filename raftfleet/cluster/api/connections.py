@@ -37,9 +37,9 @@ __all__ = ["NodeAccess"]
 class NodeAccess:
     """A thread-safe client for a node's API ports.
 
-    By default, HTTP requests go directly from the controller to the node; ``route`` can add SSH or
-    TLS. ``questions`` is a client that sends queries from the node's own host. Requests to the
-    ports named in ``on_host`` are sent through that client.
+    By default, HTTP requests go directly from the controller to the node. ``route`` can add an SSH
+    tunnel or TLS. Requests to the ports named in ``on_host`` are instead sent from the node's host,
+    by the client object ``questions``.
     """
 
     def __init__(
@@ -111,9 +111,9 @@ class NodeAccess:
         return self._on_host.ask(question, timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return the next results of queries that the node's host repeats in a polling loop.
+        """Wait for the next responses to queries that the node's host sends to the node in a loop.
 
-        The call blocks until results arrive. The first call starts the loop.
+        The first call starts the loop.
         """
         return self._on_host.latest(questions, timeout=timeout)
 
@@ -185,7 +185,7 @@ class _Connection:
     def exchange(
         self, method: str, path: str, body: bytes, headers: Mapping[str, str], until: float
     ) -> Answer:
-        """Send a request and read the response before the monotonic time ``until``."""
+        """Send an HTTP request, and return the response if it arrives by the time ``until``."""
         self._sent = False
         if (method, path, headers, body) != self._last_arguments:  # polls repeat the same request
             name, number = self._route.authority(self._port)

@@ -72,18 +72,18 @@ class _Clock:
         self._known: HostClock | None = None
 
     def learn(self, sample: HostClock) -> None:
-        """Refine the estimated offset between the host's and the controller's clock with a sample.
+        """Refine the estimated offset between the host's clock and the controller's clock.
 
-        If the sample contradicts the estimate, for example after a suspend, it replaces the
-        estimate.
+        If the new measurement ``sample`` contradicts the estimate, for example after a machine was
+        suspended, the old estimate is discarded.
         """
         both = [sample, self._known] if self._known else [sample]
         self._known = combined(both, sample.theirs) or sample
 
     def ours(self, began: float, ended: float, received: float) -> tuple[float, float]:
-        """Convert the host's times ``began`` and ``ended`` to the controller's clock.
+        """Convert a query's start and end times from the host's clock to the controller's clock.
 
-        Neither result is later than ``received``, when the controller got the response.
+        Both results are capped at ``received``, the time at which the controller got the response.
         """
         assert self._known is not None  # noqa: S101 - the first ping reads the host's clock
         known = [self._known]
@@ -126,7 +126,6 @@ class Watch:
             self._add(answers, clock, received)
 
     def _add(self, times: Sequence[_Message], clock: _Clock, received: float) -> None:
-        """Queue the node's latest responses for the caller of `next`, with their query times."""
         self._put(
             [
                 Response(
@@ -197,10 +196,11 @@ class Dialogue:
     def ask_raw(
         self, question: Mapping[str, object], *, timeout: float
     ) -> tuple[_Message, float, float]:
-        """Run a query and return the helper's raw reply with the times it was sent and received.
+        """Query the node through a helper process on its host, and return the undecoded result.
 
-        If the node fails, the reply contains the error. An exception means that the host or the
-        connection to it failed, and implies nothing about the node.
+        Returns three values: the helper's reply, the time of sending and the time of receipt. If
+        the node fails to respond, the reply contains an error. An exception is raised only if the
+        host or the connection to it fails.
         """
         until = time.monotonic() + timeout
         answers: queue.SimpleQueue[tuple[_Message, float]] = queue.SimpleQueue()
@@ -241,7 +241,6 @@ class Dialogue:
         return watch
 
     def _ready(self, until: float) -> Stream:
-        """Wait until the helper process on the node's host has started; return its I/O stream."""
         if not self._begun.wait(max(0.0, until - time.monotonic())):
             raise UnsentError(
                 f"{self._transport.host} timed out while starting the helper process that queries the node"
@@ -266,14 +265,16 @@ class Dialogue:
             ) from None
 
     def _learn(self, sent: float, times: _Message, received: float) -> None:
-        """Refine the offset between the host's clock and the controller's from one round trip."""
         lasted = times["ended"] - times["began"]
         back = max(received - lasted, sent)
         with self._lock:
             self._clock.learn(HostClock(sent=sent, received=back, theirs=times["began"]))
 
     def renew(self) -> None:
-        """Make the query helper on the host close its connections and end its client programs."""
+        """Make the helper process on the host drop its connections to the node.
+
+        The helper also ends its command-line clients, such as `psql`. The next query reconnects.
+        """
         if self._stream is not None and not self.over:
             with suppress(UnsentError):
                 self._send(self._stream, {"renew": True}, time.monotonic() + _PING)

@@ -51,9 +51,10 @@ def request(host: str, method: str, path: str, headers: Mapping[str, str], body:
 
 
 class Exchanged(Record, frozen=True):
-    """An HTTP response and whether its connection is reusable (``is_kept``).
+    """An HTTP response, and whether its connection can be reused (``is_kept``).
 
-    ``whole`` holds the raw bytes if the response arrived in a single read.
+    ``whole`` holds the raw bytes, so that an identical later response need not be parsed. It is
+    None if the response arrived in several pieces.
     """
 
     answer: Answer
@@ -123,7 +124,7 @@ class _PartialResponse:
         self.complete = True
 
     def ends(self) -> None:
-        """Raise `AnswerError` if the connection was closed before the response was complete."""
+        """Handle the end of the connection: raise `AnswerError` if the response is incomplete."""
         if not self._has_headers:
             raise AnswerError("the connection was closed without an answer")
         if self.length is not None or "transfer-encoding" in self.headers:

@@ -66,9 +66,9 @@ class HostQueries:
         return self._dialogue([question]).ask(self._message(question), timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return the next results of queries that the node's host repeats in a polling loop.
+        """Wait for the next responses to queries that the node's host sends to the node in a loop.
 
-        The call blocks until results arrive. The first call starts the loop.
+        The first call starts the loop.
         """
         until = time.monotonic() + timeout
         key = tuple(map(self._in_container, questions))

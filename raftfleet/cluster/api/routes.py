@@ -42,7 +42,10 @@ class Route(Protocol):
 
 
 class DirectRoute:
-    """A direct connection from the controller. ``numbers`` overrides port numbers by port name."""
+    """Connects from the controller straight to a node's ports, without an SSH tunnel.
+
+    ``numbers`` maps port names to port numbers that replace the node's configured numbers.
+    """
 
     def __init__(self, address: str, numbers: Mapping[str, int] | None = None) -> None:
         self._address = address
@@ -67,7 +70,10 @@ class DirectRoute:
 
 
 class HostRoute(DirectRoute):
-    """A connection tunnelled through the node's host, by default to its loopback address."""
+    """Connects to a node's ports through an SSH tunnel to the node's host.
+
+    By default the tunnel leads to the host's loopback address.
+    """
 
     def __init__(
         self,
@@ -109,7 +115,10 @@ class TlsRoute:
         return self._inner.address(port)
 
     def authority(self, port: Port) -> tuple[str, int]:
-        """Return the name and port for the Host header: the certificate's name on TLS ports."""
+        """Return the host name and port number for the HTTP Host header.
+
+        For a TLS port, the host name is the name in the node's certificate.
+        """
         name, number = self._inner.authority(port)
         return self._name if port.name in self._ports else name, number
 

@@ -1,6 +1,6 @@
 """Reads the `api_*` variables, which configure the connection to a node's API.
 
-Like all variables that describe a cluster, they come from the inventory and the command line.
+The user sets them in the inventory or on the command line.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ __all__ = [
 
 _PREFIX = "api_"
 ON_HOST = frozenset({"api_host_ca_file", "api_host_cert_file", "api_host_key_file"})
-"""The variables for certificate files on the node's host. `api_cert_file` takes precedence."""
+"""The variables that name TLS files on the node's host. `api_cert_file` overrides them."""
 _VIA = ("direct", "ssh")
 _SCHEMES = ("http", "https")
 _HIGHEST_PORT = 0xFFFF
@@ -58,13 +58,16 @@ class ApiSettings(Record, frozen=True):
     ca_file: str = ""
     """A PEM file on the controller that replaces the system's trusted CAs."""
     ca: str = ""
-    """The PEM text of the CA in the node's configuration. It is trusted unless ``ca_file`` is set."""
+    """The CA certificate (PEM text) that the node is configured with. ``ca_file`` overrides it."""
     cert_file: str = ""
     """The client certificate file on the controller."""
     key_file: str = ""
     """The private key of the client certificate, unless ``cert_file`` contains it."""
     host_ca_file: str = ""
-    """The `host_*` files are on the node's host, which then sends the requests as root."""
+    """The path of the CA file on the node's host.
+
+    With ``host_cert_file`` and ``host_key_file``, it lets root on that host send the API requests.
+    """
     host_cert_file: str = ""
     host_key_file: str = ""
     server_name: str = ""
@@ -117,7 +120,10 @@ def api_settings_of(node: Node, ports: Collection[str]) -> ApiSettings:
 
 
 def check_api_settings(system: System, nodes: Sequence[Node]) -> list[str]:
-    """Raise `UsageError` for settings that cannot work; return warnings for risky ones."""
+    """Validate the nodes' `api_*` variables, and return a warning for each insecure setting.
+
+    Raises `UsageError` if a setting is invalid.
+    """
     warnings = []
     for node in nodes:
         ports = [port.name for port in system.ports(node)]
@@ -173,7 +179,10 @@ def _certified_name(node: Node, settings: ApiSettings) -> str:
 
 
 def route_to(node: Node, ports: Collection[str], transport: Transport) -> Route:
-    """Return the object that connects to a node's ports as its `api_*` variables specify."""
+    """Return a `Route`, which opens connections to a node's ports.
+
+    The node's `api_*` variables determine whether the connections use SSH and TLS.
+    """
     settings = api_settings_of(node, ports)
     route: Route
     # Requests through an unreachable transport fail immediately instead of timing out.
@@ -189,7 +198,6 @@ def route_to(node: Node, ports: Collection[str], transport: Transport) -> Route:
 
 
 def _context(node: Node, settings: ApiSettings) -> ssl.SSLContext:
-    """Create the TLS context for a node, with Python's default protocol versions."""
     path = Path(settings.ca_file).expanduser() if settings.ca_file else None
     try:
         context = ssl.create_default_context(cafile=path)
@@ -212,7 +220,6 @@ def _context(node: Node, settings: ApiSettings) -> ssl.SSLContext:
 
 
 def _load_client_certificate(context: ssl.SSLContext, node: Node, settings: ApiSettings) -> None:
-    """Load the client certificate and its private key into the context."""
 
     def fail(name: str, problem: str, hint: str) -> UsageError:
         mark = _value_mark(node.variables, name)

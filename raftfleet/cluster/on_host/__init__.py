@@ -1,7 +1,7 @@
-"""Scripts that run on the hosts. `cluster.host_shell` sends them, prefixed with `state.sh`.
+"""Scripts that raftfleet runs on the nodes' hosts.
 
-They need a POSIX shell, coreutils and util-linux. Times are on the host's boot clock, which is the
-only clock that never jumps and that a shell can read (/proc/uptime, two decimals).
+They need a POSIX shell, coreutils and util-linux. They report times as seconds since boot
+(/proc/uptime), because that is the only clock that a shell can read and that never jumps.
 """
 
 from __future__ import annotations

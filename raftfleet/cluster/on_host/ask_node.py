@@ -1,7 +1,8 @@
-"""A helper that queries a node from its own host over HTTP, TCP or a client program.
+"""A helper process that runs on a node's host and queries the node for the controller.
 
-`cluster/api/dialogue.py` strips the annotations and runs it with Python 3.6 or newer. Each line of
-standard input and output is a JSON object:
+It queries over HTTP, over TCP or through a client program such as `psql`. It needs Python 3.6 or
+newer. It reads requests from standard input and writes replies to standard output, one JSON object
+per line:
 
     {"ask": 1, "question": QUESTION, "within": SECONDS}  ->  {"ask": 1, "answers": [ANSWER]}
     {"watch": 2, "questions": [QUESTION], "every": SECONDS, "within": SECONDS}
@@ -11,10 +12,11 @@ standard input and output is a JSON object:
     {"renew": true}  the node was restarted: discard open connections and client programs
     {"end": 4}
 
-TIMES are ``began`` and ``ended``, in seconds on the boot clock. An ANSWER contains TIMES and either
-``text`` and ``status``, or ``error`` and ``unsent`` (true if the query certainly did not reach the
-node). ``before`` holds the times of the last unchanged responses, unless they were already
-reported.
+``ask`` runs a query once, and ``watch`` repeats queries in a loop. TIMES are a query's start and
+end (``began`` and ``ended``), in seconds since boot. An ANSWER contains TIMES and the result. A
+success has ``text`` and ``status``. A failure has ``error``, and ``unsent``, which is true if the
+query certainly did not reach the node. ``before`` holds the times of the last queries before the
+change, unless they were already reported.
 
 Connections and client programs are reused. The helper exits when its input ends, or when the
 controller has sent nothing for `SILENCE` seconds.
@@ -117,7 +119,7 @@ class Wire:
 
 
 def connected(places: Any, until: float) -> socket.socket:
-    """Connect to the first reachable address. Each attempt gets a share of the remaining time."""
+    """Connect to the first reachable address in ``places`` before the deadline ``until``."""
     first, *others = places
     try:
         return socket.create_connection(tuple(first), left(until) / len(places))
@@ -141,10 +143,11 @@ def under_tls(
     *,
     verify: bool,
 ) -> Any:
-    """Perform the TLS handshake on a connected socket.
+    """Perform the TLS handshake on a connected socket, and return the encrypted socket.
 
-    ``ca`` and ``certificate`` (with its key) are PEM texts or empty. ``files`` can instead give the
-    paths of such files on this host, or of a kubeconfig.
+    ``ca`` is the CA certificate, and ``certificate`` is the client certificate with its key. Both
+    are PEM texts or empty. Alternatively, ``files`` holds the paths of these certificates or of a
+    kubeconfig.
     """
     import ssl  # noqa: PLC0415 - slow to import and rarely needed
     import tempfile  # noqa: PLC0415
@@ -172,7 +175,7 @@ def under_tls(
 
 
 def from_kubeconfig(config: str, name: str) -> str:
-    """Return a PEM text from a kubeconfig, whether it is inline or in a referenced file."""
+    """Return the certificate or key that the kubeconfig entry ``name`` contains or points to."""
     match = re.search(f'{name}(-data)?: *"?([^\\s"]+)', config)
     if not match:
         raise UnsentError(f"the kubeconfig has no {name} entry, which the TLS connection needs")
@@ -403,7 +406,7 @@ class Node:
         self.generation = 0
 
     def renew(self) -> None:
-        """Discard all connections and client programs, which may not reconnect to a restarted node."""
+        """Close all pooled connections and client programs, because the node has restarted."""
         with self.lock:
             idle, self.idle = self.idle, {}
             self.generation += 1
@@ -412,10 +415,11 @@ class Node:
                 connection.close()
 
     def ask(self, question: Any, within: float) -> Any:
-        """Run a query with a timeout of ``within`` seconds, and return the result as a dictionary.
+        """Query the node with a timeout of ``within`` seconds, and return a result dictionary.
 
-        It has the keys ``began`` and ``ended``, and either ``text`` and ``status`` or ``error`` and
-        ``unsent``.
+        ``began`` and ``ended`` are the query's times. A success has ``text`` and ``status``. A
+        failure has ``error``, and ``unsent``, which is true if the query certainly did not reach
+        the node.
         """
         began = now()
         until = began + within
@@ -516,7 +520,7 @@ def answer(node: Node, order: Any) -> None:
 
 
 def watch(node: Node, order: Any) -> None:
-    """Repeat queries forever, and report when the responses change."""
+    """Query the node in an endless loop, and report changed responses to the controller."""
     reported: Any = None
     unreported: Any = []
     reported_at = due = now()

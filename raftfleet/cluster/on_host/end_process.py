@@ -1,15 +1,16 @@
-"""Signals a process and times its exit: ``PID START SIGNAL GRACE [SEND HOLD WAITS]``.
+"""Signals a process on a host and measures when it exits. It needs Python 3.7 or newer.
 
-It runs on a host as ``python3 -S -E -c`` with Python 3.7 or newer. START is field 22 of
-/proc/PID/stat, SIGNAL is a number and GRACE is in seconds. It prints `KEY VALUE...` lines. Times
-are lower and upper bounds in seconds on the boot clock.
+The arguments are ``PID START SIGNAL GRACE [SEND HOLD WAITS]``:
 
-SEND is a shell command that replaces the signal, and HOLD is a command to run after it. WAITS means
-that SEND blocks until the process has exited, so the start of SEND counts as the time of the
-signal.
+* START is the process's start time (field 22 of /proc/PID/stat), which guards against PID reuse.
+* SIGNAL is the signal number, and GRACE is the seconds to wait for the exit.
+* SEND is a shell command, such as `systemctl stop`, to run instead of sending the signal.
+* HOLD is a shell command that runs after SEND and prevents an automatic restart.
+* WAITS is set if SEND blocks until the exit. The start of SEND then counts as the signal's time.
 
-Exit status 3 means that this host does not support the method and nothing was sent. Exit status 4
-means that SEND failed.
+The output consists of `KEY VALUE...` lines. Each time is a lower and an upper bound in seconds
+since boot. Exit status 3 means that the host's kernel or Python is too old and nothing was sent.
+Exit status 4 means that SEND failed.
 """
 
 from __future__ import annotations
@@ -55,16 +56,16 @@ def ignored(pid: int) -> str:
 
 
 def report(key: str, *values: object) -> None:
-    """Print a line and flush it, because the connection may break."""
+    """Print a `KEY VALUE...` line for the controller, and flush it in case SSH disconnects."""
     shown = (f"{value:.6f}" if isinstance(value, float) else str(value) for value in values)
     sys.stdout.write(" ".join((key, *shown)) + "\n")
     sys.stdout.flush()
 
 
 def first_end(handles: list[int], seconds: float) -> tuple[int, tuple[float, float]] | None:
-    """Wait until one of these processes (pidfds) exits. Return its pidfd and exit time interval.
+    """Wait up to ``seconds`` for the first of several processes, given as pidfds, to exit.
 
-    The interval allows for the scheduling delay of this script.
+    Returns that process's pidfd and its earliest and latest possible exit time, or None on timeout.
     """
     poller = select.poll()
     for handle in handles:
@@ -88,7 +89,10 @@ def by_descriptor(handle: int, grace: float) -> tuple[float, float] | None:
 
 
 def by_polling(pid: int, start: str, grace: float) -> tuple[float, float] | None:
-    """Poll for the exit every millisecond, if the kernel or Python does not support pidfds."""
+    """Poll until a process exits; return its earliest and latest possible exit time.
+
+    Returns None after ``grace`` seconds. This is the fallback for hosts without pidfd support.
+    """
     until = now() + grace
     alive = now()
     while running(pid, start):

@@ -52,19 +52,21 @@ MANAGER: Final = "raft_service_manager"
 class Supervisor(Protocol):
     """The interface to the service, such as systemd, that starts and stops a node on its host.
 
-    ``functions`` is a shell script that can use ``variables``. It defines these for
-    `on_host/start.sh`:
+    ``functions`` is a shell script, and ``variables`` are the shell variables that it uses. The
+    script defines these functions:
 
     * ``can_start`` fails and prints ``refused`` with a reason if the node cannot be started.
-    * ``start_process`` starts the node, detached.
-    * ``turned_away`` tests whether that start was rejected.
+    * ``start_process`` starts the node in the background.
+    * ``turned_away`` tests whether the service rejected that start.
     * ``explain`` prints ``refused`` with the reason for a failed start.
 
-    Each process has the records `life-N` (PID, start time, boot ID) and `exit-N` (status, uptime).
-    With ``keeps_records``, the supervisor writes them itself. Otherwise it defines
-    ``update_record``, which is called before the records are read.
+    The host keeps two files for the node's Nth process: `life-N` (PID, start time, boot ID) and
+    `exit-N` (exit status, uptime). If ``keeps_records`` is true, the supervisor writes these files
+    at each start and exit. Otherwise the script defines ``update_record``, which writes them on
+    demand.
 
-    ``foreign`` marks an externally managed node, whose supervisor also defines these:
+    ``foreign`` is true if raftfleet did not deploy the node. The script then defines two more
+    functions:
 
     * ``how_to_end SIGNAL`` sets the commands ``send`` (ends the process) and ``hold`` (keeps it
       down).
@@ -80,7 +82,7 @@ class Supervisor(Protocol):
 
 
 SUPERVISORS: dict[str, type[Supervisor]] = {"none": Waiter, "systemd": SystemdUnit}
-"""The supervisors by their value of `raft_service_manager`. "none" is raftfleet's own waiter."""
+"""The supervisor class for each value of `raft_service_manager`. "none" uses a plain shell."""
 
 FOREIGN: dict[str, type[ExternalSupervisor]] = {
     kind.variable: kind for kind in (ExternalUnit, ExternalContainer, ExternalPod, ExternalCommands)
@@ -89,7 +91,10 @@ FOREIGN: dict[str, type[ExternalSupervisor]] = {
 
 
 def is_externally_managed(variables: Mapping[str, object]) -> bool:
-    """Return whether these variables describe an externally managed node."""
+    """Return whether a node's inventory variables name an existing service that runs it.
+
+    Such a node was deployed by another tool, for example as a systemd unit or a container.
+    """
     return any(variables.get(name) for name in FOREIGN)
 
 
@@ -98,9 +103,8 @@ def external_supervisor(
 ) -> ExternalSupervisor | None:
     """Return the object that controls an externally managed node's unit, container or pod.
 
-    Returns None if raftfleet deployed the node. Raises `UsageError` if the inventory sets more than
-    one of `raft_service`, `raft_container`, `raft_static_pod` and `raft_commands`. Only the first
-    two can be combined.
+    Returns None if raftfleet deployed the node. Raises `UsageError` if the inventory names
+    conflicting supervisors. Only `raft_service` and `raft_container` can be set together.
     """
     named = [name for name in FOREIGN if node.variables.get(name)]
     if named == [ExternalUnit.variable, ExternalContainer.variable]:

@@ -27,7 +27,7 @@ _WITH_CAPABILITY = (
     "setpriv --reuid $(id -un) --regid $(id -gn) --init-groups "
     "--inh-caps +$right --ambient-caps +$right --"
 )
-"""Runs any command as the login user with one more capability; see `cluster/sudoers.py` for what that grants."""
+"""The sudo command prefix that runs a command as the login user with one extra Linux capability."""
 
 
 class OutputLine(Record, frozen=True):

@@ -1,7 +1,8 @@
-"""Controls a node with user-defined commands: ``raft_commands: {start:, stop:, pid:}``.
+"""Controls a node with the user's shell commands in the inventory variable `raft_commands`.
 
-raftfleet is not the parent of the process, so its exit status is unknown. A service manager might
-restart the node after a crash. To keep the node down, ``stop`` therefore also runs after a kill.
+raftfleet is not the parent of the node's process, so it cannot obtain the exit status. After
+killing the node, raftfleet also runs the user's ``stop`` command, so that no service manager
+restarts the node.
 """
 
 from __future__ import annotations
@@ -70,7 +71,6 @@ class ExternalCommands(ExternalSupervisor):
 
 
 def _read(node: str, variables: Mapping[str, object]) -> dict[str, str]:
-    """Return the node's validated `raft_commands`. Raise `UsageError` if they are invalid."""
     name = ExternalCommands.variable
     given = variables[name]
     if not isinstance(given, dict):

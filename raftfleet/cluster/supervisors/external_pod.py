@@ -28,7 +28,7 @@ _HERE: Final = Path(__file__)
 _PATH: Final = re.compile(r"(/[\w@+:-][\w@+:.-]*){3,}", re.ASCII)
 _AS_ROOT: Final = r"/bin/sh -c \*"
 IN_MANIFEST: Final = _HERE.with_name("in_manifest.sh").read_text(encoding="utf-8")
-"""The shell function that tests whether a process belongs to a manifest."""
+"""The source of a shell function that tests whether a process belongs to a given static pod."""
 
 
 class ExternalPod(ExternalSupervisor):

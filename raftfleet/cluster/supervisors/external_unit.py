@@ -1,11 +1,11 @@
 """Controls a node in an externally managed systemd unit: ``raft_service: NAME``.
 
-The unit's files are never changed, and systemd is never reloaded. systemd does not restart a unit
-after an explicit stop, regardless of ``Restart=``. `systemctl stop` therefore keeps the node down,
-and no setting has to be restored. After a kill, the stop is requested during ``RestartSec=``.
+The unit's files are never changed. `systemctl stop` keeps the node down, because systemd ignores
+``Restart=`` after an explicit stop. After a kill, raftfleet runs `systemctl stop` before the delay
+``RestartSec=`` has passed.
 
-A node can consist of several independent processes. Kills and pauses affect all of them, unless
-``raft_process: PROGRAM`` restricts them to the unit's main process.
+A node can consist of several processes. Kills and pauses affect all of them, unless the variable
+`raft_process` restricts them to the unit's main process.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ class ExternalUnit(ExternalSupervisor):
             self.root_commands["begin"] = system.begin_command(node, unit)
         commands = {f"{use}_command": line for use, line in self.root_commands.items()}
         self.hold_command = f"systemctl stop --no-block --job-mode=ignore-dependencies {unit}"
-        """Keeps the unit down after a kill, without stopping the units that depend on it."""
+        """The command that keeps a killed unit down without stopping its dependent units."""
         self.variables = {
             **self.variables,
             **commands,

@@ -1,8 +1,8 @@
-"""Controls a node whose systemd unit runs a container: both ``raft_service`` and ``raft_container`` are set.
+"""Controls a node that runs in a container that a systemd unit starts.
 
-Such a unit usually removes the container and creates it anew at every start, so the node is stopped
-and started through the unit. The unit's own process is only a client of docker or podman. Kills and
-pauses therefore go to the container.
+The inventory sets both `raft_service` and `raft_container` for such a node. Stops and starts go
+through the unit, because it usually recreates the container at every start. Kills and pauses go to
+the container, because the unit's process is only a Docker or Podman client.
 """
 
 from __future__ import annotations

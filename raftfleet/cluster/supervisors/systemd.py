@@ -1,12 +1,11 @@
 """Runs a node that raftfleet deployed as a systemd unit: ``raft_service_manager: systemd``.
 
 The unit's `ExecStartPost=` and `ExecStopPost=` hooks record every start and exit on the host, even
-while raftfleet is not running. The exit time comes from systemd
-(``ExecMainExitTimestampMonotonic``, in microseconds). These records start afresh after a reboot.
+while raftfleet is not running. A reboot clears these records.
 
-While a drill keeps a node stopped, the unit rejects automatic restarts (``Restart=`` in a drop-in),
-but not a manual start. The unit is not enabled, so nodes stay down after a reboot unless an
-operator enables it.
+If an operator adds ``Restart=`` in a drop-in, a node that a drill has stopped still stays down
+until it is started explicitly. raftfleet does not enable the unit, so the node does not start at
+boot.
 """
 
 from __future__ import annotations
@@ -33,9 +32,10 @@ _BACKSLASH: Final = r"\\\g<0>"
 
 
 class SystemdUnit:
-    """A node's unit: its name, and the paths and contents of its files.
+    """The name and files of the systemd unit that raftfleet generates for a node.
 
-    The environment is in a separate file, because every user of the host may read a unit.
+    Environment variables go into a separate file, because they can hold secrets and unit files are
+    world-readable.
     """
 
     functions = Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
@@ -97,7 +97,7 @@ class SystemdUnit:
         return "\n".join(part.read_text(encoding="utf-8") for part in parts)
 
     def environment(self) -> str:
-        """Return the file that holds the node's environment, as systemd.exec(5) reads it."""
+        """Return the content of the unit's `EnvironmentFile=`: the node's environment variables."""
         given = self._command.env
         return "".join(
             f'{key}="{_ESCAPE.sub(_BACKSLASH, value)}"\n' for key, value in given.items()

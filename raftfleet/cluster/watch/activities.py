@@ -1,7 +1,7 @@
 """Tails the nodes' logs to detect when an operation, such as a snapshot, begins and ends.
 
-Tailing starts only when a fault is timed to occur during such an operation. The complete logs are
-collected separately at the end of a drill.
+The logs are tailed only if a drill has to inject a fault during such an operation. The complete
+logs are collected separately at the end of the drill.
 """
 
 from __future__ import annotations
@@ -61,9 +61,9 @@ class ActivityWatcher:
         self._threads: list[threading.Thread] = []
 
     def start(self) -> None:
-        """Start following the logs if necessary, and return once all of them are being followed.
+        """Start tailing every node's log, and return once all of the streams are open.
 
-        Raises `TaskError` if a log cannot be followed.
+        Calling it again starts no second stream. Raises `TaskError` if a log cannot be tailed.
         """
         with self._wakeup:
             if not self._threads:
@@ -88,7 +88,7 @@ class ActivityWatcher:
             thread.start()
 
     def stop(self) -> None:
-        """Stop following the logs, which ends the commands on the hosts."""
+        """Stop tailing the nodes' logs, and end the commands that stream them from the hosts."""
         with self._wakeup:
             self._stopping = True
             self._wakeup.notify_all()

@@ -34,9 +34,9 @@ _JOIN = 10.0
 
 
 class CpuTimeSampler:
-    """Samples every node's CPU time between `start` and `stop`.
+    """Records the CPU time of every node's process once per second, in background threads.
 
-    An unreachable host is retried later. The journal has no samples for that period.
+    While a host is unreachable, its nodes have no samples.
     """
 
     def __init__(self, shells: Mapping[str, HostShell], recorder: Recorder, clock: Clock) -> None:
@@ -59,7 +59,7 @@ class CpuTimeSampler:
             thread.start()
 
     def stop(self) -> None:
-        """Stop sampling, which ends the commands on the hosts."""
+        """Stop sampling CPU time, and end the commands that report it from the hosts."""
         with self._wakeup:
             self._stopping = True
             streams = list(self._streams.values())

@@ -1,4 +1,7 @@
-"""Polls each node's list of known peers, which some products keep apart from Raft membership."""
+"""Polls each node for the other nodes that it considers part of the cluster.
+
+Some products maintain such a list of peers in addition to the Raft membership.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ __all__ = ["NodeListWatcher"]
 _log = logging.getLogger(__name__)
 _PERIOD = 1.0
 _TIMEOUT = 16.0
-"""Timeout in seconds. A node can take this long when it first queries unresponsive peers."""
+"""The seconds to wait for a node's list of peers. Unresponsive peers can delay the response."""
 _JOIN = 20.0
 
 

@@ -1,7 +1,7 @@
-"""Observes the cluster by polling each node's status in its own thread.
+"""Observes the cluster by polling each node's status in a separate thread.
 
-Another thread records every second how many polls succeeded. A third checks a node's process on its
-host when the node stops responding, or responds although it should be down.
+Once per second, it records how many polls succeeded. If a node stops responding, it checks on the
+host whether the process has crashed. It also checks the process if a stopped node responds.
 """
 
 from __future__ import annotations
@@ -130,7 +130,7 @@ class Observer:
             self.check()
 
     def check(self) -> None:
-        """Raise the error of a failed observer thread, if there is one."""
+        """If a thread that polls the nodes has crashed, raise its exception."""
         errors = self._errors + [
             (poller.name, poller.defect) for poller in self._pollers.values() if poller.defect
         ]
@@ -197,9 +197,10 @@ class Observer:
         return self._clock.boottime() - self._clock.monotonic()
 
     def sample(self) -> None:
-        """Record each node's counts of polls and failed polls, and its longest unresponsive time.
+        """Write each node's polling statistics since the previous call to the journal.
 
-        The values cover the time since the previous call.
+        They are the number of polls, the number of failed polls, and the longest time without a
+        response.
         """
         now = self._clock.monotonic()
         sampled = {name: poller.tally.sample(now) for name, poller in self._pollers.items()}
@@ -245,7 +246,6 @@ class Observer:
         return None
 
     def _postpone(self, name: str) -> None:
-        """Schedule another process check for a node that is unexpectedly silent or responsive."""
         with self._wakeup:
             if self._pollers[name].suspicious:
                 self._suspects[name] = self._clock.monotonic() + self._recheck_after
@@ -254,9 +254,10 @@ class Observer:
 
 
 def _pin_to_one_cpu() -> None:
-    """Pin this polling thread to the CPU of the other polling threads, to save CPU time.
+    """Pin the calling thread to the one CPU that all polling threads share.
 
-    Python runs one thread at a time anyway, and wake-ups across CPUs cost a quarter of the total.
+    Python runs one thread at a time anyway, and waking threads on different CPUs would account for
+    a quarter of the polling's CPU time.
     """
     allowed = sorted(os.sched_getaffinity(0))
     with suppress(OSError):  # some containers forbid it

@@ -30,7 +30,7 @@ _LONG_DOWN = 0.1
 _LONG = 2.0
 _HOST_REPORT_PERIOD = 0.25  # how often a host reports an unchanged status
 _RENEW = 1.0
-"""Seconds between restarts of a client program that gets no response from a restarted node."""
+"""Seconds between attempts to reconnect a client program, such as `psql`, to a restarted node."""
 _PASSWORD_PAUSE = 30.0
 """Seconds before the next poll after a rejected password: the node may lock the account."""
 
@@ -73,9 +73,9 @@ class Tally:
                 self._misses += 1
 
     def sample(self, now: float) -> tuple[int, int, float]:
-        """Return and reset the counts of polls and failed polls, and the longest gap between responses.
+        """Return (polls, failed polls, longest time without a response), and reset the counters.
 
-        The time since the last response counts as a gap, although it has not ended yet.
+        The time since the latest response is included, although that gap has not ended yet.
         """
         with self._lock:
             sampled = self._polls, self._misses, max(self._gap, now - self._last_answer)
@@ -138,14 +138,18 @@ class Poller:
 
     @property
     def suspicious(self) -> bool:
-        """Whether the node is silent although it should be running, or responds although it should not."""
+        """Whether the latest poll contradicts the recorded state of the node's process.
+
+        Either a running node did not respond, or a node that is not known to be running did
+        respond.
+        """
         process = self._recorder.cluster_state.node(self.name).process
         if self.missing:
             return process is not ProcessState.DOWN
         return process not in {ProcessState.ALIVE, ProcessState.STOPPING}
 
     def begin(self) -> None:
-        """Restart the polling schedule from now and reset the poll counts. The last status is kept."""
+        """Restart the polling schedule at the current time, and reset the poll counters."""
         self._due = self._clock.monotonic()
         self.tally = Tally(self._due)
 
@@ -170,9 +174,9 @@ class Poller:
         return self._next(began)
 
     def _renew(self, now: float) -> None:
-        """After a node restarts, keep restarting its polling client until the node reports a role.
+        """After a node restarts, restart its polling client program until the node responds.
 
-        Some clients keep running after losing their connection and never reconnect.
+        Some client programs keep running after losing their connection and never reconnect.
         """
         process = self._recorder.cluster_state.node(self.name).incarnation
         changed = process is not None and self._process not in {None, process}
@@ -183,7 +187,6 @@ class Poller:
                 self._access.renew()
 
     def _ask(self, began: float) -> SeenStatus:
-        """Return the node's next status, polled either by its host or by the controller."""
         if self._period <= _HOST_REPORT_PERIOD:
             reported = self._system.latest_status(self._access, timeout=self._timeout)
             if reported is not None:
