@@ -104,7 +104,7 @@ class CommandTable(click.Group):
         return super().resolve_command(ctx, args)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
-        """Complete command names and options without importing any command."""
+        """Return shell completions for commands and options, without importing any command."""
         fitting = [
             CompletionItem(name, help=line)
             for name, (_, line) in COMMANDS.items()

@@ -1,4 +1,4 @@
-"""Gives commands access to the output stream and host connections that `cli.run` supplies."""
+"""Passes the JSON Lines writer and any open host connections from `cli.run` to the commands."""
 
 from __future__ import annotations
 

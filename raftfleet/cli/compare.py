@@ -83,9 +83,9 @@ def _show(title: str, rows: list[str]) -> None:
 
 
 def _read(folder: Path) -> tuple[Judgement, ClusterDescribed | None]:
-    """Evaluate a stored run or series of runs, and return it with its `ClusterDescribed` event.
+    """Return the check results of a stored run or series of runs, and the tested cluster's details.
 
-    That event describes the cluster under test. It is None if the journal has no such event.
+    The details are None if the journal does not record them.
     """
     from raftfleet.checks import judge
     from raftfleet.journal import is_series, read_journal

@@ -54,7 +54,7 @@ def run_names(context: click.Context, _: click.Parameter, typed: str) -> list[st
 
 
 def host_names(context: click.Context, _: click.Parameter, typed: str) -> list[str]:
-    """Complete the last item of a comma-separated list of hosts and inventory groups."""
+    """Return shell completions for the last item in a comma-separated list of hosts and groups."""
     from raftfleet.inventory import load_inventory
     from raftfleet.session.ansible_cfg import ansible_settings
     from raftfleet.session.raftfleet_toml import default_inventories

@@ -16,7 +16,8 @@ DEBUG = "--debug"
 def add_debug_option(command: click.Command) -> None:
     """Add `--debug` to a command and its subcommands, unless they have it already.
 
-    A command that passes unknown options on to another program, as `sandbox ssh` does, is skipped.
+    A command such as `sandbox ssh` does not get the option, because it passes unknown options on to
+    another program.
     """
     passes_options_on = command.context_settings.get("ignore_unknown_options")
     if not passes_options_on and not any(DEBUG in option.opts for option in command.params):

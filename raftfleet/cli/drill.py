@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 def _list_drills(context: click.Context, _: click.Parameter, wanted: bool) -> None:  # noqa: FBT001
-    """Print all built-in drills and exit, before the required arguments are validated."""
+    """Print the built-in drills for `--list`, and exit before Click requires a drill name."""
     if not wanted or context.resilient_parsing:
         return
     from raftfleet.session.shipped_drills import FULL, drills
@@ -148,9 +148,10 @@ def command(
 
 
 def series_options(options: RunOptions) -> dict[str, str]:
-    """Return the command-line options that `--continue` must repeat unchanged, by option name.
+    """Return the values of the options that must not change when repeated runs are resumed.
 
-    Secrets in `-e` values are masked.
+    The result is keyed by option name, such as `-i`. `--continue` compares it with the stored
+    values. Secrets in `-e` values are masked.
     """
     from raftfleet.session.session import without_secrets
 
@@ -216,9 +217,10 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
 def _report_privileges(
     session: Session, playbooks: Sequence[Playbook], say: Callable[[str], None]
 ) -> Iterator[ExitCode]:
-    """Print each privilege that the login user is missing, and yield an exit code for each.
+    """Print each privilege that the SSH user is missing, and yield an exit code for each.
 
-    A missing read privilege is only a warning. Any other missing privilege prevents the drill.
+    A missing privilege to read logs is only a warning and yields PASSED. Any other missing
+    privilege prevents the drill and yields TASK_FAILED.
     """
     missing = session.privileges_missing_for(playbooks)
     for privilege in missing:

@@ -277,7 +277,7 @@ class _Progress:
 def _show_result(
     exploration: Exploration, folder: Path, output: OutputOptions, drill_args: str
 ) -> None:
-    """Print the failures found so far, each with the command that reproduces it."""
+    """Print the failing fault sequences, each with the command that reproduces the failure."""
     from raftfleet.explore.sequences import describe
 
     failures, trials = exploration.failures, exploration.trials

@@ -77,10 +77,10 @@ def _write(text: str, path: Path) -> None:
 
 
 def _default_output(inventories: Sequence[Path]) -> Path:
-    """Return the file to write if `-o` is not given.
+    """Return the path of the new inventory, for when `-o` is not given.
 
-    This is `hosts.yml` without an inventory. Otherwise it is `raftfleet.yml`, inside the last
-    inventory directory or next to the last inventory file.
+    Without existing inventories, the path is `hosts.yml`. Otherwise it is `raftfleet.yml` in the
+    directory of the last inventory.
     """
     if not inventories:
         return Path("hosts.yml")

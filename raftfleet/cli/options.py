@@ -146,8 +146,9 @@ class SharedOptions(Record, frozen=True, kw_only=True):
     def for_session(self, name: str, *, localhost: bool = False, **more: Any) -> RunOptions:
         """Convert the shared command-line options to the `RunOptions` of a `Session`.
 
-        ``name`` becomes part of the run directory's name. With ``localhost``, a missing inventory
-        is not an error, and this machine is then the only host.
+        ``name`` becomes part of the run directory's name. Raises `UsageError` if there is no
+        inventory, unless ``localhost`` is true. In that case, this machine is used as the only
+        host.
         """
         from raftfleet.session import RunOptions
         from raftfleet.session.ansible_cfg import ansible_settings
@@ -264,8 +265,9 @@ _LIMITED = {
 def limit_options(function: Callable[..., int], *, series: bool = False) -> Callable[..., int]:
     """Add `--max-failover` and `--max-outage` to a command, which receives them as ``limits``.
 
-    Set ``series`` for a command that supports `--repeat`. It then also accepts percentile limits
-    such as "p95 10s", and receives those as ``percentiles``.
+    Set ``series`` for a command that supports `--repeat`. The two options then also accept a limit
+    on a percentile, such as "p95 10s". The command receives such limits in its ``percentiles``
+    argument.
     """
 
     @functools.wraps(function)

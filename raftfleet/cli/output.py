@@ -69,9 +69,9 @@ class OutputOptions(Record, frozen=True, kw_only=True):
         return Terminal(colour=self.colour)
 
     def console(self, verbose: int, *, nodes: bool = False) -> LiveConsole:
-        """Return the listener that prints a run's events.
+        """Return the object that prints a run's events to the terminal as they occur.
 
-        With ``nodes``, it also shows each node's current state during a drill.
+        If ``nodes`` is true, it also shows each node's current state during a drill.
         """
         from raftfleet.report import LiveConsole, QuietConsole
 
@@ -80,7 +80,10 @@ class OutputOptions(Record, frozen=True, kw_only=True):
 
 
 def output_options(function: Callable[..., int]) -> Callable[..., int]:
-    """Add `--output`, `--color`, `--quiet` and `--junit` to a command, as ``output``."""
+    """Add the options `--output`, `--color`, `--quiet` and `--junit` to a command.
+
+    The command receives their values as an `OutputOptions` object in its ``output`` argument.
+    """
 
     @functools.wraps(function)
     def command(
@@ -109,7 +112,7 @@ def output_options(function: Callable[..., int]) -> Callable[..., int]:
 
 
 def _write_error_as_junit(error: Exception, path: Path) -> None:
-    """Write a JUnit file for a run that failed before it started."""
+    """Write a JUnit file that reports an error which prevented the run from starting."""
     from raftfleet.journal import Journal
     from raftfleet.session.exports import write_junit
 
@@ -138,7 +141,7 @@ def _remove_old(path: Path) -> None:
 def _json_lines() -> JsonLines:
     """Return the JSON Lines writer for `--output jsonl`.
 
-    The caller must not finish the output, because `raftfleet.cli.run` writes the closing recap.
+    Do not call its `finish` method. `raftfleet.cli.run` does that when the command has ended.
     """
     from raftfleet.report import JsonLines
 

@@ -24,8 +24,8 @@ _NODES = 30
 def summary_lines(plans: Sequence[DryRun], above: Sequence[str] = ()) -> Iterator[str]:
     """Yield a summary of the planned drills: affected nodes, duration and worst expected outage.
 
-    ``above`` holds the lines that were already printed. The summary is shortened so that both fit
-    on one screen.
+    ``above`` holds the lines that were already printed. The summary is shortened so that it fits on
+    one screen together with those lines.
     """
     impacts = [impact_of(plan.actions) for plan in plans]
     rows = [list(_impact_rows(impact.harms)) for impact in impacts]
@@ -76,7 +76,7 @@ def _time(seconds: float) -> str:
 def _impact_rows(harms: Sequence[PlannedFault]) -> Iterator[tuple[str, str, str, str]]:
     """Yield a table row (time, nodes, fault, how it is undone) for each planned fault.
 
-    Consecutive identical faults share a row.
+    Consecutive faults of the same kind share a row.
     """
     for what, several in groupby(harms, key=lambda harm: harm.what.partition(" from ")[0]):
         same = list(several)
@@ -121,9 +121,10 @@ def step_table(plans: Sequence[DryRun], nodes: int) -> Iterator[str]:
 
 
 def _caveats(plan: DryRun) -> Iterator[str]:
-    """Yield warning lines about a drill's plan.
+    """Yield the warning lines that `--plan` prints for one drill.
 
-    They cover side effects, irreversible steps, and tasks that would be skipped or would fail.
+    They report units that systemd would also stop, an upgrade that cannot be rolled back, and tasks
+    that would be skipped or would fail.
     """
     for effect in plan.side_effects:
         yield f"  {one_line(effect)}"

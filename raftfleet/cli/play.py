@@ -207,7 +207,10 @@ def _as_json(play: PlayListing, shown: Collection[str]) -> dict[str, Any]:
 
 
 def _as_text(number: int, play: PlayListing, shown: Collection[str]) -> Iterator[str]:
-    """Yield the listing of a play in ansible-playbook's format, which scripts may parse."""
+    """Yield a play's hosts, tasks or tags in the exact format of `ansible-playbook --list-*`.
+
+    The format must not differ, because users' scripts may parse it.
+    """
     from raftfleet.report.text import one_line, plain
 
     title = f"play #{number} ({','.join(play.patterns)}): {play.name}"

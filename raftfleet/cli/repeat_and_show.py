@@ -1,4 +1,4 @@
-"""Runs a series of drills and displays it, for `drill --repeat` and `drill --continue`."""
+"""Runs drills repeatedly and prints the results, for `drill --repeat` and `drill --continue`."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ def repeat_and_show(
 
 
 def show_result(series: Series, folder: Path, output: OutputOptions) -> None:
-    """Show the overall result of a series, and write its JUnit file if one was requested."""
+    """Print the overall result of repeated runs, and write the `--junit` file if requested."""
     if output.lines is not None:
         verdict = series.judgement().verdict
         output.lines.more("series.ended", verdict=verdict, **series_json(series)["series"])

@@ -114,7 +114,10 @@ def _needed(runs: Path, folders: Sequence[Path]) -> Iterator[tuple[str, str]]:
 
 
 def _journal(folder: Path) -> Path:
-    """Return the journal of a run, or that of the latest run of a series."""
+    """Return the path of the journal in a run directory.
+
+    If ``folder`` holds a series of repeated runs, the journal of the latest run is returned.
+    """
     from raftfleet.journal import runs_of
     from raftfleet.journal.reader import JOURNAL
 

@@ -1,4 +1,4 @@
-"""`raftfleet sudoers`: the sudoers lines that the hosts are missing."""
+"""`raftfleet sudoers`: prints the sudoers rules that drills need and the hosts do not have yet."""
 
 from __future__ import annotations
 

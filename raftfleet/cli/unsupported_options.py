@@ -62,7 +62,10 @@ _UNSUPPORTED: Final[tuple[tuple[tuple[str, ...], bool, tuple[str, str]], ...]] =
 
 
 def unsupported_options(command: _Command) -> _Command:
-    """Add these options to a command as hidden options that fail with an explanation."""
+    """Add Ansible options that raftfleet does not support, such as `--ask-pass`, to a command.
+
+    They are hidden from `--help`. Using one raises an error that suggests an alternative.
+    """
     for names, flag, (why, hint) in _UNSUPPORTED:
         command = click.option(
             *names,

@@ -118,7 +118,7 @@ def _inventory_options(inventories: Sequence[Path]) -> str:
 
 @contextmanager
 def _inventories(options: RunOptions, names: Sequence[str]) -> Iterator[Sequence[Path]]:
-    """Yield the inventories given with `-i`, or else a temporary one that lists the hosts ``names``."""
+    """Yield the inventories given with `-i`, or else a temporary inventory of ``names``."""
     if options.inventories:
         yield options.inventories
         return

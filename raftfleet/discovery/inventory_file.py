@@ -124,7 +124,7 @@ def _timing_comment(cluster: FoundCluster) -> str:
 
 
 def _yaml(variables: Mapping[str, Any], indent: int, comment: str = "") -> str:
-    """Render variables as indented YAML, with the prefix ``comment`` (such as "# ") on every line."""
+    """Render variables as YAML, with the prefix ``comment`` (such as "# ") on every line."""
     if not variables:
         return ""
     text = yaml.safe_dump(plain(dict(variables)), width=float("inf"), sort_keys=False)

@@ -119,7 +119,7 @@ class Runs:
             return results[-1]
 
         def latest() -> SeriesRun:
-            """Return the latest run with its full check results. The series keeps only a summary."""
+            """Return the latest run with its full check results, which the series omits."""
             return replace(self.series.runs[-1], judgement=results[-1].judgement)
 
         for _ in range(_ATTEMPTS):
@@ -183,7 +183,7 @@ class Trials:
 
     @property
     def next_known(self) -> Trial | None:
-        """The next result that `--continue` will reuse from `tried.jsonl`, or None if all are used."""
+        """The next result that `--continue` reuses from `tried.jsonl`, or None at its end."""
         return self._known[len(self.tried)] if len(self.tried) < len(self._known) else None
 
     def run(self, sequence: tuple[Step, ...]) -> Trial:

@@ -95,7 +95,7 @@ class _LiveSeries:
         self._held: set[tuple[str, Labels]] = set()
 
     def add(self, name: str, labels: Labels, value: float, second: int) -> None:
-        """Add a sample to a time series. If samples are missing before it, mark that gap with a NaN."""
+        """Add a sample to a time series. If the series had a gap, mark that gap with a NaN."""
         last = self._last.get((name, labels), second)
         if second > last + 1:
             self._mark(name, labels, last + 1)

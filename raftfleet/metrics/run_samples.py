@@ -105,8 +105,8 @@ def _status(event: TaskResult) -> str:
 def _left_down(journal: Journal, cluster: str) -> Iterator[Sample]:
     """Yield a gauge sample per node, which is 1 if a drill stopped it and did not restart it.
 
-    A node that was already down before this run gets no sample, so that the value from the run that
-    stopped it stays in place.
+    A node that was already down before this run gets no sample, because the run that stopped it has
+    already reported it.
     """
     cluster_state, left = ClusterState(), set[str]()
     for event in journal.events:

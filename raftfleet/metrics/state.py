@@ -243,9 +243,9 @@ def add_run(before: MetricValues, run: MetricValues, nodes: Iterable[str]) -> Me
 
 
 def scope(metric: Metric, labels: Labels) -> Labels:
-    """Return the labels that identify whose run a time series describes.
+    """Return the label values that say which cluster and drill a time series belongs to.
 
-    The result is (cluster, drill) for a metric of a drill, and (cluster,) for any other metric.
+    The result is (cluster, drill), or (cluster,) if the metric has no `drill` label.
     """
     return labels[: 2 if "drill" in metric.labels else 1]
 

@@ -63,7 +63,7 @@ class StateFile(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     histograms: tuple[Buckets, ...] = ()
 
     def metric_values(self) -> MetricValues:
-        """Return the stored metric values, skipping metrics unknown to this version of raftfleet."""
+        """Return the stored values of all metrics that this version of raftfleet defines."""
         metric_values = MetricValues()
         for row in self.values:
             if row.metric in METRICS:
@@ -77,7 +77,7 @@ class StateFile(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
 
 
 class _Head(msgspec.Struct):
-    """The fields that identify a metrics state file. They are parsed before the rest of the file."""
+    """The fields that identify a metrics state file, readable even if other fields are invalid."""
 
     format: str = ""
     version: int = 0

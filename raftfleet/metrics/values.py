@@ -63,7 +63,7 @@ class Histogram(Record):
             self.exemplars[bound] = Exemplar(run_id, sample.value, sample.at)
 
     def add(self, later: Histogram) -> None:
-        """Add the observations of the histogram ``later``. Its exemplars replace existing exemplars."""
+        """Add a newer histogram's observations to this histogram, and adopt its exemplars."""
         for bound, count in later.counts.items():
             self.counts[bound] = self.counts.get(bound, 0) + count
         self.total += later.total
@@ -94,7 +94,7 @@ class MetricValues(Record):
         return metric_values
 
     def add(self, later: MetricValues) -> None:
-        """Merge in newer metrics. Counters and histograms are summed, and other values are replaced."""
+        """Merge in newer metrics. Counters and histograms are summed, and gauges replaced."""
         for name, series in later.values.items():
             for labels, value in series.items():
                 self._put(name, labels, value)

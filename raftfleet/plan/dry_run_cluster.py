@@ -278,7 +278,7 @@ class DryRunCluster:
     # --- actions -----------------------------------------------------------------------------
 
     def nodes_of_other_users(self, user: str) -> dict[str, str]:
-        """Return an empty mapping, because a dry run assumes that no node belongs to another user."""
+        """Return ``{}``, because a dry run assumes that no node belongs to another user."""
         del user
         return {}
 
@@ -462,7 +462,7 @@ class DryRunCluster:
         return f"cd {command.cwd} && {command.line}" if command.cwd else command.line
 
     def _external_command(self, name: str, use: str) -> str:
-        """Return the command that the node's supervisor (such as systemd) would be sent.
+        """Return the command, such as a `systemctl` call, that would start, stop or kill a node.
 
         ``use`` is "start", "stop" or "kill". Returns "" for a node that raftfleet deployed itself.
         """
@@ -571,7 +571,7 @@ class DryRunCluster:
         return dict.fromkeys(self.view.up, 0), None
 
     def without_quorum(self) -> list[str]:
-        """Return the nodes that are running without a quorum, which is none if the quorum holds."""
+        """Return the running nodes if the cluster has lost its quorum, and an empty list otherwise."""
         return list(self.view.up) if self.margin < 0 else []
 
     def give_up(self, reason: str) -> bool:

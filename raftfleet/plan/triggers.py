@@ -50,7 +50,7 @@ class _Trigger:
         return node
 
     def record_outcome(self, nodes: Collection[str], reason: str = "") -> None:
-        """End the simulated fault, so that later dry-run steps do not show its `while:` condition."""
+        """Clear this fault's `while:` condition, so that later dry-run steps do not show it."""
         del nodes, reason
         self._cluster.moment = None
 

@@ -22,7 +22,7 @@ _COLOURS = {ProcessState.ALIVE: "green", ProcessState.DOWN: "red", ProcessState.
 
 
 def show_cluster_state(cluster_state: ClusterState, terminal: Terminal | None = None) -> None:
-    """Print a table of each node's Raft status, and whether the nodes agree on the cluster state."""
+    """Print a table of each node's Raft status, and whether all nodes report the same state."""
     out = terminal or Terminal()
     rows = [row for name in sorted(cluster_state.nodes) for row in _rows(cluster_state, name)]
     lines = aligned([_HEAD, *rows])

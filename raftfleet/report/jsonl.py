@@ -49,7 +49,7 @@ class JsonLines:
             self(error)
 
     def more(self, kind: str, **fields: Any) -> None:
-        """Print a JSON line for output that is not a journal event, such as that of `--list-tasks`."""
+        """Print a JSON line that is not a journal event, for example for `--list-tasks`."""
         line = {"event": kind, **fields}
         self._write(json.dumps(line, ensure_ascii=False, default=str, separators=(",", ":")))
 

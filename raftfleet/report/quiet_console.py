@@ -18,7 +18,7 @@ class QuietConsole(LiveConsole):
     """The number of the last task whose header was printed."""
 
     def __call__(self, event: ev.Event) -> None:
-        """Print a journal event if it is a warning or a task failure, preceded by the task's name."""
+        """Print a journal event if it is a warning or a task failure."""
         self._recap.add(event)
         if isinstance(event, ev.TaskStarted):
             self._tasks[event.task] = event

@@ -151,7 +151,7 @@ def _look_at(findings: Sequence[Finding], room: int) -> list[ResultRow]:
 
 
 def _shorten_finding(finding: Finding, most: int) -> str:
-    """Shorten a finding's message to ``most`` lines, keeping its last words, which name the fault."""
+    """Shorten a finding's message to ``most`` lines, keeping the name of the fault at its end."""
     text = one_line(f"{finding.check}: {finding.message}")
     ending = one_line(finding.during)
     begin, room = text.removesuffix(ending), most * _TEXT - cells(ending)

@@ -207,7 +207,7 @@ def is_clean(exit_: Exit) -> bool:
 
 
 def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSummary:
-    """Combine all drills into one summary, with the worst of each duration and the sum of each count."""
+    """Combine all drills into one summary, with the longest durations and the total counts."""
     failovers = tuple(failover for drill in drills for failover in drill.failovers)
     lost: dict[str, int] = {}
     for drill in drills:

@@ -33,7 +33,11 @@ class Address(Record, frozen=True):
 
     @classmethod
     def of(cls, text: str) -> Address:
-        """Parse `HOST:PORT`, `[IPV6]:PORT`, `:PORT` (all addresses) or `HOST`."""
+        """Parse a `--listen` value, which is `HOST:PORT`, `[IPV6]:PORT`, `HOST` or `:PORT`.
+
+        Without a host, the server listens on all addresses. Raises `UsageError` for an invalid
+        value.
+        """
         host, port = _split(text)
         if port is None or not 0 <= port <= _HIGHEST_PORT:
             raise UsageError(

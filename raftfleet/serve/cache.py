@@ -16,9 +16,10 @@ T = TypeVar("T")
 
 
 class SharedCache(Generic[T]):
-    """Caches values for ``seconds``. One thread computes a value while the others wait for it.
+    """A thread-safe cache whose values expire after ``seconds``.
 
-    Keys are never evicted, so they must come from a small set.
+    If several threads need the same missing value, one computes it and the others wait. Keys are
+    never removed, so use only a small, fixed set of keys.
     """
 
     def __init__(self, seconds: float, clock: Clock) -> None:

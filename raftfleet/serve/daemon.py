@@ -1,14 +1,20 @@
 """The main loop of `serve`: runs scheduled drills, reloads on SIGHUP and exits on SIGTERM.
 
-Drills run one at a time on the main thread, which receives the signals. A running drill therefore
-handles a signal itself: it restarts the nodes that it stopped and ends as interrupted.
+Drills run one at a time on the main thread, which receives the signals. If SIGTERM arrives during a
+drill, the drill restarts the nodes that it stopped and ends as interrupted.
 
-If a schedule comes due during a drill, it is queued, unless it is the schedule that is running. A
-drill is skipped if the cluster is not healthy and converged, if another controller holds the
-cluster lock, if a host is unreachable, or if the drill was due while this process was not running.
-Skipped drills are counted and logged, and are not run later.
+A drill that comes due while another is running waits in a queue. A drill is skipped, and is not run
+later, in these cases:
 
-A reload happens between drills. If it fails, the previous configuration stays in effect.
+* The previous run of the same schedule is still in progress.
+* The cluster is not healthy, or a host is unreachable.
+* Another raftfleet process has locked the cluster for its own run.
+* The drill was due while this process was not running.
+
+Skipped drills are logged and counted in the metrics.
+
+The configuration is reloaded only between drills. If the reload fails, the previous configuration
+stays in effect.
 """
 
 from __future__ import annotations
@@ -92,9 +98,9 @@ class Runner(Protocol):
 class Daemon:
     """Runs scheduled drills until a signal stops it. Call `run` on the main thread.
 
-    ``watch`` monitors the cluster between drills. ``reload`` is called after SIGHUP to reread the
-    configuration, and returns new schedules and a new `Watch`. If it raises an exception, the old
-    configuration stays in use.
+    ``watch`` monitors the cluster between drills. The function ``reload`` is called after SIGHUP,
+    and returns the new schedules and a new cluster monitor. If ``reload`` raises an exception, the
+    old configuration stays in use.
     """
 
     def __init__(
@@ -138,9 +144,9 @@ class Daemon:
     def metric_values(self) -> MetricValues:
         """Return the current metrics of the monitored cluster, for `/metrics`.
 
-        During a drill, the values come from the drill's own polling of the nodes, which is more
-        frequent than the background monitoring. The gauge that shows whether a drill is active is 0
-        for drills that have ended.
+        During a drill, the values come from the drill, because it polls the nodes more often than
+        the background monitoring does. After a drill has ended, its `raftfleet_drill_active` gauge
+        is still exported, with the value 0.
         """
         metric_values = MetricValues()
         if self._ended_drills:
@@ -240,7 +246,7 @@ class Daemon:
     # --- due drills --------------------------------------------------------------------------
 
     def _queue_due(self, wall: float) -> None:
-        """Queue the schedules that are due at Unix time ``wall``, unless over 60 s late."""
+        """Queue the schedules due at Unix time ``wall``, but skip any more than 60 s overdue."""
         for due in self.timetable.take(wall):
             if due.missed:
                 self._skip(due.name, "late", f"it was due {due.late:.0f} s ago")
@@ -248,7 +254,10 @@ class Daemon:
                 self._queue.append(due.name)
 
     def _queue_due_during(self, running: str, since: float) -> None:
-        """Queue the schedules that came due during a drill, except the one that just ran."""
+        """Queue the schedules that came due while the drills of the schedule ``running`` ran.
+
+        If that schedule itself came due again, this occurrence is skipped.
+        """
         for due in self.timetable.take(self._clock.wall()):
             if due.name == running:
                 self._skip(due.name, "overlap", "its previous run was still in progress")
@@ -262,7 +271,11 @@ class Daemon:
         _log.warning("schedule skipped", extra={"schedule": name, "reason": reason, "why": detail})
 
     def _run_next(self, name: str) -> ExitCode | None:
-        """Run the drills of a schedule, or skip them if the cluster is not ready for a drill."""
+        """Run the drills of the named schedule, and return their exit code.
+
+        If the cluster is unhealthy, unreachable or in use by another run, the drills are skipped
+        and None is returned.
+        """
         reason, detail = self._obstacle()
         if reason:
             self._skip(name, reason, detail)

@@ -48,9 +48,10 @@ class KeyValues(logging.Formatter):
 
 
 def log_to(file: TextIO) -> logging.Handler:
-    """Send this package's log to a stream. Write errors, as on a closed stream, are ignored.
+    """Send the log of `raftfleet serve` to a stream. Errors in writing to the stream are ignored.
 
-    With `--debug`, the log of all packages already goes to stderr, and only its format is changed.
+    With `--debug`, logs already go to standard error. In that case ``file`` is not used, and the
+    existing handler is switched to the `key=value` format.
     """
     if (handler := debug_handler()) is not None:
         handler.setFormatter(KeyValues())
@@ -86,7 +87,7 @@ class ClusterLog:
         self._leaders: dict[str, tuple[str, int]] = {}
 
     def __call__(self, event: ev.Event) -> None:
-        """Log an event if it changes the known state of a node or a leader."""
+        """Log a journal event if it shows a node going down or coming back, or a new leader."""
         match event:
             case ev.StatusMissed():
                 if event.node not in self._unresponsive:

@@ -50,12 +50,13 @@ raftfleet serve
 class Pages:
     """Routes HTTP requests to `/metrics`, `/probe` and the health endpoints. It is thread-safe.
 
-    ``groups`` lists the inventory groups that `/probe` accepts. ``targets`` returns the nodes to
-    probe for a group, or raises `UsageError` if the group is not a cluster. A configuration reload
-    can replace ``groups``, ``targets`` and ``users`` at any time.
+    ``groups`` lists the inventory groups that `/probe` accepts. ``targets`` is a function that
+    returns the nodes to probe for such a group, or raises `UsageError` if the group is not a
+    cluster. A configuration reload can replace the attributes ``groups``, ``targets`` and ``users``
+    at any time.
 
-    ``healthy`` and ``ready`` implement `/-/healthy` and `/-/ready`. Each returns an error message,
-    or None on success.
+    The functions ``healthy`` and ``ready`` implement `/-/healthy` and `/-/ready`. Each returns an
+    error message, or None on success.
     """
 
     def __init__(
@@ -86,7 +87,7 @@ class Pages:
         self._last_trouble: dict[str, str | None] = {}
 
     def __call__(self, request: Request) -> Reply:
-        """Handle one request, and count its response in the metrics."""
+        """Return the response to an HTTP request, and count it in the server's request metrics."""
         path, _, query = request.target.partition("?")
         page = path if path in PAGES else "other"
         reply = self._respond(request, page, path, query)
@@ -184,9 +185,10 @@ def _health(problem: str | None) -> Reply:
 
 
 def _probe_timeout(header: str | None) -> float | None:
-    """Derive a probe's timeout in seconds from the X-Prometheus-Scrape-Timeout-Seconds header.
+    """Return a probe's timeout in seconds, slightly below Prometheus's scrape timeout.
 
-    Returns the default if the header is missing, and None if it is invalid.
+    ``header`` is the value of X-Prometheus-Scrape-Timeout-Seconds. The result is 10 if the header
+    is missing, and is never higher. It is None if the header is invalid.
     """
     if header is None:
         return _TIMEOUT

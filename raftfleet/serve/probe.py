@@ -75,10 +75,11 @@ class ProbeResult(Record, frozen=True):
 
 
 def probe(target: Target, clock: Clock, *, timeout: float) -> ProbeResult:
-    """Check within ``timeout`` seconds that the target's nodes respond and agree with each other.
+    """Query the target's nodes, and report whether they respond and agree on leaders and terms.
 
-    All nodes are queried in parallel. If a node lags, the query is repeated. Entries take a moment
-    to replicate, so a single sample cannot distinguish normal lag from a stalled Raft group.
+    If a node lags behind the leader, the query is repeated for up to ``timeout`` seconds. Entries
+    take a moment to replicate, so a single query cannot distinguish normal lag from stalled
+    replication.
     """
     time_limit = max(_SHORTEST, timeout - _MARGIN)
     deadline, wakeup = Deadline.after(time_limit, clock), threading.Condition()

@@ -1,7 +1,7 @@
 """Reconnects to hosts with exponential backoff during continuous monitoring.
 
-A host that is down is retried after seconds. A host that rejected the login is retried after
-minutes, because repeated attempts could lock the account or get the controller blocked.
+A host that is down is retried after 5 to 60 seconds. A host that rejected the login is retried
+after 1 to 30 minutes, because frequent attempts could lock the account or get this machine blocked.
 """
 
 from __future__ import annotations
@@ -53,9 +53,9 @@ def reason_of(error: UnreachableError) -> str:
 class RetryingTransport(WrappedTransport):
     """A host connection that reconnects with exponential backoff.
 
-    Until the next attempt is due, every call raises the error of the last attempt. `error` holds
-    that error, or None while connected. The class is thread-safe, and only one thread connects at a
-    time.
+    After a failed connection attempt, every call raises that attempt's error until the next retry
+    is due. The attribute `error` holds the error, and is None while the host is connected. The
+    class is thread-safe, and only one thread connects at a time.
     """
 
     def __init__(self, inner: Transport, clock: Clock) -> None:

@@ -27,10 +27,11 @@ SKIPS = ("unsteady", "locked", "unreachable", "late", "overlap")
 
 
 class SelfMetrics:
-    """Thread-safe counters and gauges about the daemon. `metric_values` exports them.
+    """The metrics of `raftfleet serve` itself, such as HTTP requests and skipped drills.
 
-    ``due`` returns the next due time of each schedule. All counters are exported from 0, so that
-    Prometheus sees the first skipped drill or failed request as an increase.
+    ``due`` is a function that returns the next due time of each schedule. All counters start at 0,
+    so that Prometheus sees the first skipped drill or failed request as an increase. The class is
+    thread-safe.
     """
 
     def __init__(self, clock: Clock, due: Callable[[], dict[str, float]]) -> None:
@@ -71,7 +72,7 @@ class SelfMetrics:
             self._last_reload = self._last_reload if wall is None else wall
 
     def metric_values(self) -> MetricValues:
-        """Return the current values of all these metrics."""
+        """Return the current metrics about the `serve` process, its schedules and the hosts."""
         with self._lock:
             return MetricValues.of([*self._counted(), *self._schedules(), *self._watched()])
 

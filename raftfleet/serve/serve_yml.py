@@ -35,11 +35,11 @@ _SHORTEST_EVERY = 1.0
 
 
 class Schedule(Record, frozen=True):
-    """A list of drills that run in order, as a single run, each time the schedule is due.
+    """An entry of `serve.yml`, which says which drills to run and when.
 
-    ``name`` is the `schedule` label in metrics. ``jitter`` is the maximum random delay in seconds.
-    ``variables`` override those of the inventory. ``mark`` is the position of `drill:` in the file,
-    for error messages.
+    The drills run in order, as a single run. ``name`` is the `schedule` label in metrics.
+    ``jitter`` is the maximum random delay of the start, in seconds. ``variables`` override the
+    inventory's variables. ``mark`` is the entry's position in the file, for error messages.
     """
 
     name: str
@@ -126,7 +126,7 @@ class _Reader:
                 )
 
     def mark_of(self, key: str) -> Mark | None:
-        """Return the position of a key's value, or that of the mapping when the key is missing."""
+        """Return the file position of a key's value, or of the mapping if the key is missing."""
         if isinstance(self.given, MarkedDict) and key in self.given:
             return self.given.value_mark(key)
         return self._mark
@@ -212,7 +212,7 @@ class _Reader:
         return seconds
 
     def count(self, key: str) -> int | None:
-        """Return a positive integer, or None if the key is not set."""
+        """Return the value of ``key`` as a positive integer, or None if it is not set."""
         given = self.given.get(key)
         if given is None:
             return None

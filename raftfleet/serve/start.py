@@ -277,7 +277,8 @@ class _Server:
     def _read_state(self) -> None:
         """Open the file that stores the cluster's cumulative drill metrics.
 
-        This also prepares counters with the value 0 for scheduled drills that have never run.
+        Counters with the value 0 are also created, so that `/metrics` lists scheduled drills that
+        have never run.
         """
         cluster = self._monitor.watch.cluster
         self._state = MetricsState(state_path(PROJECT, cluster.display_name))

@@ -58,9 +58,10 @@ class Every(Record, frozen=True):
 class Cron(Record, frozen=True):
     """A five-field cron expression, or an alias such as `@daily`, in a time zone.
 
-    Daylight saving time is handled as in Debian's cron. A time in the skipped hour is due right
-    after that hour, and a time in the repeated hour is due once. Raises `ValueError` if the
-    expression is invalid or never matches.
+    Daylight saving time is handled as in Debian's cron. When clocks go forward, a drill scheduled
+    in the skipped hour runs right after the change. When clocks go back, a drill scheduled in the
+    repeated hour runs only once. Raises `ValueError` if the expression is invalid or matches no
+    date.
     """
 
     expression: str
@@ -78,7 +79,7 @@ class Cron(Record, frozen=True):
             raise ValueError("the expression matches no date, so it is never due") from None
 
     def after(self, wall: float) -> float:
-        """Return the first matching minute after ``wall``."""
+        """Return the first time after ``wall`` that matches the expression. Both are Unix times."""
         return next(CronSim(self._fields, datetime.fromtimestamp(wall, self.zone))).timestamp()
 
     @property
@@ -99,7 +100,11 @@ class Due(Record, frozen=True):
 
 
 class Timetable:
-    """Tracks the next due time of each schedule. ``jitter`` holds their maximum random delays."""
+    """Tracks the next due time of each schedule.
+
+    ``jitter`` maps a schedule's name to the maximum random delay, in seconds, that is added to its
+    due times.
+    """
 
     def __init__(
         self, rules: dict[str, When], wall: float, *, jitter: dict[str, float] | None = None
@@ -121,9 +126,10 @@ class Timetable:
         return max(0.0, min(self._due.values(), default=math.inf) - wall)
 
     def take(self, wall: float) -> Sequence[Due]:
-        """Return the schedules that are due, earliest first, and compute their next due times.
+        """Return the schedules that are due at Unix time ``wall``, earliest first.
 
-        Due times are also recomputed if the wall clock was set back.
+        Each returned schedule moves on to its next due time. If the system clock was set back, the
+        due times of the other schedules are corrected too.
         """
         taken = []
         for name, at in sorted(self._due.items(), key=lambda item: item[1]):

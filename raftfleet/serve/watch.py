@@ -1,9 +1,10 @@
 """Monitors one cluster for as long as `raftfleet serve` runs, even while nodes or hosts are down.
 
 Nodes are polled in the same way as during a drill, but less often. Only recent events are kept, in
-memory, because Prometheus stores the history and drills have their own run directories. Monitoring
-is read-only: it reads the cluster lock but never takes it, and hosts reject changes from a
-controller that does not hold the lock.
+memory, because Prometheus stores the history and each drill writes its own journal.
+
+Monitoring cannot change the cluster. Hosts accept changes only from a run that has locked the
+cluster, and the monitor never takes that lock.
 """
 
 from __future__ import annotations
@@ -49,12 +50,13 @@ _JOIN = 15.0
 class Watch:
     """A context manager that monitors the nodes of one inventory group in the background.
 
-    It polls each node's status every ``period`` seconds, and periodically checks on each host that
-    the node's process is running. Set the event `paused` to suspend the process checks while a
-    drill makes its own. ``root`` overrides raftfleet's state directory on the hosts.
+    It polls each node's status every ``period`` seconds. It also connects to each host periodically
+    to check that the node's process is running. Set the `paused` event to suspend these process
+    checks during a drill, which checks the processes itself. ``root`` overrides raftfleet's state
+    directory on the hosts.
 
-    `trouble` lists the nodes whose host could not be checked. Each value is a short reason, such as
-    `authentication`, and the error message.
+    `trouble` maps the name of each node whose host could not be checked to (reason, error message).
+    The reason is a single word, such as `authentication`.
     """
 
     def __init__(
@@ -113,9 +115,10 @@ class Watch:
 
     @property
     def ready(self) -> bool:
-        """Whether every host has been contacted once since startup, successfully or not.
+        """Whether monitoring has tried to contact every host since startup, successfully or not.
 
-        `/-/ready` reports this. By then every node has also had time to respond to a status query.
+        The `/-/ready` endpoint reports this value. By the time it is true, every node has also had
+        time to respond to a status query.
         """
         return self._hosts_checked
 
@@ -132,14 +135,14 @@ class Watch:
     # --- preconditions for a drill ------------------------------------------------------------
 
     def unsteady(self) -> str | None:
-        """Return why the cluster is not healthy and converged, or None if it is."""
+        """Return why the cluster is unhealthy, such as a node that is down or lagging, or None."""
         return disagreement(self.cluster_state, nodes=self.names, now=self._clock.monotonic())
 
     def locked(self) -> str | None:
-        """Return a description of the cluster lock's holder, or None if the lock is free.
+        """Return a description of the run that has locked the cluster, or None if there is none.
 
-        Raise `UnreachableError` if a host does not respond. A host that was unreachable at its last
-        periodic check also causes this error.
+        A run locks the cluster so that two drills cannot run at the same time. Raises
+        `UnreachableError` if a host does not respond now or failed its last periodic check.
         """
         for _, message in list(self.trouble.values()):
             raise UnreachableError(message)

@@ -48,9 +48,9 @@ _BCRYPT = re.compile(r"\$2[aby]\$(0[4-9]|1\d|2\d|3[01])\$[./A-Za-z0-9]{53}")
 
 
 class Users:
-    """The users allowed by HTTP Basic authentication, with their bcrypt hashes.
+    """The users allowed by HTTP Basic authentication, with their bcrypt password hashes.
 
-    Results are cached, because verifying a hash takes about 0.1 s.
+    The result of each password check is cached, because bcrypt takes about 0.1 s.
     """
 
     def __init__(self, hashes: Mapping[str, bytes]) -> None:
@@ -97,10 +97,7 @@ class Users:
 
 
 class WebConfig(Record, frozen=True):
-    """The TLS and authentication settings of the HTTP server.
-
-    ``tls`` is None for plain HTTP. ``requires_client_certificate`` is true if clients must present a certificate.
-    """
+    """The TLS and authentication settings of the HTTP server. ``tls`` is None for plain HTTP."""
 
     tls: ssl.SSLContext | None = None
     requires_client_certificate: bool = False

@@ -1,9 +1,10 @@
-"""The HTTP server of `serve`: cheroot, with limits so that no client can block other clients.
+"""The HTTP server of `raftfleet serve`, built on the cheroot library.
 
-Each connection has one deadline for its entire request, including the TLS handshake, and another
-for the entire response. The number of connections is limited. At the limit, a new connection
-replaces the oldest one that has not sent a request yet. Keep-alive is disabled, which costs one
-handshake per scrape but prevents idle connections.
+Limits keep a slow client from blocking other clients. Each connection has one deadline for sending
+its request, including the TLS handshake, and another for receiving the response. When the maximum
+number of connections is reached, a new connection replaces the oldest connection that has not sent
+a request yet. Keep-alive is disabled, which costs one handshake per scrape but prevents idle
+connections.
 """
 
 from __future__ import annotations
@@ -136,7 +137,7 @@ class WebServer:
             thread.join()
 
     def count(self, reason: str) -> None:
-        """Count a connection that got no response."""
+        """Count a connection that got no response, under a ``reason`` such as "broken"."""
         with self._changed:
             self.unanswered[reason] += 1
 
@@ -198,7 +199,7 @@ class _Server(HTTPServer):
         self._pause = threading.Event()
 
     def clear_stats(self) -> None:
-        """Disable cheroot's statistics, which hold a global reference to the server forever."""
+        """Disable cheroot's statistics, which prevent garbage collection of the server."""
         self._start_time = None
         self._run_time = 0
         self.stats = {"Enabled": False}
@@ -211,13 +212,13 @@ class _Server(HTTPServer):
         return self._listener
 
     def stop_now(self) -> None:
-        """Stop the server, and wake the accepting thread immediately."""
+        """Stop the server without waiting for the thread that accepts connections to time out."""
         with suppress(OSError):
             self._listener.shutdown(socket.SHUT_RDWR)
         self.stop()
 
     def process_conn(self, conn: _Connection) -> None:
-        """Hand a connection to a thread, but only after the client has sent some data."""
+        """Register a new connection, or start a thread for a registered one that has sent data."""
         if conn.admitted:
             super().process_conn(conn)
         elif self.web.admit(conn):
@@ -227,10 +228,11 @@ class _Server(HTTPServer):
             conn.close()
 
     def error_log(self, msg: str = "", level: int = 20, traceback: bool = False) -> None:  # noqa: FBT001, FBT002
-        """Suppress cheroot's log: client errors are counted, and the handler logs its own errors.
+        """Discard a log message from the cheroot library.
 
-        If accepting a connection failed, for example because file descriptors ran out, wait briefly
-        before the next attempt.
+        Client errors are already counted in the metrics, and the request handler logs its own
+        errors. If the message comes from a failure to accept a connection, such as running out of
+        file descriptors, this method pauses briefly to avoid a busy loop.
         """
         del msg, level, traceback
         if threading.current_thread().name == _ACCEPTING:
@@ -306,7 +308,11 @@ class _Connection(HTTPConnection):
         self.web.closed(self)
 
     def _linger(self) -> None:
-        """Wait briefly for the client to close, because unread data would cause a TCP reset."""
+        """Read and discard input until the client closes the connection, for a short time at most.
+
+        Closing a socket with unread input sends a TCP reset, which can make the client lose the
+        response.
+        """
         with suppress(OSError):
             self.socket.settimeout(_LINGER_SECONDS)
             if not isinstance(self.socket, ssl.SSLSocket):
@@ -325,7 +331,7 @@ class _HttpRequest(HTTPRequest):
         super().__init__(server, conn, proxy_mode=True)  # accept any target: unknown paths get 404
 
     def read_request_line(self) -> bool:
-        """Read the request line, and respond with 400 to invalid URIs that cheroot does not catch."""
+        """Read the HTTP request line. Respond with 400 if its URI makes cheroot's parser raise."""
         try:
             return bool(super().read_request_line())
         except ValueError:

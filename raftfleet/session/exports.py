@@ -79,7 +79,7 @@ class Exports:
             say(f"metrics: {self._listener.start().url}")
 
     def _on_event(self, event: Event, recorder: Recorder) -> None:
-        """Export a starting drill's counters from a thread, so that a slow export cannot delay it."""
+        """Export a drill's initial counters in a thread, so that the drill is not delayed."""
         from raftfleet.journal.events import DrillStarted  # noqa: PLC0415
 
         if isinstance(event, DrillStarted) and (described := recorder.cluster_state.cluster):

@@ -199,7 +199,7 @@ class Session:
     # --- running playbooks and drills ----------------------------------------------------------
 
     def drill(self, *names: str, rounds: int | None = None, clean: bool = False) -> RunResult:
-        """Run drills by name, as `raftfleet drill` does, and return their verdicts and exit code."""
+        """Run drills by name, like `raftfleet drill`, and return the verdicts and exit code."""
         steps = steps_of(names, rounds, clean=clean, given=self.options.extra_vars)
         return self.run(self.prepare(steps))
 
@@ -228,7 +228,7 @@ class Session:
     def run(
         self, prepared: Sequence[tuple[Step, Playbook]], *, remember: bool = False
     ) -> RunResult:
-        """Run playbooks in order until one fails, and return the exit code and the drills' verdicts.
+        """Run playbooks in order until one fails, and return the exit code and drill verdicts.
 
         ``prepared`` is the list of loaded playbooks that `Session.prepare` returns. If ``remember``
         is true, each playbook sees the facts and the `add_host` hosts of the earlier playbooks.
@@ -317,7 +317,7 @@ class Session:
         return self.recorder.cluster_state
 
     def refusals(self) -> list[RaftfleetError]:
-        """Send a test request to each node's API, and return errors such as rejected credentials."""
+        """Send a test request to each node's API, and return errors such as a rejected login."""
         from raftfleet.cluster import refusals  # noqa: PLC0415 - only for a cluster
 
         control = self.control()
@@ -464,7 +464,7 @@ class Session:
             self.recorder.record(VerdictGiven(drill=drill.drill, verdict=str(drill.verdict)))
 
     def export(self, judgement: Judgement) -> None:
-        """Export the run's metrics, unless the run is not saved to disk. Failures only warn."""
+        """Export the run's metrics if the run is saved to disk. A failure only causes a warning."""
         if self.folder is not None:
             self.exports.deliver(judgement, self.recorder.journal(), self.folder)
 

@@ -42,7 +42,7 @@ class FailoverRow(Record, frozen=True):
 
     @property
     def until(self) -> float:
-        """The time span that the chart needs for this failover, in seconds since the leader was lost."""
+        """The length in seconds that a chart's time axis needs to show this whole failover."""
         expected = self.failover.predicted.hi if self.failover.predicted else 0.0
         known = [phase.end for phase in self.phases] + [expected, _elected(self.failover)]
         return max(end for end in known if math.isfinite(end))

@@ -1,7 +1,7 @@
-"""Timeline lanes that show client operations when a linearizability or mutual exclusion check fails.
+"""Timeline lanes with the client operations that led to a failed consistency check.
 
-In these checks, several clients use the same key or the same distributed lock. Each operation is
-drawn as a bar from its request to its response, so that concurrent operations overlap.
+The checks test that a key is linearizable, and that a distributed lock has only one holder. Each
+operation is drawn as a bar from its request to its response, so that concurrent operations overlap.
 """
 
 from __future__ import annotations
