@@ -1,6 +1,7 @@
 # Uses strace to delay or fail the sync system calls of a node's processes. If strace exits for any reason, the kernel
 # resumes the processes.
 # Inputs: $inject (the strace injection, such as error=EIO).
+# include unit.sh
 syncs='fsync,fdatasync,sync,syncfs,msync,?sync_file_range,?sync_file_range2'
 
 # tracers: prints the tracer's PID for each process of the node, or 0 if the process is not traced.
@@ -27,7 +28,7 @@ fault_check() {
 ours() { runs && ! tracers | grep -qvx "$pid"; }
 
 fault_inject() {
-  [ "$life_pid" != 0 ] || return
+  [ "$life_pid" != 0 ] && before_stall || return
   : >"$running.syncs"
   run_apart sys_ptrace strace -f -qq -o "$running.syncs" -e signal=none -e trace="$syncs" -e inject="$syncs:$inject" \
     $(processes | sed 's/^/-p /')
@@ -38,4 +39,4 @@ fault_inject() {
 # not affected.
 fault_holds() { within 1000 test -s "$running.syncs"; }
 
-fault_undo() { end_all && rm -f "$running.syncs"; }
+fault_undo() { end_all && rm -f "$running.syncs" && after_stall; }

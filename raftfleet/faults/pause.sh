@@ -24,7 +24,7 @@ is_paused() {
 }
 
 fault_check() { [ "$life_pid" != 0 ] || echo "missing a running node"; }
-fault_inject() { [ "$life_pid" != 0 ] && before_pause && signal_all STOP "$pause_command"; }
+fault_inject() { [ "$life_pid" != 0 ] && before_stall && signal_all STOP "$pause_command"; }
 fault_holds() {
   [ "$life_pid" != 0 ] || return
   for member in $(family "$life_pid"); do
@@ -37,7 +37,7 @@ fault_holds() {
 fault_undo() {
   [ "$life_pid" != 0 ] || return 0
   signal_all CONT "$resume_command"
-  after_pause || return 1
+  after_stall || return 1
   for member in $(family "$life_pid"); do
     ! is_paused "$member" || return 1
   done

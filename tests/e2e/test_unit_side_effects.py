@@ -50,6 +50,7 @@ KEEP_ALIVE = """\
 import os, socket, time
 while True:
     socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b"WATCHDOG=1", os.environ["NOTIFY_SOCKET"])
+    os.fsync(os.open("/var/lib/etcd", os.O_RDONLY))  # blocks while the disk hangs
     time.sleep(0.2)
 """
 WATCHDOG = """\
@@ -216,11 +217,15 @@ def test_a_start_limit_is_reset_or_the_stop_is_refused(fleet: Fleet) -> None:
     assert output.code == 0, output.text
 
 
-@pytest.mark.parametrize("restart", ["no", "on-abnormal"])
-def test_a_kill_by_the_watchdog_is_reported_as_such(fleet: Fleet, restart: str) -> None:
+@pytest.mark.parametrize(
+    ("fault", "restart"), [("raft_pause", "no"), ("raft_pause", "on-abnormal"), ("raft_disk", "no")]
+)
+def test_a_kill_by_the_watchdog_is_reported_as_such(fleet: Fleet, fault: str, restart: str) -> None:
+    if fault == "raft_disk":
+        allow(fleet, "ops ALL=(root) NOPASSWD: ALL\n")
     apply = f"systemctl daemon-reload; systemctl restart etcd; systemctl start {ACTIVE}"
     on(fleet, "n2", write(DROP_IN, f"{WATCHDOG}Restart={restart}") + apply)
-    tasks = ["raft_pause: {node: n2, seconds: 4.5}", "raft_wait: {for: converged}"]
+    tasks = [f"{fault}: {{node: n2, seconds: 4.5}}", "raft_wait: {for: converged}"]
     try:
         assert "n2: systemd (WatchdogSec=3) may kill it" in drill(fleet, tasks, "--plan").text
         output = drill(fleet, tasks, expects="bystanders-alive, converges, logs-clean")

@@ -186,15 +186,15 @@ has_watchdog() {
   case $(unit_property WatchdogUSec "$node_unit") in '' | 0 | infinity) return 1 ;; esac
 }
 
-# before_pause: records the dependents, because WatchdogSec= will make systemd kill the paused node.
-before_pause() {
+# before_stall: records the dependents, because WatchdogSec= will make systemd kill a paused or blocked node.
+before_stall() {
   has_watchdog || return 0
   find_dependents
   record_dependents $dependents
 }
 
-# after_pause: starts the node and its dependents if the watchdog killed it and Restart= does not apply.
-after_pause() {
+# after_stall: starts the node and its dependents if the watchdog killed it and Restart= does not apply.
+after_stall() {
   [ -n "$node_unit" ] || return 0
   if [ "$(unit_property Result "$node_unit")" = watchdog ] && [ "$(unit_property SubState "$node_unit")" != auto-restart ]; then
     reset_start_limit "$node_unit"
