@@ -158,19 +158,26 @@ def redact(text: str) -> str:
     After a name such as `password=` or `--token`, the rest of the line is masked, because nested
     shell quoting makes it impossible to tell where the value ends.
     """
-    present = [secret for secret in tuple(_registered) if secret in text]
-    for secret in sorted(present, key=len, reverse=True):
-        text = text.replace(secret, HIDDEN)
+    # All spans are found first, because masking one secret could hide the syntax of another.
+    parts, position = [], 0
+    for start, end in sorted(_secret_spans(text)):
+        if start > position or not parts:
+            parts += [text[position:start], HIDDEN]
+        position = max(position, end)
+    return "".join(parts) + text[position:]
+
+
+def _secret_spans(text: str) -> Iterator[tuple[int, int]]:
+    for secret in tuple(_registered):
+        if secret in text:
+            yield from (match.span() for match in re.finditer(re.escape(secret), text))
     for pattern in _CREDENTIALS:
-        text = pattern.sub(rf"\g<1>{HIDDEN}", text)
-    return "\n".join(map(_mask_after_label, text.split("\n")))
-
-
-def _mask_after_label(line: str) -> str:
-    for match in _LABEL.finditer(line):
-        if _is_secret_in_log((match["name"] or match["option"]).lstrip("-")):
-            return f"{line[: match.end()]}{HIDDEN}"
-    return line
+        yield from ((match.end(1), match.end()) for match in pattern.finditer(text))
+    for line in re.finditer(r".+", text):
+        for match in _LABEL.finditer(text, *line.span()):
+            if _is_secret_in_log((match["name"] or match["option"]).lstrip("-")):
+                yield match.end(), line.end()
+                break
 
 
 def escape_controls(text: str) -> str:

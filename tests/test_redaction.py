@@ -87,3 +87,11 @@ def test_registering_does_not_evaluate_lazy_mappings() -> None:
     lazy = Lazy(password="unread-77ab")
     register_secrets({"raft": lazy})
     assert redact("unread-77ab") == "unread-77ab"
+
+
+def test_a_registered_secret_does_not_hide_the_syntax_of_another(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("raftfleet.redaction._registered", {"-----BEGIN", "password"})
+    assert "CANARY" not in redact("-----BEGIN RSA PRIVATE KEY-----\nCANARY")
+    assert "CANARY" not in redact("tool --password CANARY")
