@@ -166,6 +166,8 @@ class NodeProcess:
         if not (process and process.alive and same_process(known.incarnation, process.incarnation)):
             # A stop timeout proves nothing here: it also follows a crash that leaves children behind.
             self._record_supervisor_kill(known.incarnation, "watchdog")
+            # Units with BindsTo= stop whatever ended the node, such as a crash on a failing disk.
+            self.dependents.expect(self._supervision.dependents if self._supervision else ())
 
     def _record_supervisor_kill(self, incarnation: Incarnation, *reasons: str) -> None:
         if not unit_of(self.supervisor):
@@ -176,7 +178,6 @@ class NodeProcess:
                 self._recorder.record(
                     ev.SupervisorKilled(node=self.name, incarnation=incarnation, reason=reason)
                 )
-                self.dependents.expect(self._supervision.dependents if self._supervision else ())
 
     def _reconcile(self, process: Process | None) -> None:
         self._explain_end(process)

@@ -56,6 +56,7 @@ while True:
 WATCHDOG = """\
 [Service]
 WatchdogSec=3
+TimeoutStopSec=2
 NotifyAccess=all
 ExecStart=
 ExecStart=/bin/sh -c 'python3 /opt/keep_alive.py & exec etcd'
@@ -234,6 +235,15 @@ def test_a_kill_by_the_watchdog_is_reported_as_such(fleet: Fleet, fault: str, re
         assert states(fleet, "n2", f"etcd {ACTIVE}") == ["active"] * 4
     finally:
         on(fleet, "n2", write(DROP_IN, NO_RESTART) + apply)
+
+
+def test_a_dependent_is_restarted_after_the_node_crashed_by_itself(fleet: Fleet) -> None:
+    allow(fleet, "ops ALL=(root) NOPASSWD: ALL\n")
+    before = on(fleet, "n2", "systemctl show -P MainPID sidecar")
+    output = fleet.run("drill", "disk-errors", "-i", fleet.inventory, "-e", "victim=n2 seconds=3")
+    assert output.code == 0, output.text
+    assert states(fleet, "n2", f"etcd {ACTIVE}") == ["active"] * 4
+    assert on(fleet, "n2", "systemctl show -P MainPID sidecar") != before
 
 
 def test_dependents_that_are_nodes_count_in_the_quorum_guard(fleet: Fleet) -> None:

@@ -193,9 +193,13 @@ before_stall() {
   record_dependents $dependents
 }
 
+unit_has_settled() { [ "$(unit_property ActiveState "$node_unit")" != deactivating ]; }
+
 # after_stall: starts the node and its dependents if the watchdog killed it and Restart= does not apply.
 after_stall() {
   [ -n "$node_unit" ] || return 0
+  # While the unit is stopping, it is unknown whether Restart= applies, and a reset would erase the record of the kill.
+  within 1000 unit_has_settled
   if [ "$(unit_property Result "$node_unit")" = watchdog ] && [ "$(unit_property SubState "$node_unit")" != auto-restart ]; then
     reset_start_limit "$node_unit"
     as_root systemctl start --no-block "$node_unit" </dev/null >/dev/null 2>&1 7>&- 9>&- || return 1
