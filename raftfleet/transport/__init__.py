@@ -1,8 +1,8 @@
 """Run commands, transfer files and forward ports on hosts, over SSH or locally.
 
-`protocol` defines the `Transport` interface. `Fleet` holds one transport per inventory host and
-operates on many hosts in parallel. Fabric and paramiko are imported only when the first SSH
-transport is created.
+A `Transport` is the connection to one host. A `Fleet` holds one transport per inventory host and
+operates on many hosts in parallel. The SSH libraries Fabric and paramiko are slow to import, so
+they are imported only when the first SSH transport is created.
 """
 
 from __future__ import annotations

@@ -42,15 +42,15 @@ def ask_all(
     timeout: float,
     max_parallel: int = FORKS,
 ) -> Iterator[tuple[str, T | RaftfleetError]]:
-    """Connect to all hosts and query them in parallel, yielding (host, result) as each finishes.
+    """Query hosts in parallel, and yield (host, result) as each query finishes.
 
-    ``reach`` connects to a host, and ``ask`` queries it. At most ``max_parallel`` hosts are handled
-    concurrently. A `RaftfleetError` is yielded as the host's result. Any other exception is raised.
+    ``reach(host)`` connects to a host, and ``ask(host)`` then returns its result. If either raises
+    a `RaftfleetError`, that error is the host's result. Other exceptions propagate.
 
-    As soon as any host has connected, the other hosts get a time limit for connecting. The limit is
-    ``timeout`` seconds or three times the slowest successful connection, whichever is longer. A
-    host that exceeds it is reported as unreachable, although its connection attempt continues in
-    the background. The query of a connected host has no time limit.
+    Once one host has connected, a host that connects much more slowly gets an `UnreachableError` as
+    its result. The limit is ``timeout`` seconds or three times the slowest successful connection,
+    whichever is longer. The abandoned attempt continues in the background. ``ask`` has no time
+    limit.
     """
     parallel_query = _ParallelQuery(reach, ask, clock, hosts)
     for _ in range(min(max_parallel, len(hosts))):
@@ -62,7 +62,7 @@ def ask_all(
 
 
 class UnreachableTransport(WrappedTransport):
-    """A transport for a host that could not be reached. Every call raises the connection error."""
+    """A stand-in transport for an unreachable host, which fails without trying to connect again."""
 
     def __init__(self, within: Transport, error: UnreachableError) -> None:
         super().__init__(within)
@@ -116,7 +116,7 @@ class _ParallelQuery(Generic[T]):
                 self._changed.notify_all()
 
     def take_results(self) -> Iterator[tuple[str, T | RaftfleetError]]:
-        """Wait up to 0.1 s for finished queries and yield their results."""
+        """Yield (host, result) for each finished query, waiting up to 0.1 s if there is none."""
         with self._changed:
             if not self._results:
                 self._clock.wait(self._changed, _POLL_INTERVAL)
@@ -129,7 +129,7 @@ class _ParallelQuery(Generic[T]):
             yield host, result
 
     def abandon_unresponsive(self, timeout: float) -> Iterator[tuple[str, UnreachableError]]:
-        """Yield (host, error) for each host that takes much longer to connect than the rest."""
+        """Give up on hosts that are much slower to connect than the others. Yield (host, error)."""
         with self._changed:
             if self._slowest is None:
                 return

@@ -1,8 +1,8 @@
 """SSH public key authentication: the order in which keys are tried, and login errors.
 
-Keys that the user configured are tried first, each with its certificate before the plain key. The
-remaining keys of the SSH agent follow, unless IdentitiesOnly is set. This order prevents an agent
-with many keys from using up the server's MaxAuthTries.
+raftfleet first tries the keys that the user configured, and then the SSH agent's other keys unless
+IdentitiesOnly is set. This order prevents an agent with many keys from using up the server's
+MaxAuthTries. A key's certificate is tried before the plain key.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ class _Candidate(Record, frozen=True):
 
 
 class _Agent(AgentSSH):
-    """An SSH agent client for any socket path. paramiko's own supports only $SSH_AUTH_SOCK."""
+    """A client for the SSH agent at a given socket path. paramiko only supports $SSH_AUTH_SOCK."""
 
     def __init__(self, path: str, seconds: float) -> None:
         super().__init__()
@@ -60,10 +60,7 @@ class _Agent(AgentSSH):
 
 
 class _AgentCertificate(AgentKey):
-    """An SSH user certificate whose private key is held by an SSH agent.
-
-    The agent is asked to sign with the whole certificate as the key's identifier.
-    """
+    """An SSH user certificate whose private key is held by an SSH agent."""
 
     def __init__(self, agent: _Agent, key: AgentKey) -> None:
         super().__init__(agent, key.blob, key.comment)
@@ -76,7 +73,8 @@ class _AgentCertificate(AgentKey):
 class Keyring:
     """The SSH keys to try when logging in to one host, in order. Use it as a context manager.
 
-    Raises AuthenticationError if a required key file is missing or needs a passphrase.
+    The constructor raises AuthenticationError if ``options.key_file`` is missing, or needs a
+    passphrase and is not in the SSH agent.
     """
 
     def __init__(self, host: str, options: SshOptions, deadline: Deadline) -> None:
@@ -97,7 +95,7 @@ class Keyring:
         self.close()
 
     def close(self) -> None:
-        """Close the connection to the agent."""
+        """Close the connection to the SSH agent."""
         if self._agent is not None:
             self._agent.close()
 
@@ -255,7 +253,7 @@ class Keyring:
 
 
 def _copy(key: paramiko.PKey, agent: _Agent | None) -> paramiko.PKey:
-    """Return a copy of a key, so that a certificate can be attached without changing it."""
+    """Copy a key, so that a certificate can be attached without changing the original."""
     if isinstance(key, AgentKey):
         return AgentKey(agent, key.blob, key.comment)  # type: ignore[arg-type]
     copied: paramiko.PKey = object.__new__(type(key))

@@ -107,7 +107,10 @@ class Lines:
         return line
 
     def take_rest(self) -> bytes | None:
-        """Remove and return the unterminated last line, or None. Call this at end of output."""
+        """Remove and return the last line if it has no newline, or else return None.
+
+        Call this only after the command has ended.
+        """
         rest = bytes(self._rest)
         self._rest.clear()
         return rest or None
@@ -118,11 +121,11 @@ class Lines:
 
 
 class StartMarkerFilter:
-    """An output filter that drops the login shell's own output, such as a greeting.
+    """An output filter that separates a command's output from the login shell's, such as a banner.
 
-    Just before a command starts, the host prints a marker line with the command's process group ID.
-    Only the output after that line is passed on. Up to 64 KiB of earlier output is kept, because it
-    is the only diagnostic if the command never starts.
+    Just before a command starts, the host prints a line with ``mark`` and the command's process
+    group ID. The filter passes only the later output to ``sink``. It keeps up to 64 KiB of earlier
+    output in ``preamble``, which is the only diagnostic if the command never starts.
     """
 
     def __init__(self, mark: bytes, sink: Sink) -> None:
@@ -132,7 +135,7 @@ class StartMarkerFilter:
         self.group: int | None = None
 
     def feed(self, data: bytes) -> None:
-        """Pass on a chunk of the command's output, leaving out the login shell's own output."""
+        """Pass a chunk of output to the sink, except for text from before the command started."""
         if self.group is not None:
             self._sink.feed(data)
             return

@@ -29,7 +29,7 @@ _MAX_CHARACTERS = 300
 
 @contextmanager
 def commands_hidden() -> Iterator[None]:
-    """Hide the text of this thread's commands in the debug log, as a `no_log` task requires."""
+    """Hide this thread's command lines from the debug log, for tasks with Ansible's `no_log`."""
     token = _hidden.set(True)
     try:
         yield

@@ -46,9 +46,9 @@ class CommandTransport(abc.ABC):
     def _begin(self, command: Command, feed: Feed | None, out: Sink, deadline: Deadline) -> Running:
         """Start a command on the host, with ``feed`` as its stdin and ``out`` receiving its stdout.
 
-        If ``feed`` is None, stdin stays open so that the caller can write to it later. After an
-        UnreachableError, the command has certainly not started. After a TimeoutError or `Broken`
-        (the connection was lost), it may have started.
+        If ``feed`` is None, stdin stays open so that the caller can write to it later. Raises
+        UnreachableError if the command has certainly not started. Raises TimeoutError or `Broken`
+        (connection lost) if it may have started.
         """
 
     def run(self, command: Command, *, timeout: float, stdin: bytes = b"") -> Outcome:
@@ -70,7 +70,6 @@ class CommandTransport(abc.ABC):
         *,
         capture: Capture | None = None,
     ) -> Outcome:
-        """Run a command to completion, writing its stdout to ``out``."""
         log = CommandLog(self._host, command)
         try:
             outcome = self._complete(command, feed, out, timeout, capture)
@@ -187,7 +186,7 @@ class CommandTransport(abc.ABC):
             self._active.discard(running)
 
     def _end_all(self) -> None:
-        """Terminate all running commands, including those started by other threads."""
+        """Terminate this transport's running commands, whichever thread started them."""
         with self._active_lock:
             active = list(self._active)
         for running in active:
@@ -206,10 +205,10 @@ class CommandTransport(abc.ABC):
         become: str | None = None,
         progress: Progress | None = None,
     ) -> Transfer:
-        """Upload a file, unless the host already has a file with the same digest.
+        """Upload a file, unless ``target`` on the host already has the same content.
 
-        The file mode is set in both cases. If the connection breaks, the upload resumes over a new
-        connection. Raises TaskError with the host, the path and the cause.
+        ``mode`` is applied even if nothing is uploaded. If the connection breaks, the upload
+        resumes over a new connection. Raises TaskError if the host cannot store the file.
         """
         return files.put(
             self._host,
@@ -248,7 +247,6 @@ def _with_environment(command: Command, feed: Feed) -> Feed:
 
 
 def _sudo_hint(sudo_error: str) -> str:
-    """Return a hint for an error message from sudo."""
     for words, hint in {
         "not found": "install sudo on the host, or log in as that user with ansible_user",
         "tty": "sudo requires a terminal: remove `Defaults requiretty` from sudoers on the host",

@@ -99,9 +99,9 @@ def _connect_with_retries(
 
 
 def _route(options: SshOptions) -> str:
-    """Return the log text that names a host's jump host or proxy, or "" for a direct connection.
+    """Return the log text for a connection's jump host or proxy, or "" if there is none.
 
-    The text of a ProxyCommand is not shown, because it can contain credentials.
+    The ProxyCommand itself is left out, because it can contain credentials.
     """
     if options.jump is not None:
         return f" via {options.jump.name}"

@@ -1,4 +1,4 @@
-"""A socket adapter that lets http.client use a `Tunnel` (a TCP connection) with one deadline."""
+"""A socket adapter that lets http.client use a tunnelled TCP connection with an overall timeout."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ __all__ = ["DeadlineSocket", "left"]
 
 
 def left(until: float) -> float:
-    """Return the seconds left until a monotonic time. Raise `TimeoutError` if it has passed."""
+    """Return the seconds left until the monotonic time ``until``, or raise `TimeoutError`."""
     seconds = until - time.monotonic()
     if seconds <= 0:
         raise TimeoutError
@@ -21,7 +21,10 @@ def left(until: float) -> float:
 
 
 class DeadlineSocket:
-    """The subset of the socket interface that http.client uses, with one deadline for all calls."""
+    """Makes a `Tunnel` (a TCP connection) look like a socket to http.client.
+
+    Sending and receiving raise `TimeoutError` after the monotonic time ``until``.
+    """
 
     def __init__(self, tunnel: Tunnel, until: float) -> None:
         self.tunnel = tunnel
@@ -32,12 +35,12 @@ class DeadlineSocket:
         self.tunnel.sendall(data, timeout=left(self.until))
 
     def makefile(self, mode: str) -> io.BufferedReader:
-        """Return a buffered reader for the response."""
+        """Return a buffered reader from which http.client reads the HTTP response."""
         del mode
         return io.BufferedReader(_SocketReader(self))
 
     def close(self) -> None:
-        """Do nothing, because http.client calls this before the response body has been read."""
+        """Leave the connection open, because http.client calls this before reading the body."""
 
 
 class _SocketReader(io.RawIOBase):

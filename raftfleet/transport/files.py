@@ -52,7 +52,7 @@ class _InterruptedError(Exception):
 
 
 class _TransferJob(Record):
-    """The host, user and deadline of a file transfer, and its retry logic."""
+    """The settings of one file transfer, with methods that run and retry its shell commands."""
 
     host: str
     perform: Perform
@@ -66,8 +66,9 @@ class _TransferJob(Record):
         """Run one shell command of a file transfer on the host, and return its exit status.
 
         The status is 0, or `shell.PART_GONE` if an upload cannot resume because its partial file
-        has disappeared. Any other outcome raises an error of the form "cannot ACTION", where
-        ``action()`` supplies the text. ``label`` replaces that text in the debug log.
+        has disappeared. Any other outcome raises an error. ``action()`` describes the command for
+        that error, for example "fetch /var/log/syslog". ``label`` is an optional description for
+        the debug log.
         """
         command = Command(line, become=self.become, label=label or action())
         outcome = self.perform(command, feed, out, self.deadline.left)
@@ -79,10 +80,11 @@ class _TransferJob(Record):
         raise error
 
     def retry(self, once: Callable[[int], Transfer | None]) -> Transfer:
-        """Retry a file transfer until it completes, and return its result.
+        """Attempt a file transfer until it completes, and return its result.
 
-        ``once`` makes one attempt, given the attempt number. It is called again if it returns None
-        or its connection breaks. A host that is unreachable at the first attempt is not retried.
+        ``once(number)`` makes one attempt. It is called again if it returns None or its connection
+        breaks, until the attempts or the time run out. A host that is unreachable at the first
+        attempt is not retried.
         """
         last_error: UnreachableError | None = None
         for attempt in attempts(self.deadline):
@@ -121,8 +123,8 @@ class _Upload(Record):
     def attempt(self, number: int) -> Transfer | None:
         """Make one upload attempt, sending only the bytes that the host does not have yet.
 
-        Returns the result of the upload. Returns None to request another attempt if the partial
-        file from which it was resuming has disappeared from the host.
+        Returns None if the partly uploaded file has disappeared from the host. The caller must then
+        try again.
         """
         size, digest = self.source.size, self.source.digest
         output = Capture()
@@ -177,7 +179,7 @@ def put(
     become: str | None,
     progress: Progress | None,
 ) -> Transfer:
-    """Upload a file, unless the host already has a file with the same digest.
+    """Upload a file, unless ``target`` on the host already has the same content.
 
     If the connection breaks, the upload resumes over a new connection within ``timeout``. Raises
     TaskError if the host cannot store the file, and UnreachableError if the host stops responding.
@@ -200,8 +202,9 @@ def get(
 ) -> Transfer:
     """Download a file from byte ``offset`` to its end, replacing ``target`` atomically.
 
-    The returned size and digest describe the downloaded bytes. If the connection breaks, the
-    download restarts, because the file may have changed. Raises the same errors as `put`.
+    The returned size and digest describe only the downloaded bytes. If the connection breaks, the
+    download starts again, because the file may have changed. Raises TaskError if the file cannot be
+    read or written, and UnreachableError if the host stops responding.
     """
     job = _TransferJob(host, perform, become, timeout, Deadline.after(timeout, _CLOCK))
 
@@ -215,7 +218,6 @@ def get(
 
 
 def _failed(host: str, action: str, outcome: Outcome, timeout: float) -> RaftfleetError:
-    """Return the error for a failed transfer command."""
     if isinstance(outcome, Lost):
         return UnreachableError(f"{host}: connection lost, cannot {action}: {outcome.reason}")
     if isinstance(outcome, TimedOut):
@@ -233,7 +235,7 @@ def _failed(host: str, action: str, outcome: Outcome, timeout: float) -> Raftfle
 
 
 def remedy(message: str) -> str | None:
-    """Return advice for a file write error that a host reported, or None for an unknown error."""
+    """Return a hint for a file error such as "No space left", or None for an unknown error."""
     for words, hint in {
         "No space left": "the host's disk is full. Free some space; the partial file was removed",
         "Disk quota": "the disk quota is exceeded. Free some space; the partial file was removed",

@@ -45,7 +45,7 @@ def make_transport(host_name: str, options: SshOptions | LocalOptions) -> Transp
 class FleetProgress(Protocol):
     """A callback that receives the progress of an upload to several hosts.
 
-    It is called concurrently from the threads of the pool.
+    Several threads can call it at the same time.
     """
 
     def __call__(self, host: str, done: int, total: int) -> None:
@@ -54,10 +54,10 @@ class FleetProgress(Protocol):
 
 
 class Fleet:
-    """The transports of an inventory's hosts, keyed by inventory name.
+    """The connections to the hosts of an inventory, with methods that use them in parallel.
 
-    Two inventory names for the same machine get separate transports. Used as a context manager, it
-    closes all transports on exit.
+    Each inventory name gets its own transport (SSH or local), even if two names refer to the same
+    machine. Leaving the ``with`` block closes all transports.
     """
 
     def __init__(
@@ -89,10 +89,11 @@ class Fleet:
     def each(
         self, hosts: Iterable[str], function: Callable[[Transport], T]
     ) -> Iterator[tuple[str, T | Exception]]:
-        """Call a function for several hosts in parallel, yielding (host, result) as each finishes.
+        """Call ``function(transport)`` for each host in parallel, and yield (host, result) pairs.
 
-        An exception is yielded as the host's result. The calls start immediately, even before the
-        caller iterates. Abandoning the iterator cancels the calls that are still queued.
+        The pairs come in order of completion. If a call raises an exception, that exception is the
+        result. The calls start even before the caller iterates. If the caller stops iterating,
+        calls that have not started are cancelled.
         """
         transports = {host: self.of(host) for host in hosts}
         pool = self._threads()
@@ -135,8 +136,7 @@ class Fleet:
     def close(self) -> None:
         """Close all connections and terminate running commands.
 
-        Waits up to 5 s for per-host functions that are still running in the thread pool, because
-        they could reopen a connection.
+        Waits up to 5 s for unfinished parallel calls, because they could reopen a connection.
         """
         with self._lock:
             pool, self._pool = self._pool, None

@@ -126,7 +126,7 @@ class Forwarder:
 
 
 def _upstream(client: socket.socket, channel: paramiko.Channel) -> bool:
-    """Copy a local client's data to an SSH channel. Return whether it was all sent, up to EOF."""
+    """Copy a local client's data to an SSH channel until EOF. Return False if either side fails."""
     try:
         while data := client.recv(_BLOCK):
             while data:

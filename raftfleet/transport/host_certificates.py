@@ -34,7 +34,7 @@ class HostCertificate(Record, frozen=True):
     def of(cls, key: paramiko.PKey) -> HostCertificate | None:
         """Return the certificate attached to a host key, or None for a plain key.
 
-        Raises ValueError if the certificate is truncated. ssh also disconnects in that case.
+        Raises ValueError if the certificate is truncated, which OpenSSH also rejects.
         """
         public_blob = key.public_blob
         if public_blob is None or "-cert-" not in public_blob.key_type:
@@ -58,10 +58,11 @@ class HostCertificate(Record, frozen=True):
         return cls(text, signer, paramiko.Message(signature).get_text())
 
     def problem(self, name: str, allowed: tuple[str, ...]) -> str | None:
-        """Return why the certificate is not valid for a host name, or None if it is valid.
+        """Return why the certificate is not valid for the host ``name``, or None if it is valid.
 
-        The caller must check that the signer is trusted. ``allowed`` lists the permitted signature
-        algorithms. Raises ValueError if the certificate is forged.
+        This does not check whether the signing CA is trusted. ``allowed`` lists the permitted
+        signature algorithms. Raises ValueError if the signature is invalid or the CA's RSA key is
+        too short.
         """
         try:
             certificate = ssh.load_ssh_public_identity(self.text.encode())

@@ -1,9 +1,9 @@
-"""Verify SSH host keys, and record new keys in the project's known_hosts file.
+"""Verify SSH host keys, and record new keys in the known_hosts file of the user's project.
 
-An unknown key is accepted and recorded (OpenSSH's accept-new), unless checking is strict. A changed
-key is always an error. Other known_hosts files are read but never written. If several threads or
-processes connect to a new host concurrently, the first records the key and the rest verify against
-it.
+The key of a new host is accepted and recorded, unless StrictHostKeyChecking is ``yes``. A changed
+key is always an error. Other known_hosts files, such as ~/.ssh/known_hosts, are only read. If
+several threads or processes connect to a new host concurrently, the first records the key and the
+rest verify against it.
 """
 
 from __future__ import annotations
@@ -177,10 +177,10 @@ def _matches(name: str, pattern: str) -> bool:
 
 
 class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
-    """A paramiko policy that verifies one host's key and rejects every key that ssh rejects.
+    """A paramiko policy that verifies one host's key against known_hosts, as OpenSSH does.
 
-    paramiko's client is given no known keys, so it consults this policy for every connection.
-    ``address`` is the principal that a host certificate must list.
+    ``host`` is the inventory name for error messages, and ``name`` is the name to look up in
+    known_hosts. A host certificate must list ``address`` as a principal.
     """
 
     def __init__(
@@ -202,7 +202,10 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
         self._transport: FixedTransport | None = None
 
     def prefer(self, make: Callable[..., FixedTransport]) -> Callable[..., FixedTransport]:
-        """Wrap a paramiko transport factory to prefer the key types recorded in known_hosts."""
+        """Wrap a paramiko transport factory so that it first requests known host key types.
+
+        A type is known if known_hosts has a key of that type for this host.
+        """
         known = [*self._look_up(), *self._without_port()]
         types = {entry.key.kind for entry in known if not entry.marker}
         has_ca = any(entry.marker == "cert-authority" for entry in known)
@@ -236,9 +239,9 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
         return self._known_hosts.look_up(self._name)
 
     def _without_port(self) -> list[KnownHostsEntry]:
-        """Return the known_hosts entries for the host's bare address, without ``:port``.
+        """Return the known_hosts entries for the host's address without a port.
 
-        ssh falls back to these for a host on a non-standard port.
+        For a host on a non-standard port, OpenSSH uses these if no entry includes the port.
         """
         if self._address == self._name:
             return []
@@ -247,8 +250,9 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
     def missing_host_key(self, client: Any, hostname: str, key: paramiko.PKey) -> None:  # noqa: ARG002
         """Verify the key that the host presented, and raise HostKeyError if it is not trusted.
 
-        paramiko calls this for every connection. A key in known_hosts or a valid certificate is
-        accepted. The key of a new host is also accepted, unless StrictHostKeyChecking is ``yes``.
+        A key in known_hosts or a valid certificate is accepted. The key of a new host is also
+        accepted, unless StrictHostKeyChecking is ``yes``. Despite its name, this runs for every
+        connection, because raftfleet gives paramiko no known keys.
         """
         if isinstance(key, paramiko.RSAKey) and key.get_bits() < self._rules.min_rsa_bits:
             raise HostKeyError(
@@ -302,9 +306,9 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
     def _problem(
         self, certificate: HostCertificate | None, known: list[KnownHostsEntry]
     ) -> str | None:
-        """Return None if the host's certificate is valid, otherwise why it is rejected.
+        """Return why the host's certificate is not accepted, or None if it is accepted.
 
-        The reason is an empty string if the host presented no certificate.
+        Returns "" if the host presented a plain key instead of a certificate.
         """
         if certificate is None:
             return ""

@@ -56,16 +56,17 @@ def public_key(text: str) -> PublicKey | None:
 
 
 class KeyFile(Record, frozen=True):
-    """The path of a private key. If ``required`` is set, an unusable file is an error."""
+    """An SSH private key file. If ``required`` is set, failing to load it is an error."""
 
     path: Path
     required: bool = False
 
     def load(self, host: str, notes: list[str], *, agent: bool) -> paramiko.PKey | None:
-        """Return the private key in this file, or None if the file is unusable and optional.
+        """Load the private key from this file, or return None if that fails.
 
-        The reason for None is appended to ``notes``. An unusable required file raises
-        AuthenticationError. ``agent`` indicates that an SSH agent was already searched for the key.
+        If the file is ``required``, a failure raises AuthenticationError instead. Otherwise the
+        reason is appended to ``notes``, unless the file does not exist. ``agent`` is whether an SSH
+        agent is available, which affects only the wording of the reason.
         """
         try:
             return paramiko.PKey.from_path(self.path)
@@ -105,10 +106,10 @@ class KeyFile(Record, frozen=True):
 
 
 def read_public_key(path: Path) -> bytes | None:
-    """Return the public key of a key file, read from the file itself or from FILE.pub.
+    """Return the public key that belongs to an SSH key file, or None if it cannot be found.
 
-    A private key in OpenSSH format stores its public key unencrypted, even if it has a passphrase
-    (see PROTOCOL.key in OpenSSH).
+    The key comes from the file itself or from the .pub file beside it. No passphrase is needed,
+    because OpenSSH's private key format stores the public key unencrypted.
     """
     return (
         _public_text(path)
@@ -122,8 +123,8 @@ def find_certificates(
 ) -> Iterator[tuple[Path, PublicBlob]]:
     """Yield (file, certificate) for each SSH certificate of the public key ``blob``.
 
-    ``named`` lists certificate files to search. ``path`` is the private key file, and
-    ``PATH-cert.pub`` is searched too.
+    The search covers the files in ``named``, and the ``-cert.pub`` file that belongs to the private
+    key file ``path``.
     """
     stem = path and (path.with_suffix("") if path.suffix == ".pub" else path)
     beside = (stem.with_name(f"{stem.name}-cert.pub"),) if stem else ()

@@ -137,7 +137,6 @@ class _Process:
             self._outputs -= 1
 
     def _write_input(self) -> None:
-        """Write as much input as the stdin pipe accepts without blocking."""
         assert self._stdin is not None  # noqa: S101 - only registered if it exists
         try:
             if not self._piece and self._feed is not None:
@@ -164,8 +163,8 @@ class _Process:
     def drive(self, deadline: Deadline, enough: Callable[[], bool] = lambda: False) -> bool:
         """Send the command's input and read its output until the command finishes.
 
-        Stops early once the callback ``enough`` returns true. Returns False if the deadline passed
-        first, otherwise True.
+        Stops early once the callback ``enough`` returns true. Returns False only if the deadline
+        passed first.
         """
         with self._driving:
             while not enough() and not self._finished:
@@ -219,7 +218,7 @@ class _Process:
         return Exited(status=status, **fields)
 
     def end(self) -> bool:
-        """Kill the command's process group. Return whether it is confirmed to be gone."""
+        """Kill the command's process group. Return True if no process of it is still running."""
         if self._finished:  # the process group ID may have been reused
             return self._child.returncode is not None
         output = Capture()
@@ -257,9 +256,10 @@ class _Process:
 
 
 class SocketTunnel:
-    """A direct TCP connection that implements `raftfleet.transport.protocol.Tunnel`.
+    """A direct TCP connection from the controller, with the same interface as an SSH tunnel.
 
-    It waits with poll(), because setting socket timeouts costs two more system calls per request.
+    It implements timeouts with poll(), because socket timeouts cost two more system calls per
+    request.
     """
 
     def __init__(self, host: str, port: int, *, timeout: float) -> None:

@@ -17,7 +17,7 @@ Concurrent calls occasionally fail with "AST constructor recursion depth mismatc
 
 
 class _AnnotationRemover(ast.NodeTransformer):
-    """Removes type annotations and the imports that support them."""
+    """Removes a syntax tree's type annotations and its ``typing`` and ``__future__`` imports."""
 
     def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
         node.returns = None

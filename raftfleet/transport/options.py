@@ -31,9 +31,9 @@ class LocalOptions(Record, frozen=True, kw_only=True):
 
 
 class SshConfigQuery(Record, frozen=True):
-    """The host name and arguments with which ``ssh -G`` is run to resolve ssh_config.
+    """The host name and arguments for ``ssh -G``, which prints a host's effective ssh_config.
 
-    ``config`` is the file to read instead of ~/.ssh/config and /etc/ssh/ssh_config, or ``none``.
+    ``config`` is the value of ssh's -F option. If it is None, ssh reads its default files.
     """
 
     host: str
@@ -66,8 +66,8 @@ class HostKeyRules(Record, frozen=True, kw_only=True):
 class SshOptions(Record, frozen=True, kw_only=True):
     """Options for connecting to a host over SSH, such as its address, user and keys.
 
-    ``query`` holds the arguments for looking the host up in ssh_config with ``ssh -G``, or None to
-    skip ssh_config. `ssh_config.resolve` performs that lookup and returns the completed options.
+    If ``query`` is set, the host's ssh_config settings have not been applied yet. Before
+    connecting, raftfleet runs ``ssh -G`` with the arguments in ``query`` to complete the options.
     """
 
     address: str
@@ -153,9 +153,9 @@ def options_from_variables(
 ) -> SshOptions | LocalOptions:
     """Build a host's connection options from its inventory variables.
 
-    ssh arguments are applied in Ansible's order, and the first value wins: ``ansible_ssh_args``,
-    individual variables, ``ansible_ssh_common_args``, ``ansible_ssh_extra_args``, then ssh_config.
-    Raises `UsageError` with the name of an invalid variable.
+    If an ssh option is set more than once, the first of these sources wins, as in Ansible:
+    ``ansible_ssh_args``, variables such as ``ansible_port``, ``ansible_ssh_common_args``,
+    ``ansible_ssh_extra_args``, ssh_config. Raises `UsageError` if a variable is invalid.
     """
     read = _Variables(host_name, variables)
     kind = (read.text("ansible_connection") or "ssh").removeprefix("ansible.builtin.")
@@ -209,7 +209,7 @@ class _Variables(Record, frozen=True):
     variables: Mapping[str, object]
 
     def text(self, *names: str) -> str | None:
-        """Return an inventory variable as a string, using the first of its aliases that is set."""
+        """Return the first of the inventory variables ``names`` that is set, as text, or None."""
         for name in names:
             value = self.variables.get(name)
             if value is None or value == "":
@@ -226,7 +226,7 @@ class _Variables(Record, frozen=True):
         return read_arguments(f"{self.host_name}: {name}", self.text(name) or "")
 
     def ssh_arguments(self) -> Arguments:
-        """Return the ssh arguments equivalent to the connection variables, in Ansible's order."""
+        """Convert variables such as ``ansible_port`` and ``ansible_user`` to ssh arguments."""
         words: list[str] = []
         checking = self._flag(*_CHECKING)
         if checking is not None:
@@ -292,9 +292,10 @@ class _Variables(Record, frozen=True):
 
 
 def ssh_words(options: SshOptions) -> list[str]:
-    """Return the `ssh` command-line options for a host, without the destination.
+    """Return the options for running the `ssh` command against a host, without the host name.
 
-    The user's options come first, because ssh uses the first value of a repeated option.
+    The user's options come before raftfleet's defaults, because ssh uses the first value of a
+    repeated option.
     """
     query = options.query
     words = [*query.arguments] if query else []

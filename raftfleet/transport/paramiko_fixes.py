@@ -1,23 +1,24 @@
-"""Workarounds for paramiko problems that can only be fixed through its private methods.
+"""Workarounds for problems in the SSH library paramiko, which need its private methods.
 
-* paramiko ranks the hardware-accelerated AES-GCM ciphers last. We rank them first.
-* It discards the exit-signal message (RFC 4254, section 6.10). We keep the signal name.
-* Its transport thread acknowledges a channel CLOSE while another thread may be about to send
-  data or EOF on that channel. sshd then drops the whole connection ("ieof packet referred to
-  nonexistent channel"). We let the thread that uses the channel acknowledge, in `close_channel`.
-* Its transport thread waits for a rekey to finish before sending, although only that thread can
-  finish it. After 512 MB the connection hangs for 30 s and breaks. We queue those messages until
-  the rekey is done.
-* It leaks a channel whose opening timed out, so the host eventually refuses new sessions
-  (MaxSessions). We close such a channel when its confirmation arrives.
-* Its keepalives request no reply, so a dead peer behind a jump host or proxy goes unnoticed. We
-  request a reply, as OpenSSH does.
-* It leaks a timer thread for 15 s if the connection breaks during the first key exchange. We
-  cancel the timer.
-* A writer can wait for window space only by blocking. We set an event when the window opens.
-* It only logs the server's disconnect reason. We store the reason.
-* It ranks host certificates last, so it never receives one. We make the order configurable.
-* It does not report which host key algorithms the server offered. We store them.
+* paramiko ranks the hardware-accelerated AES-GCM ciphers last. This module ranks them first.
+* paramiko discards the name of the signal that killed a command. This module keeps the name.
+* paramiko acknowledges the closing of a channel while another thread may still send on it. sshd
+  then drops the whole connection ("ieof packet referred to nonexistent channel"). This module
+  leaves the acknowledgement to the thread that uses the channel.
+* paramiko's transport thread deadlocks if it sends during a rekey, so a connection can hang for
+  30 s and break after 512 MB. This module queues such messages until the rekey is done.
+* paramiko leaks a channel whose opening timed out, so the host eventually refuses new sessions
+  (MaxSessions). This module closes the channel when the host's late confirmation arrives.
+* paramiko's keepalives request no reply, so a dead host behind a jump host or proxy goes
+  unnoticed. This module requests a reply, as OpenSSH does.
+* paramiko leaks a timer thread for 15 s if the connection breaks during the first key exchange.
+  This module cancels the timer.
+* paramiko makes a sender block while the SSH flow control window is full. This module sets an
+  event when the window opens, so that the sender can read output in the meantime.
+* paramiko only logs the server's reason for disconnecting. This module stores the reason.
+* paramiko ranks host certificates below plain keys, so servers never send a certificate. This
+  module makes the order configurable.
+* paramiko does not report which host key algorithms the server offered. This module stores them.
 """
 
 # mypy: disable-error-code="attr-defined"
@@ -113,7 +114,10 @@ class FixedTransport(paramiko.Transport):
             self._send_user_message(data)
 
     def _opened(self, message: paramiko.Message) -> None:
-        """Handle a channel open confirmation, closing the channel if its caller has timed out."""
+        """Handle the server's confirmation of a new SSH channel. Close the channel if it is late.
+
+        A confirmation is late if the thread that requested the channel has already timed out.
+        """
         start = message.packet.tell()
         local_id, remote_id = message.get_int(), message.get_int()
         message.packet.seek(start)
@@ -169,7 +173,8 @@ def close_channel(channel: paramiko.Channel) -> None:
 def _closed(channel: paramiko.Channel, message: paramiko.Message) -> None:  # noqa: ARG001
     """Handle the server's CLOSE message for an SSH channel without acknowledging it.
 
-    The thread that uses the channel acknowledges it later, so that no data follows the reply.
+    The thread that uses the channel sends the acknowledgement later. Otherwise that thread could
+    send data after the acknowledgement, and sshd would drop the connection.
     """
     transport: Any = channel.transport
     with channel.lock:
@@ -182,7 +187,7 @@ def _closed(channel: paramiko.Channel, message: paramiko.Message) -> None:  # no
 
 
 def _request(channel: paramiko.Channel, message: paramiko.Message) -> None:
-    """Handle a channel request, and record the signal name if it is exit-signal."""
+    """Handle an SSH channel request. If it reports that a signal killed the command, store that."""
     start = message.packet.tell()
     if message.get_text() == "exit-signal":
         message.get_boolean()

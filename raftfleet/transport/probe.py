@@ -50,13 +50,13 @@ fi
 
 
 class Health(Record, frozen=True, kw_only=True):
-    """The results of probing a host. Times are in seconds.
+    """The latency and setup of one host, as measured by `raftfleet ping`. Times are in seconds.
 
     ``shell_cost`` is the login shell's startup time per command, accurate to about 10 ms. ``clock``
     holds the lower and upper bounds of how far the host's wall clock is ahead of the controller's.
-    ``via`` lists the jump hosts, starting at the controller. ``become`` is the sudo target user,
-    and ``become_fails`` is the error if sudo failed. ``lacks`` lists the requirements for drills
-    that the host does not meet.
+    ``via`` lists the jump hosts, nearest to the controller first. ``become`` is the sudo target
+    user, and ``become_fails`` is the error if sudo failed. ``lacks`` has one warning for each
+    requirement of failover drills that the host does not meet.
     """
 
     host: str

@@ -1,8 +1,8 @@
 """The `Transport` interface for reaching a host, and the possible outcomes of a command.
 
-A lost connection and a failed command are never confused. `run` returns an `Outcome` for anything
-that happened to the command. It raises `raftfleet.errors.UnreachableError` only if no connection
-could be established. Every call takes a timeout in seconds and returns soon after it expires.
+`Transport.run` raises `UnreachableError` if it cannot connect. Otherwise it returns an outcome,
+whose type shows whether the command exited, was killed, timed out or lost its connection. Timeouts
+are in seconds, and a call returns soon after its timeout expires.
 """
 
 from __future__ import annotations
@@ -34,21 +34,20 @@ __all__ = [
 class Command:
     """A command line to run on a host with `sh -c`, regardless of the user's login shell.
 
-    ``env`` is added to the environment. ``cwd`` is the working directory, and the command fails if
-    it does not exist. ``become`` is the user to switch to with ``sudo -n``.
-
-    A ``resumable`` command runs at most once and keeps running if the connection breaks. The host
-    stores its result, which raftfleet fetches after reconnecting. This costs a few milliseconds.
-    Its output arrives only when it finishes, without any later output of background children. Death
-    by a signal is reported as exit status 128 plus the signal number. ``patient`` lifts the limit
-    on the number of reconnection attempts, leaving only the timeout.
-
-    With ``may_leave_children``, background children that keep stdout or stderr open are not waited
-    for. The command is finished when it has exited and produced no output for one second.
-
-    With ``keeps_input``, stdin stays open so that the caller can write to the running command.
-
-    The debug log shows ``label`` instead of ``line`` if it is set, for example a script's name.
+    Attributes:
+        line: The shell command line.
+        env: Additional environment variables.
+        cwd: The working directory. The command fails if it does not exist.
+        become: The user to switch to with ``sudo -n``.
+        resumable: Keep the command running if the connection breaks, and fetch its result after
+            reconnecting. The command never runs twice. This costs a few milliseconds. Output
+            arrives only when the command finishes, and omits later output of background children.
+            Death by signal N is reported as exit status 128 + N.
+        patient: Keep reconnecting a resumable command until the timeout, instead of 8 times.
+        may_leave_children: Do not wait for background children that keep stdout or stderr open.
+            The call returns once the command has exited and no output has arrived for a second.
+        keeps_input: Keep stdin open, so that the caller can write to the running command.
+        label: A text that the debug log shows instead of ``line``, such as a script's name.
     """
 
     line: str
@@ -112,7 +111,8 @@ class Signalled(Outcome):
 class TimedOut(Outcome):
     """The outcome of a command that did not finish within its timeout.
 
-    ``ended_remote`` is whether its process group on the host is confirmed to be gone.
+    ``ended_remote`` is True if the host confirmed that the command's processes are no longer
+    running.
     """
 
     after: float
@@ -121,14 +121,17 @@ class TimedOut(Outcome):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Lost(Outcome):
-    """The outcome of a command whose connection broke. It may or may not have completed."""
+    """The outcome of a command whose connection broke, so its result is unknown."""
 
     reason: str
 
 
 @dataclass(frozen=True, slots=True)
 class Transfer:
-    """The result of a file transfer: whether any bytes were copied, the size and the SHA-256."""
+    """The result of a file transfer: whether it copied data, and the size and SHA-256.
+
+    ``size`` and ``digest`` describe the whole file for an upload, and the received bytes otherwise.
+    """
 
     changed: bool
     size: int
@@ -242,7 +245,7 @@ class Transport(Protocol):
         become: str | None = None,
         progress: Progress | None = None,
     ) -> Transfer:
-        """Upload a file, unless the host already has a file with the same digest.
+        """Upload a file, unless ``target`` on the host already has the same content.
 
         The data is written to a temporary file and renamed, so the target is never incomplete. If
         the connection breaks, the upload resumes over a new connection.
@@ -262,7 +265,7 @@ class Transport(Protocol):
         ...
 
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:
-        """Forward a local TCP port to an address that is reachable from the host."""
+        """Forward a port on the controller to ``host:port`` through this transport's machine."""
         ...
 
     def tunnel(self, host: str, port: int, *, timeout: float) -> Tunnel:

@@ -1,13 +1,12 @@
 """Run commands at most once, and recover their results after a broken connection.
 
-A wrapper script on the host stores a command's output and exit status in a private directory that
-is named by a random token. If that directory already exists, the script waits for the first run's
-result instead of running the command again. It is therefore safe to resend a command after a
-connection breaks.
+A wrapper script on the host stores a command's output and exit status in a directory that is unique
+to that call. If raftfleet resends the command after reconnecting, the script finds the directory
+and waits for the stored result instead of running the command again.
 
-A later command removes the directory once its result has been delivered, or once it is ten minutes
-old. The wrapper costs the host about four extra processes, so it is used only for commands that set
-``Command.resumable``.
+The wrapper of a later command removes the directory once the result has been delivered or is ten
+minutes old. The wrapper costs the host about four extra processes, so it is used only for commands
+that set ``Command.resumable``.
 """
 
 from __future__ import annotations
@@ -177,7 +176,7 @@ def _timed(outcome: Outcome, began: float, timeout: float) -> Outcome:
 
 
 def _read_result(outcome: Outcome, token: str) -> Outcome:
-    """Return a command's outcome, or `Lost` if the host reports that it has no stored result."""
+    """Return ``outcome`` unchanged, or `Lost` if the wrapper script could not supply a result."""
     if isinstance(outcome, Exited) and outcome.status == 125:
         word, _, reason = outcome.err.strip().rpartition(" ")
         if word == f"rf-{token}":

@@ -25,9 +25,9 @@ CLOSED = "the connection was closed by raftfleet"
 
 
 def attempts(deadline: Deadline, *, patient: bool = False) -> Iterator[int]:
-    """Yield attempt numbers from 1 until the deadline, sleeping with backoff between them.
+    """Yield the attempt numbers 1, 2, ... for a retry loop, sleeping with backoff in between.
 
-    There are at most `ATTEMPTS` (8) attempts, unless ``patient`` is true.
+    The loop ends at the deadline. Unless ``patient`` is true, it also ends after 8 attempts.
     """
     for attempt in itertools.count(1) if patient else range(1, ATTEMPTS + 1):
         yield attempt

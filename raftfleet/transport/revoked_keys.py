@@ -20,12 +20,12 @@ _TIMEOUT = 10.0  # seconds for ssh-keygen, which only reads two files
 
 
 def revoked_by(path: Path, shown: str, blobs: set[bytes]) -> str | None:
-    """Look a host key up in the RevokedHostKeys file ``path``. Return None if it is not revoked.
+    """Return where the RevokedHostKeys file ``path`` revokes a host key, or None if it does not.
 
-    For a revoked key, returns the file name and, for a text file, the line number. ``shown`` is the
-    key or certificate in the text format of a .pub file. ``blobs`` holds the host's key and its
-    CA's key in binary form. An unreadable file raises `UsageError`, because ssh rejects every host
-    in that case too.
+    The result is the file name, with a line number for a text file. ``shown`` is the host's key or
+    certificate as it appears in a .pub file. ``blobs`` holds the host's key and its CA's key in
+    binary form. Raises `UsageError` if the file is unreadable, because OpenSSH then rejects every
+    host too.
     """
     try:
         data = path.read_bytes()

@@ -1,8 +1,9 @@
 """Connect to a host's SSH port directly, through ProxyJump hosts or through a ProxyCommand.
 
-All hosts behind a jump host share one SSH connection to it. That connection is closed when its last
-user is done, and is reopened if it breaks. Connections through it are relayed over a socket pair,
-so every route is a real socket that can be closed without blocking.
+All hosts behind a jump host share one SSH connection to it. That connection is reopened if it
+breaks, and closed when no host needs it. Traffic through a jump host or a ProxyCommand passes
+through a local socket pair, so the caller always gets a real socket that it can close without
+blocking.
 """
 
 from __future__ import annotations
@@ -42,10 +43,11 @@ _END_TIMEOUT = 1.0  # seconds to wait for a ProxyCommand or a relay thread to ex
 def open_wire(
     host: str, options: SshOptions, deadline: Deadline, connect: Connect, jumps: Jumps
 ) -> Wire:
-    """Open a socket to a host's SSH port over its configured route.
+    """Open a socket to a host's SSH port, directly or through its jump host or ProxyCommand.
 
-    ``connect`` opens the connection to a jump host. ``jumps`` lists the jump hosts that are already
-    being connected, to detect loops. Raises OSError, or UnreachableError if a jump host fails.
+    ``connect`` opens the SSH connection to a jump host. ``jumps`` lists the jump hosts that are
+    waiting for this connection, to detect ProxyJump loops. Raises OSError if the connection fails,
+    and UnreachableError if a jump host fails.
     """
     if options.proxy_command is not None:
         return CommandWire(options.proxy_command)
@@ -247,7 +249,7 @@ class CommandWire(Wire):
     """A socket that is connected to the stdin and stdout of a ProxyCommand.
 
     The command runs in a new session, so that Ctrl-C does not kill it. raftfleet still needs the
-    connection to clean up after an interrupt.
+    SSH connection to clean up the host after Ctrl-C.
     """
 
     def __init__(self, command: str) -> None:

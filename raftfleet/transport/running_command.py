@@ -1,4 +1,4 @@
-"""The interface, input sources and exceptions of a running command, for all transports."""
+"""Types that the SSH and local transports share for a running command, its stdin and its errors."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ class Feed(Protocol):
 
 
 class BytesFeed:
-    """Standard input from bytes in memory."""
+    """A source for a command's standard input that reads from bytes in memory."""
 
     def __init__(self, data: bytes) -> None:
         self._data = data
@@ -61,7 +61,11 @@ class BytesFeed:
 
 
 class PrefixedFeed:
-    """A command's stdin: a line with its environment variables, then the data of ``feed``."""
+    """A source for a command's stdin that supplies ``environment_line`` and then ``feed``'s data.
+
+    A wrapper script on the host consumes that first line to set the command's environment
+    variables.
+    """
 
     def __init__(self, environment_line: bytes, feed: Feed) -> None:
         self._first = BytesFeed(environment_line)
@@ -99,8 +103,8 @@ class Running(Protocol):
     def drive(self, deadline: Deadline, enough: Callable[[], bool] = ...) -> bool:
         """Send the command's input and read its output until the command finishes.
 
-        Stops early once the callback ``enough`` returns true. Returns False if the deadline passed
-        first, otherwise True.
+        Stops early once the callback ``enough`` returns true. Returns False only if the deadline
+        passed first.
         """
         ...
 
@@ -120,7 +124,7 @@ class Running(Protocol):
         ...
 
     def end(self) -> bool:
-        """Kill the command's process group. Return whether it is confirmed to be gone."""
+        """Kill the command's process group. Return True if it is confirmed to have exited."""
         ...
 
     def close(self) -> None:

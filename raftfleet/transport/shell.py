@@ -1,11 +1,11 @@
 """Build the command lines that are sent to hosts, so that they work with any login shell.
 
-A command is passed to ``/bin/sh`` as an argument and is never pasted into a script. Over SSH, the
-login shell receives one line that bash, dash, ksh, zsh, fish and tcsh all parse in the same way.
+Over SSH, the login shell receives one line that bash, dash, ksh, zsh, fish and tcsh all parse in
+the same way. That line starts ``/bin/sh`` with the actual command as an argument.
 
-Before the command runs, the host prints a marker and the process group ID on stdout and stderr.
-Output before the marker comes from the login shell and is kept separate. The process group ID is
-used to kill the command on timeout.
+Before the command runs, the host prints a marker line on stdout and stderr. The marker separates
+the login shell's output, such as a banner, from the command's output. It also contains the process
+group ID, which raftfleet needs to kill the command on timeout.
 """
 
 from __future__ import annotations
@@ -47,11 +47,11 @@ _QUOTED_RISKY = re.compile(r"[\\\n!']")
 
 
 def inner(command: Command, prelude: str = "") -> str:
-    """Return a shell script that runs its argument $1 with the command's user and environment.
+    """Return a wrapper script that applies a command's user, environment and working directory.
 
-    The script first switches user with sudo if ``command.become`` is set, runs the shell code in
-    ``prelude``, and changes to ``command.cwd``. It reads the environment variables from stdin,
-    because every user on the host can read sudo's arguments.
+    The script takes the command line as its argument $1 and runs it. The shell code in ``prelude``
+    runs first, after any switch of user. The script reads the environment variables from stdin,
+    because every user on the host could read them in sudo's arguments.
     """
     _check(command)
     if len(command.line.encode("utf-8", "surrogateescape")) > MAX_COMMAND_BYTES:
@@ -126,18 +126,19 @@ def _path(path: PurePosixPath) -> str:
 
 
 def mark(token: str) -> bytes:
-    """Return the marker that the host prints on stdout and stderr when a command starts."""
+    """Return the text that a host prints to separate login shell output from command output."""
     return f"rf-{token} ".encode()
 
 
 def login_line(command: Command, token: str) -> bytes:
-    """Return the command line to send over SSH, which prints a start marker and runs the command.
+    """Return the line for the host's login shell that runs ``command`` over SSH.
 
-    The marker lets the controller separate the login shell's own output from the command's. It
-    includes the process group ID, which is read from /proc because the login shell may have forked.
-    The marker is printed after sudo, so a command that sudo rejects counts as not started. It is
-    assembled from two strings, so that a shell trace (``set -x``) cannot be mistaken for it.
+    Just before the command starts, the line prints a marker with ``token`` and the process group
+    ID. The marker separates the login shell's output from the command's output.
     """
+    # The process group ID is read from /proc, because the login shell may have forked. The marker
+    # is printed after sudo, so a command that sudo rejects counts as not started. It is assembled
+    # from two strings, so that a shell trace (set -x) cannot be mistaken for it.
     print_marker = f'echo "rf""-{token} ${{4:-$$}}"'
     prelude = f'read -r s </proc/$$/stat; set -- "$1" ${{s#*) }}; {print_marker}; {print_marker} >&2; set -- "$1"; unset s'
     line = _for_any_shell(inner(command, prelude), command.line)
@@ -176,13 +177,13 @@ def _octal(text: str) -> str:
 def kill_script(group: int) -> str:
     """Return a script that kills a process group. It prints ``gone`` on success, else ``alive``.
 
-    The script sends SIGCONT as well as SIGTERM, because a stopped process does not handle SIGTERM.
-    Zombies count as gone, since some init processes never reap them. The script checks /proc,
-    because ``kill -0`` counts zombies and fails for other users' processes. It reads /proc with
-    `cat`, because the shell's `read` makes one system call per byte.
+    Zombies count as gone, because some init processes never reap them.
     """
     if group <= 1:
         raise ValueError(f"{group} is not a process group that can be killed")
+    # SIGCONT is sent too, because a stopped process does not handle SIGTERM. The script checks
+    # /proc, because `kill -0` counts zombies and fails for other users' processes. It reads /proc
+    # with `cat`, because the shell's `read` makes one system call per byte.
     return f"""
 g={group}
 alive() {{
@@ -215,9 +216,9 @@ def compare_script(
     """Return a shell script that checks whether a file on the host needs to be uploaded.
 
     If ``target`` already has the given size and digest, the script sets its mode, removes partial
-    uploads and prints ``same``. Otherwise it prints ``differs`` and the size of the largest partial
-    upload, from which the transfer can resume. ``name`` is the part of the file name that
-    identifies this upload's partial files.
+    files and prints ``same``. Otherwise it prints ``differs N``, where N is the number of bytes
+    that earlier attempts have uploaded. ``name`` is the upload's random ID, which appears in the
+    names of its partial files.
     """
     parts = f'"$t".part.{name}.*' if name else ""
     return f"""
@@ -247,14 +248,13 @@ def upload_script(
 ) -> str:
     """Return a shell script that receives an uploaded file on stdin and installs it as ``target``.
 
-    The data goes to a partial file, which is verified and then renamed. Each attempt has its own
-    partial file, because an earlier attempt or another upload of the same file may still be
-    running. To resume, the first ``offset`` bytes are copied from an earlier partial file of the
-    upload identified by ``name``. If that file is gone, the exit status is `PART_GONE`.
+    The script writes to a partial file, verifies it and renames it. ``name`` is the upload's random
+    ID. Each attempt has its own partial file, because an earlier attempt may still be running.
 
-    If stdin ends early, the partial file is kept for `PART_TIMEOUT` seconds so that the next
-    attempt can resume. Any other failure removes it. A successful upload also removes partial files
-    that have not changed for ten minutes.
+    To resume, the script copies the first ``offset`` bytes from an earlier attempt's partial file.
+    It exits with status 75 if that file is gone. A partial file is kept for 15 s if stdin ends
+    early, and is removed after any other failure. A successful upload also removes partial files of
+    ``target`` that have not changed for ten minutes.
     """
     earlier = f"""
 for o in "$t".part.{name}.*; do

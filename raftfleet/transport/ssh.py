@@ -1,8 +1,8 @@
-"""The SSH transport, which runs commands, transfers and tunnels over one reused connection.
+"""The SSH transport, which runs commands, file transfers and tunnels over one connection per host.
 
-Files are transferred through the stdin and stdout of shell commands instead of SFTP. This is 1.5
-times as fast, because there is no round trip per block. It also lets the host clean up an
-incomplete file if the connection breaks, and avoids a permanent SFTP session shared by threads.
+Files are transferred through the stdin and stdout of shell commands. This is 1.5 times as fast as
+SFTP, which needs a round trip per block. It also lets the host remove an incomplete file if the
+connection breaks, and threads do not have to share an SFTP session.
 """
 
 from __future__ import annotations
@@ -73,7 +73,6 @@ class SshTransport(CommandTransport):
         self._connected(Deadline.after(timeout, _CLOCK))
 
     def _connected(self, deadline: Deadline) -> SshConnection:
-        """Return the open connection, reconnecting if it was lost."""
         if not self._lock.acquire(timeout=deadline.left):
             raise UnreachableError(
                 f"{self._host}: timed out waiting for the connection to open",
@@ -140,10 +139,10 @@ class SshTransport(CommandTransport):
         )
 
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:
-        """Forward a local TCP port to an address that is reachable from the host, like ``ssh -L``.
+        """Forward a port on the controller to ``host:port`` through this host, like ``ssh -L``.
 
-        Forwarding continues to work after an SSH reconnect. A client's connection is reset if the
-        address cannot be reached within ``timeout`` seconds.
+        Forwarding continues to work after an SSH reconnect. A client's connection is reset if
+        ``host:port`` cannot be reached within ``timeout`` seconds.
         """
         self.connect(timeout=timeout)
 
@@ -159,7 +158,9 @@ class SshTransport(CommandTransport):
     def tunnel(self, host: str, port: int, *, timeout: float) -> ChannelTunnel:
         """Open a TCP connection to ``host:port`` through the SSH server, like ``ssh -W``.
 
-        It does not count against sshd's MaxSessions. See `Transport.tunnel` for the errors.
+        The tunnel does not count against sshd's MaxSessions. Raises `ConnectionRefusedError` if the
+        server cannot connect, `ForwardingError` if it prohibits forwarding, `UnreachableError` if
+        the SSH connection fails, and `TimeoutError` on timeout.
         """
         deadline = Deadline.after(timeout, _CLOCK)
         link = self._connected(deadline)
@@ -180,7 +181,7 @@ class SshTransport(CommandTransport):
         return ChannelTunnel(link, channel)
 
     def close(self) -> None:
-        """Kill all running commands and close the connection. A later call reconnects."""
+        """Kill all running commands and close the connection. The next use reconnects."""
         self._close_count += 1
         for forwarder in list(self._forwarders):
             forwarder.close()
@@ -196,9 +197,8 @@ class SshTransport(CommandTransport):
 class ChannelTunnel:
     """A TCP connection to a service, relayed by a host's sshd over an SSH channel.
 
-    The caller uses the channel directly. Forwarding a local port (``ssh -L``) would need two more
-    threads, and three more thread switches per request. `tests/bench/bench_api_via.py` compares the
-    two methods.
+    No local port is involved. Forwarding a local port (``ssh -L``) would need two more threads, and
+    three more thread switches per request (measured by `tests/bench/bench_api_via.py`).
     """
 
     def __init__(self, link: SshConnection, channel: paramiko.Channel) -> None:
@@ -206,7 +206,7 @@ class ChannelTunnel:
         self._channel = channel
 
     def sendall(self, data: bytes, *, timeout: float) -> None:
-        """Send all of ``data`` within ``timeout`` seconds, even if the peer stops reading."""
+        """Send all of ``data``, or raise `OSError` if that fails or exceeds ``timeout`` seconds."""
         self._channel.settimeout(timeout)
         try:
             with self._link.wire.limit(time.monotonic() + timeout + GRACE):

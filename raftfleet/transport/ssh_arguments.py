@@ -44,10 +44,10 @@ _YES_NO = {"true": "yes", "false": "no"}
 
 
 class Arguments(Record, frozen=True):
-    """The ssh command-line arguments from an inventory variable, with the files that they name.
+    """The ssh command-line arguments from an inventory variable such as ``ansible_ssh_args``.
 
-    ``config`` is the value of -F, which is a file or ``none``. ``known_hosts`` lists the
-    UserKnownHostsFile files, and ``keys`` lists the identity files.
+    ``words`` holds the arguments except -F, and ``config`` holds the value of -F. ``known_hosts``
+    and ``keys`` list the known_hosts files and private key files that the arguments specify.
     """
 
     words: tuple[str, ...] = ()
@@ -114,9 +114,9 @@ def _keyword(where: str, text: str) -> Arguments:
 
 
 def _check(keyword: str, where: str, value: str) -> None:
-    """Raise `UsageError` if the value of an ssh ``-o`` option is invalid.
+    """Raise `UsageError` if the value of an ssh ``-o`` option is invalid or unsupported.
 
-    ssh would also reject it, but its error would not name the inventory variable.
+    Unlike ssh's own error, the message names the inventory variable that set the option.
     """
     low = value.lower()
     if keyword == "Port" and not (value.isascii() and value.isdigit() and 0 < int(value) < 65536):

@@ -1,8 +1,8 @@
 """Run one command in one SSH session.
 
-A single thread does all I/O. It sleeps until output arrives, more input can be sent, or the session
-ends. It then reads both stdout and stderr, because they share one SSH flow control window, and
-sends as much input as possible. The exit status is read last.
+The calling thread sends the command's input and reads its output without blocking on either. It
+always drains both stdout and stderr, because they share one SSH flow control window and unread data
+on one would stall the other.
 """
 
 from __future__ import annotations
@@ -128,8 +128,8 @@ class SshCommand:
     def drive(self, deadline: Deadline, enough: Callable[[], bool] = lambda: False) -> bool:
         """Send the command's input and read its output until the command finishes.
 
-        Stops early once the callback ``enough`` returns true. Returns False if the deadline passed
-        first, otherwise True.
+        Stops early once the callback ``enough`` returns true. Returns False only if the deadline
+        passed first.
         """
         with self._link.wire.limit(deadline.at + GRACE):
             while not enough() and not self.finished:
@@ -144,10 +144,10 @@ class SshCommand:
             return True
 
     def _wait_for_activity(self, deadline: Deadline) -> None:
-        """Wait for activity on the SSH channel, at most until the deadline.
+        """Wait until the SSH channel can be read or written, or until the deadline.
 
-        If `Command.may_leave_children` is set, this also marks the command as finished once it has
-        exited and its output has stopped, even if background children keep the channel open.
+        A command with ``may_leave_children`` is marked as finished here once it has exited and no
+        output has arrived for a second. Its background children may still hold the channel open.
         """
         timeout = SILENCE if self._may_leave else math.inf
         woken = self._wakeup.wait(min(deadline.left, timeout))
@@ -241,9 +241,9 @@ class SshCommand:
         return Exited(status=channel.exit_status, **fields)
 
     def end(self) -> bool:
-        """Kill the command's process group on the host. Return whether it is confirmed gone.
+        """Kill the command's process group. Return True if the host confirms that it has exited.
 
-        If the host does not respond, the connection is unusable and is aborted.
+        If the host does not respond, the whole SSH connection is aborted.
         """
         group = self._streams[0].group
         if group is None:
@@ -274,8 +274,7 @@ class SshCommand:
     def _run_ending(self, command: Command, output: Capture) -> None:
         """Run the script that kills this command's process group, in a second SSH session.
 
-        Raises TimeoutError after `RESPONSE_TIMEOUT` if the host does not respond, and after
-        `END_TIMEOUT` if the script does not finish.
+        Raises TimeoutError if the script does not start within 2 s or finish within 5 s.
         """
         deadline = Deadline.after(END_TIMEOUT, _CLOCK)
         response_deadline = Deadline.after(RESPONSE_TIMEOUT, _CLOCK)

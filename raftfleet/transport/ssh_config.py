@@ -1,7 +1,7 @@
 """Resolve a host's ssh_config settings by running ``ssh -G``.
 
-The installed OpenSSH handles Include, Match, host name canonicalisation and precedence. It leaves
-tokens such as ``%h`` in file names and commands, so they are expanded here (see TOKENS in
+The installed OpenSSH handles Include, Match, host name canonicalisation and precedence. It does not
+expand tokens such as ``%h`` in file names and commands, so this module does (see TOKENS in
 ssh_config(5)).
 """
 
@@ -68,7 +68,10 @@ def resolve(host: str, options: SshOptions, deadline: Deadline) -> SshOptions:
 
 
 def prefetch_config(host: str, options: SshOptions) -> None:
-    """Run ``ssh -G`` in the background to fill the cache. `resolve` reports any error later."""
+    """Look up a host's ssh_config in the background, so that connecting is faster later.
+
+    Errors are ignored here. They are reported when raftfleet connects to the host.
+    """
     if (query := options.query) is None:
         return
 
@@ -82,8 +85,9 @@ def prefetch_config(host: str, options: SshOptions) -> None:
 def hops(host: str, options: SshOptions, deadline: Deadline) -> tuple[str, ...]:
     """Return the names of a host's jump hosts, starting with the nearest to the controller.
 
-    Call this only for a connected host, because it does not detect ProxyJump loops. Raises the same
-    errors as `resolve`.
+    Call this only after connecting to the host, because a ProxyJump loop would make it recurse
+    endlessly. Raises `UsageError` if ssh_config is invalid, and `UnreachableError` if ``ssh -G``
+    times out.
     """
     jump = resolve(host, options, deadline).jump
     return (*hops(jump.name, jump, deadline), jump.name) if jump else ()
@@ -97,7 +101,7 @@ class _Reader(Record, frozen=True):
     settings: Settings
 
     def setting(self, keyword: str) -> str | None:
-        """Return the value of a keyword, or None if it is not set."""
+        """Return the value of an ssh_config keyword, or None if it is unset, ``none`` or ``0``."""
         value = self.settings.get(keyword, ("",))[0]
         return None if value.lower() in _NOT_GIVEN else value
 
@@ -203,8 +207,9 @@ class _Reader(Record, frozen=True):
     def _jump(self, expand: Callable[[str], str]) -> SshOptions | None:
         """Return the SSH options of the last host in ProxyJump, or None if ProxyJump is not set.
 
-        For ``ProxyJump a,b`` the result describes ``b``, with ``a`` as its own jump host. As in
-        ssh, a jump host inherits only the choice of configuration file from the destination host.
+        For ``ProxyJump a,b`` the result describes ``b``, with ``a`` as its jump host. As in
+        OpenSSH, the destination's user, port and keys do not apply to a jump host, but its -F
+        option does.
         """
         value = self.setting("proxyjump")
         if value is None:
@@ -230,9 +235,9 @@ _DESTINATION = re.compile(
 
 
 def destination(text: str, setting: str) -> tuple[str | None, str, str | None]:
-    """Split ``[user@]host[:port]`` into its parts. An IPv6 address is written in brackets.
+    """Split ``[user@]host[:port]`` into (user, host, port). An IPv6 address needs brackets.
 
-    Raises `UsageError` with ``setting`` as the prefix of its message.
+    Invalid text raises `UsageError`. ``setting`` names the source of the text in that error.
     """
     match = _DESTINATION.fullmatch(text.strip())
     if match is None:
@@ -376,7 +381,10 @@ def _ask(host: str, query: SshConfigQuery, deadline: Deadline) -> Settings:
 
 
 def _same_for_all(query: SshConfigQuery) -> bool:
-    """Return whether ``ssh -G`` is certain to print the same settings for every host."""
+    """Return whether ``ssh -G`` is certain to print the same settings for every host.
+
+    If so, one run of ``ssh -G`` serves all hosts.
+    """
     arguments = " ".join(query.arguments).lower()
     if (
         "%" in arguments
@@ -404,8 +412,8 @@ def _is_host_independent(config: str | None) -> bool:
 def _lines(file: Path, depth: int) -> Iterator[tuple[str, str]]:
     """Yield (keyword, value) for each line of an ssh_config file and the files that it includes.
 
-    An Include that cannot be followed is yielded as a Match line. The caller then assumes, to be
-    safe, that the settings differ between hosts.
+    If an included file cannot be read or located, this yields a dummy ``match`` keyword. That makes
+    the caller assume, to be safe, that the settings differ between hosts.
     """
     try:
         text = file.read_text("utf-8", "replace")

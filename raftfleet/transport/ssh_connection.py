@@ -58,7 +58,10 @@ class SshConnection:
         keyring: Keyring,
         deadline: Deadline,
     ) -> SshConnection:
-        """Perform the key exchange and log in over a socket. paramiko's exceptions propagate."""
+        """Perform the SSH key exchange and log in over the connected socket ``wire``.
+
+        The caller must handle paramiko's exceptions.
+        """
         # Only our options apply. Fabric must not read ~/.fabric.yaml or ~/.ssh/config.
         config = fabric.Config(lazy=True, ssh_config=paramiko.SSHConfig())
         seconds = max(deadline.left, 0.001)
@@ -109,9 +112,9 @@ class SshConnection:
     def session(self, deadline: Deadline, *, spare: bool = False) -> paramiko.Channel:
         """Open an SSH session channel for one command. The caller must close it with `release`.
 
-        Normally this waits while the maximum number of sessions is open. ``spare`` skips that wait,
-        so that a running command can always be killed. Raises `TimeoutError` at the deadline,
-        `Broken` if the connection is lost, and `Refused` if sshd rejects the session.
+        If 8 sessions are already open, this waits for one to close. ``spare`` bypasses that limit,
+        for the script that kills a running command. Raises `TimeoutError` at the deadline, `Broken`
+        if the connection is lost, and `Refused` if sshd rejects the session.
         """
         if not spare and not self._sessions.acquire(timeout=deadline.left):
             raise TimeoutError(
@@ -129,8 +132,8 @@ class SshConnection:
     def _session(self, deadline: Deadline) -> paramiko.Channel:
         """Open an SSH session, retrying if sshd refuses it.
 
-        sshd counts a closed session against MaxSessions for a short time. If this connection has no
-        other open session, a refusal is probably permanent and is retried only briefly.
+        Retrying helps because sshd briefly counts a closed session against MaxSessions. If no other
+        session is open, a refusal is probably permanent, so the retries stop after 0.5 s.
         """
         retry_deadline = Deadline.after(SESSION_RETRY_SECONDS, deadline.clock)
         pause = 0.005
@@ -188,9 +191,9 @@ class SshConnection:
     ) -> paramiko.Channel:
         """Open an SSH channel for a command session or a TCP tunnel.
 
-        A healthy host confirms a session immediately. If it sends nothing at all for `SILENCE`
-        seconds, the connection is considered lost and `Broken` is raised. A tunnel can take until
-        the deadline, because the host must first connect to the tunnel's target.
+        A healthy host confirms a session immediately, so 5 s without any data raises `Broken`
+        (connection lost). A tunnel is allowed to take until the deadline, because the host must
+        first connect to the tunnel's target.
         """
         source = None if target is None else ("127.0.0.1", 0)
         silence_deadline = Deadline.after(SILENCE, deadline.clock)
@@ -214,7 +217,7 @@ class SshConnection:
         raise AssertionError  # pragma: no cover - the last iteration returns or raises
 
     def answers(self) -> bool:
-        """Return whether the host is responsive, sending a keepalive if it has been silent."""
+        """Return whether the host is responsive, sending a keepalive if it was silent for 1 s."""
         sent = time.monotonic()
         if sent - self.wire.last_received < GRACE:
             return True

@@ -69,9 +69,10 @@ class CommandStream:
             self._running.send(data, Deadline.after(timeout, _CLOCK))
 
     def outcome(self, *, timeout: float) -> Outcome:
-        """Wait for the command to finish and return its outcome, with unread output in ``stdout``.
+        """Wait for the command to finish and return its outcome.
 
-        A command that is still running at the timeout is reported as `TimedOut` but is not killed.
+        The outcome's ``stdout`` holds only the lines that the caller has not read. A command that
+        is still running at the timeout is reported as `TimedOut` but is not killed.
         """
         with self._reading:
             if self._outcome is None:

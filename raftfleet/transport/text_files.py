@@ -1,4 +1,4 @@
-"""Decode OpenSSH text files, tolerating a BOM, Windows line endings and non-ASCII comments."""
+"""Decode OpenSSH files such as known_hosts, tolerating a BOM and Windows line endings."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ __all__ = ["decode", "lines_of"]
 
 
 def decode(path: Path, data: bytes) -> str:
-    """Decode a file's contents. Raise `UsageError` for UTF-16, which ssh cannot read either.
+    """Decode the contents of an OpenSSH file. Raise `UsageError` if it is UTF-16 or binary.
 
-    Non-ASCII characters can occur only in comments, so their 8-bit encoding does not matter.
+    Invalid UTF-8 is replaced. That is harmless, because only comments contain non-ASCII text.
     """
     if marked_encoding(data) not in {None, "utf-8-sig"} or b"\0" in data[:200]:
         raise UsageError(

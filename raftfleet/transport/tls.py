@@ -28,11 +28,11 @@ _CLIENT_CERTIFICATE_ALERT = re.compile("ALERT_.*CERTIFICATE|ALERT_UNKNOWN_CA")
 
 
 class TlsTunnel:
-    """A TLS client on top of a `Tunnel` (a TCP connection). The constructor does the handshake.
+    """A TLS client connection on top of the TCP connection ``inner``.
 
-    ``name`` is the host name that the server's certificate must list. ``what`` is the connection's
-    label in error messages. Raises `CertificateError` for an untrusted certificate and `OSError`
-    for other failures.
+    The constructor performs the handshake. It raises `CertificateError` if either side rejects a
+    certificate, and `OSError` for other failures. ``name`` is the host name that the server's
+    certificate must list. ``what`` names the server in error messages.
     """
 
     def __init__(
@@ -107,7 +107,7 @@ class TlsTunnel:
             raise
 
     def recv(self, size: int, *, timeout: float) -> bytes:
-        """Return up to ``size`` decrypted bytes, or empty bytes after the peer's close_notify."""
+        """Return up to ``size`` decrypted bytes, or empty bytes once the server has ended TLS."""
         try:
             return self._complete(lambda: self._tls.read(size), timeout)
         except ssl.SSLZeroReturnError:
@@ -115,7 +115,10 @@ class TlsTunnel:
 
     @property
     def pending(self) -> bool:
-        """Whether application data or EOF has arrived. TLS control messages do not count."""
+        """Whether application data or EOF has arrived. TLS control messages do not count.
+
+        The check consumes one byte, so use it only to test whether an idle connection is reusable.
+        """
         while True:
             try:
                 self._tls.read(1)

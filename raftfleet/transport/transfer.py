@@ -1,4 +1,4 @@
-"""The controller's side of file transfers: upload sources and atomically written downloads."""
+"""Read files for upload and write downloaded files atomically on the controller."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def _digest(path: Path, _size: int, _changed_ns: int, _inode: int) -> str:
 
 
 class FileFeed:
-    """Reads a file for sending and reports progress."""
+    """Reads the data of an upload in chunks, and reports the byte count to a progress callback."""
 
     def __init__(self, file: BinaryIO, size: int, progress: Progress | None, done: int = 0) -> None:
         self._file = file
@@ -76,7 +76,7 @@ class FileFeed:
 
 
 class IncomingFile:
-    """An output sink that writes a download to a file and computes its size and digest."""
+    """Writes a download to a local file as it arrives, and computes its size and SHA-256."""
 
     def __init__(self, file: BinaryIO) -> None:
         self._file = file
@@ -97,7 +97,7 @@ class IncomingFile:
 
 @contextlib.contextmanager
 def receive_file(target: Path) -> Iterator[IncomingFile]:
-    """Yield a sink for a temporary file, which is renamed to ``target`` only on success."""
+    """Yield a writer for a download. ``target`` is replaced only if the ``with`` block succeeds."""
     try:
         handle, part = tempfile.mkstemp(dir=target.parent, prefix=f"{target.name}.", suffix=".part")
     except OSError as error:

@@ -1,11 +1,11 @@
 """The socket underneath an SSH connection, which is aborted when a call misses its deadline.
 
-Some paramiko calls have no timeout, and a write to a peer that has stopped reading blocks all other
-calls. Even then, paramiko polls this socket's ``send`` or ``recv`` every 0.1 s. These two methods
-check the deadlines, so no watchdog thread is needed.
+Some paramiko calls have no timeout, and a write to a host that has stopped reading blocks all other
+calls. However, paramiko calls the socket's ``send`` or ``recv`` every 0.1 s even while it is
+blocked. Those two methods therefore check the deadlines, and no watchdog thread is needed.
 
-On an idle connection, ``recv`` is polled only once per second. Otherwise a thousand idle
-connections would saturate a CPU.
+On an idle connection, ``recv`` wakes up only once per second. Otherwise a thousand idle connections
+would saturate a CPU.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _READ_SIZE = 65536  # bytes; the largest SSH packet is 32 KiB plus its header
 
 
 class Wire:
-    """A socket wrapper for paramiko that enforces deadlines and records why it was closed."""
+    """The socket of an SSH connection, which enforces deadlines and records why it was closed."""
 
     def __init__(self, sock: socket.socket) -> None:
         self._socket = sock
@@ -74,15 +74,18 @@ class Wire:
 
     @property
     def silence(self) -> float:
-        """For how many seconds the peer has been silent since a request went unanswered.
+        """The seconds for which the host has sent nothing since an SSH request went unanswered.
 
-        This is 0 if no request has gone unanswered.
+        This is 0 if no request has timed out, or if the host has sent data since.
         """
         since = self._silent_since
         return 0.0 if since is None else time.monotonic() - since
 
     def send(self, data: bytes) -> int:
-        """Send part of ``data``. Raise TimeoutError if the send buffer stays full for 0.1 s."""
+        """Send as much of ``data`` as fits in the socket buffer, and return the byte count.
+
+        Raises TimeoutError if the buffer stays full for 0.1 s.
+        """
         try:
             return self._socket.send(data)
         except TimeoutError:
@@ -92,8 +95,8 @@ class Wire:
     def recv(self, size: int) -> bytes:
         """Return up to ``size`` bytes. Raise TimeoutError if nothing arrives for 0.1 s.
 
-        Reads are buffered, because paramiko reads twice per packet and several packets arrive
-        together when a command ends.
+        Reads are buffered to save system calls, because paramiko reads each SSH packet in two
+        parts.
         """
         data = self._unread or self._receive()
         self._unread = data[size:]

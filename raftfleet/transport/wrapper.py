@@ -25,10 +25,10 @@ __all__ = ["TransportCall", "WrappedTransport"]
 
 
 class TransportCall(Record, frozen=True):
-    """A summary of one call to a transport, for wrappers that intercept calls.
+    """The details of one method call on a transport, which a wrapper can log or block.
 
-    ``what`` is the method name, and ``about`` is its subject, such as a command line or a path.
-    ``timeout`` is in seconds, and ``become`` is the sudo target user.
+    ``what`` is the method name. ``about`` is the command line, file path or address that the call
+    concerns. ``timeout`` is in seconds, and ``become`` is the sudo target user.
     """
 
     what: str
@@ -104,12 +104,12 @@ class WrappedTransport:
             return self._within.get(source, target, offset=offset, timeout=timeout, become=become)
 
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:
-        """Forward a local TCP port to an address that is reachable from the host."""
+        """Forward a port on the controller to ``host:port`` through this transport's machine."""
         with self._using(TransportCall("forward", f"{host}:{port}", timeout)):
             return self._within.forward(host, port, timeout=timeout)
 
     def tunnel(self, host: str, port: int, *, timeout: float) -> Tunnel:
-        """Open a TCP connection from the host to an address."""
+        """Open a TCP connection to ``host:port``, relayed by this transport's machine."""
         with self._using(TransportCall("tunnel", f"{host}:{port}", timeout)):
             return self._within.tunnel(host, port, timeout=timeout)
 
