@@ -1,18 +1,19 @@
 """Test hosts built from Linux namespaces, each with its own sshd, address, disk and clocks.
 
-``up`` creates the hosts and ``down`` removes them. Either can be killed at any point, and a later
-``down`` still removes everything. Hosts outlive the process that created them. They share only the
-kernel and the operating system's files with this machine. Their monotonic and boot clocks are
-months ahead of this machine's, which exposes code that mixes up clocks. They are not permitted to
-set the wall clock.
+A sandbox is a named set of such hosts on the machine that runs raftfleet. ``up`` creates a sandbox,
+which keeps running until ``down`` removes it. If either call is killed, a later ``down`` still
+removes everything.
 
-When root runs ``up``, hosts are created directly on this machine. For an unprivileged user they are
-created inside a user namespace (a "rootless" sandbox), and a process must call ``join`` to reach
-them.
+The hosts share the machine's kernel, operating system files and wall clock, and cannot set the wall
+clock. Their monotonic and boot clocks are months ahead of the machine's, which exposes code that
+compares timestamps from different hosts.
 
-The hosts are for testing and are not a security boundary. Do not install or upgrade packages on
-this machine while hosts are up, because overlayfs behaviour is undefined when a lower layer
-changes.
+An unprivileged user's sandbox is called rootless and runs inside a user namespace. A process must
+call ``join`` before it can connect to the hosts of a rootless sandbox.
+
+The hosts are for testing and are not a security boundary. Do not install or upgrade packages on the
+machine while hosts are up. The hosts see the machine's files through overlayfs, whose behaviour is
+undefined if those files change.
 """
 
 from __future__ import annotations

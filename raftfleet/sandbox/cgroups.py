@@ -1,8 +1,8 @@
 """Create and remove the cgroup of each sandbox host that runs systemd.
 
-A cgroup is named after its host's network interface, so it can be found without the state file. It
-is created in the unified hierarchy with cgroup v2, and in systemd's named hierarchy with cgroup v1.
-The host sees its own cgroup as the root.
+A host's cgroup has the same name as its network interface, so it can be found even if the sandbox's
+state file is lost. It is in the unified hierarchy with cgroup v2, and in /sys/fs/cgroup/systemd
+with cgroup v1. Inside the host, it appears as the root cgroup.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _ENTER = 'echo $$ >"$0/cgroup.procs" && exec "$@"'
 
 
 def hierarchy() -> Path | None:
-    """Return the root of the cgroup hierarchy for systemd hosts, or None if there is none."""
+    """Return the directory in which to create cgroups for hosts that run systemd, or None."""
     if (_ROOT / "cgroup.controllers").exists():
         return _ROOT
     named = _ROOT / "systemd"
@@ -66,7 +66,7 @@ def command_prefix(host: SandboxHost) -> tuple[str, ...]:
 
 
 def remove(name: str) -> list[str]:
-    """Remove the cgroups of a sandbox whose processes have exited, and return their names."""
+    """Remove a sandbox's cgroups and return their names. Kill the sandbox's processes first."""
     root = hierarchy()
     groups = sorted(root.glob(f"{link_prefix(name)}-*")) if root else []
 

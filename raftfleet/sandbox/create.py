@@ -35,14 +35,14 @@ def up(
     init: Init = Init.PLAIN,
     progress: Callable[[str], None] = lambda _: None,
 ) -> Sandbox:
-    """Create hosts n1, n2, ... and return the sandbox once every host's sshd responds.
+    """Create test hosts n1, n2, ... and return the sandbox once every host's sshd responds.
 
-    ``disk_mb`` is the size of each host's in-memory disk. ``init`` selects the hosts' PID 1, and
-    systemd requires root. ``progress`` is called before each step. Anything that an interrupted
-    ``up`` left behind is removed first.
+    ``disk_mb`` is the size of each host's in-memory disk. ``init`` selects a shell script or
+    systemd as the hosts' PID 1, and systemd requires root. ``progress`` receives the name of each
+    step before it starts. An incomplete sandbox of the same name is removed first.
 
-    Raises SandboxError, leaving nothing behind, if the sandbox is already up or this machine cannot
-    run it.
+    Raises SandboxError if the sandbox is already up or cannot be created. A failed call removes
+    whatever it has created.
     """
     check_request(name, hosts, disk_mb)
     if init is Init.SYSTEMD:
@@ -100,7 +100,7 @@ def running(
 
 
 def _remove_residue(name: str) -> None:
-    """Remove what an earlier sandbox of this name left behind, or raise if it is still up."""
+    """Remove an incomplete or dead sandbox of this name. Raise SandboxError if it is running."""
     if name not in state.registered():
         if network.links(name) or find_tagged(name):  # its state directory was deleted by hand
             down(name)
@@ -117,7 +117,10 @@ def _remove_residue(name: str) -> None:
 
 
 def _reserve(name: str, hosts: int, disk_mb: int, init: Init) -> tuple[Sandbox, int]:
-    """Reserve a name and a free subnet. Return the sandbox and its directory lock."""
+    """Reserve a name and a subnet for a new sandbox, and create its state directory.
+
+    Returns the planned sandbox and a file descriptor that holds the lock on that directory.
+    """
     with state.registry_lock() as lock_fd:
         state.sweep()
         if name in state.registered():

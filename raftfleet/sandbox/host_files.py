@@ -1,12 +1,12 @@
 """Prepare the file system of a sandbox host, and hide the controller's own files from it.
 
-When root creates a host, two overlayfs layers are put on top of the controller's root file system.
-The ``hidden`` layer hides everything outside the operating system, such as home directories, data
-and the raftfleet checkout. A controller path that is used on a host by mistake therefore fails, as
-it would on a real host. The ``seed`` layer adds the host's own files, such as /etc/passwd.
+In a sandbox that root creates, a host's root file system is the controller's with two overlayfs
+layers on top. The first layer hides everything outside the operating system, such as home
+directories. A controller path that is used on a host by mistake therefore fails, as it would on a
+real host. The second layer, called the seed, adds host-specific files such as /etc/passwd.
 
-A host that an unprivileged user creates has no overlay. copies.sh builds its file system from
-copies and bind mounts, and then adds the same files.
+An unprivileged user's sandbox does not use overlayfs. The script copies.sh builds each host's file
+system from copies and bind mounts, and then adds the host-specific files.
 """
 
 from __future__ import annotations
@@ -160,5 +160,8 @@ def _passwd() -> str:
 
 
 def _shadow() -> str:
-    """Return an /etc/shadow with no valid passwords. sshd rejects missing or locked accounts."""
+    """Return an /etc/shadow in which no account has a password.
+
+    Every account is listed and unlocked, because sshd would otherwise reject its key logins too.
+    """
     return "".join(f"{fields[0]}:*:19000:0:99999:7:::\n" for fields in _accounts())

@@ -1,7 +1,7 @@
 """The child process that creates the hosts of an unprivileged user's sandbox.
 
-`rootless.make_inside` starts it as root of the sandbox's user namespace. An error is printed to
-stdout as JSON with the keys ``message`` and ``hint``.
+raftfleet starts this module inside the sandbox's user namespace, where it has root privileges. It
+reports an error to its parent as JSON on stdout, with the keys ``message`` and ``hint``.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from raftfleet.sandbox.create import up
 
 
 def main(name: str, hosts: str, disk_mb: str) -> int:
-    """Create the hosts of a sandbox and return the exit status."""
+    """Create the hosts of a sandbox. Return exit status 0, or print the error and return 1."""
     try:
         up(name, int(hosts), disk_mb=int(disk_mb))
     except SandboxError as error:

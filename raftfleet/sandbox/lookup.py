@@ -1,4 +1,4 @@
-"""Find existing sandboxes, and enter the namespaces of a rootless sandbox."""
+"""Find existing sandboxes, and enter the namespaces of an unprivileged user's sandbox."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ __all__ = ["exists", "join", "load", "names"]
 
 
 def names() -> list[str]:
-    """Return the sorted names of all sandboxes, including incomplete ones."""
+    """Return the sorted names of this user's sandboxes, even if only partly created or removed."""
     if not owner.ROOTLESS:
         require_root()
     return state.registered()
 
 
 def exists(name: str = "raftfleet") -> bool:
-    """Return whether a sandbox with this name exists, even if it is incomplete."""
+    """Return whether a sandbox with this name exists, even if only partly created or removed."""
     return name in names()
 
 
@@ -54,9 +54,12 @@ def load(name: str = "raftfleet") -> Sandbox:
 def join(variables: Iterable[Mapping[str, object]]) -> None:
     """Make the hosts of an unprivileged user's sandbox reachable, by entering its namespaces.
 
-    ``variables`` holds the inventory variables of the hosts, in which ``raftfleet_sandbox`` names
-    the sandbox. If no host has that variable, this does nothing. Call it before starting any thread
-    or contacting any host. Raises SandboxError if only some of the hosts are in that sandbox.
+    ``variables`` holds the inventory variables of each host. The variable ``raftfleet_sandbox``
+    names the sandbox. If no host has it, this does nothing. Raises SandboxError if only some of the
+    hosts are in the sandbox.
+
+    Call this before starting any thread, because only a single-threaded process can enter a user
+    namespace.
     """
     wanted = {str(v[SANDBOX_VARIABLE]) if SANDBOX_VARIABLE in v else None for v in variables}
     names = sorted(filter(None, wanted))
@@ -84,7 +87,8 @@ def join(variables: Iterable[Mapping[str, object]]) -> None:
 def _is_alive(name: str, host: SandboxHost) -> bool:
     """Return whether a sandbox host's init process is running.
 
-    In a rootless sandbox, the PID must be looked up in the sandbox's own PID namespace.
+    In an unprivileged user's sandbox, the recorded PID is valid only in the sandbox's PID
+    namespace.
     """
     if not owner.ROOTLESS:
         return host.alive

@@ -56,11 +56,11 @@ class Init(enum.Enum):
 
 
 class SandboxHost(msgspec.Struct, frozen=True):
-    """A sandbox host: a set of namespaces with its own init process, address and clocks.
+    """One test host of a sandbox: a set of Linux namespaces with its own address and clocks.
 
-    ``monotonic_offset`` and ``boottime_offset`` are the seconds by which its clocks are ahead of
-    the machine's. The wall clock is shared. ``keeper`` is the parent unshare(1) process, and the
-    host dies when that process exits.
+    ``monotonic_offset`` and ``boottime_offset`` are the seconds by which the host's clocks are
+    ahead of the controller's. ``init`` is the host's PID 1. ``keeper`` is the unshare(1) process
+    that started ``init``, and the host dies if it exits.
     """
 
     name: str
@@ -92,12 +92,15 @@ class SandboxHost(msgspec.Struct, frozen=True):
 
     @property
     def root(self) -> Path:
-        """The path under /proc at which the running host's files are accessible from outside."""
+        """The path at which the controller can access this host's files: /proc/INIT_PID/root."""
         return Path(f"/proc/{self.init_pid}/root")
 
 
 class Sandbox(msgspec.Struct, frozen=True):
-    """A set of test hosts that share a bridge and a /24 subnet. It is stored as state.json."""
+    """A set of test hosts in Linux namespaces that share a network bridge and a /24 subnet.
+
+    This object is saved as state.json in the sandbox's state directory.
+    """
 
     name: str
     phase: Phase
@@ -133,7 +136,7 @@ class Sandbox(msgspec.Struct, frozen=True):
 
     @property
     def subnet6(self) -> str:
-        """The sandbox's IPv6 /64 in canonical form, or an empty string without IPv6."""
+        """The sandbox's IPv6 /64 subnet, or "" if the hosts have no IPv6 addresses."""
         if not self.hosts[0].address6:
             return ""
         return str(ipaddress.ip_network(f"{_prefix6(self.subnet)}::/64"))
@@ -142,7 +145,7 @@ class Sandbox(msgspec.Struct, frozen=True):
     def join_variables(self) -> dict[str, str]:
         """The inventory variables that tell raftfleet to enter this sandbox's network namespace.
 
-        Only a rootless sandbox needs them. For a sandbox that root created, the result is empty.
+        The result is empty if root created the sandbox, because its hosts are directly reachable.
         """
         return {SANDBOX_VARIABLE: self.name} if self.rootless else {}
 
@@ -190,9 +193,9 @@ class Sandbox(msgspec.Struct, frozen=True):
     def ssh_argv(self, host: str, command: Sequence[str] = ()) -> list[str]:
         """Return an ssh(1) command line that runs ``command`` on a sandbox host.
 
-        It verifies the host key and ignores ~/.ssh. A ``command`` of one element is interpreted by
-        the host's shell. Several elements arrive unchanged as a binary and its arguments. An empty
-        command opens a login shell.
+        If ``command`` has one element, the host's shell interprets it. Several elements are quoted,
+        so they run as a binary and its arguments. An empty command opens a login shell. The ssh
+        call verifies the host key and ignores the files in ~/.ssh.
         """
         options = {
             "IdentityFile": self.key_file,
@@ -254,7 +257,7 @@ def plan_sandbox(
     rootless: bool = False,
     init: Init = Init.PLAIN,
 ) -> Sandbox:
-    """Return the initial state of a new sandbox, without creating anything."""
+    """Return a `Sandbox` object with its hosts' names and addresses, without creating the hosts."""
     prefix = link_prefix(name)
     network = ipaddress.ip_network(subnet)
     planned = []
@@ -291,11 +294,11 @@ def _prefix6(subnet: str) -> str:
 
 
 def _clock_offsets(name: str, index: int) -> tuple[int, int]:
-    """Return the offsets of a host's monotonic and boot clocks from the machine's, in seconds.
+    """Return how far a host's monotonic and boot clocks run ahead of the controller's, in seconds.
 
-    The offsets are months, and differ by at least ten days between hosts. A timestamp that is
-    interpreted on the wrong clock is therefore obviously wrong. As on a real machine that has been
-    suspended, boot time is ahead of monotonic time.
+    The offsets are several months, and differ by at least ten days between hosts. Comparing
+    timestamps from two different clocks therefore gives an obviously wrong result. The boot clock
+    is ahead of the monotonic clock, as on a real machine that has been suspended.
     """
     monotonic = index * 10_000_000 + _digest(name, index, "monotonic") % 9_000_000
     suspended = 100_000 + _digest(name, index, "suspended") % 900_000

@@ -1,7 +1,8 @@
 """A sandbox's network: a /24 on a bridge, one veth pair per host, and no external route.
 
-Interface names and route metrics are derived from the sandbox's name, and the routes carry a
-dedicated protocol number. Both can therefore be found and removed without the state file.
+Interface names and route metrics are derived from the sandbox's name, and the routes use protocol
+number 77. Cleanup can therefore find the interfaces and routes even if the sandbox's state file is
+lost.
 """
 
 from __future__ import annotations
@@ -45,11 +46,11 @@ class _Route(TypedDict, total=False):
 
 
 def free_subnet(name: str, taken: Collection[str], *, lock_fd: int) -> str:
-    """Return a /24 that is not used by any sandbox or by any route on this machine.
+    """Return a /24 for a new sandbox that is not in ``taken`` and overlaps no existing route.
 
-    The search starts at a position derived from the name, so a recreated sandbox usually gets the
-    same addresses. Routes wider than /16 are ignored, because the sandbox's more specific route
-    wins.
+    The choice depends on ``name``, so a recreated sandbox usually gets the same addresses. Routes
+    wider than /16 do not count as overlapping, because the sandbox's more specific route takes
+    precedence.
     """
     used = [net for net in _destinations(lock_fd) if net.prefixlen >= ADDRESS_RANGE.prefixlen]
     candidates = list(ADDRESS_RANGE.subnets(new_prefix=24))
@@ -69,9 +70,9 @@ def free_subnet(name: str, taken: Collection[str], *, lock_fd: int) -> str:
 def make_bridge(sandbox: Sandbox, *, lock_fd: int) -> None:
     """Create the sandbox's network bridge, and give the controller an address on it.
 
-    A route of type ``unreachable`` is added for the subnet first, so that packets for the hosts
-    never take the default route while the bridge is missing. The bridge's MAC address is fixed.
-    Otherwise it would change as hosts are attached and leave stale ARP entries on them.
+    A fallback ``unreachable`` route for the subnet is added first. It stops packets for the hosts
+    from leaving through the default route whenever the bridge does not exist. The bridge gets a
+    fixed MAC address, because a changing address would leave stale ARP entries on the hosts.
     """
     bridge = sandbox.bridge
     subnets = [sandbox.subnet, *filter(None, [sandbox.subnet6])]
@@ -107,7 +108,7 @@ def attach_hosts(sandbox: Sandbox, *, lock_fd: int) -> None:
 
 
 def links(name: str) -> list[str]:
-    """Return a sandbox's network interfaces on the machine, starting with the bridge."""
+    """Return the names of a sandbox's network interfaces on the controller, bridge first."""
     prefix = link_prefix(name)
     interfaces = (entry.name for entry in Path("/sys/class/net").iterdir())
     return sorted(link for link in interfaces if link == prefix or link.startswith(f"{prefix}-"))
@@ -127,9 +128,10 @@ def remove_links(name: str, *, lock_fd: int) -> None:
 
 
 def remove_routes(name: str, *, lock_fd: int) -> list[str]:
-    """Remove a sandbox's routes of type ``unreachable``, and return the subnets that they covered.
+    """Remove a sandbox's ``unreachable`` routes, and return their subnets.
 
-    These routes keep packets for the hosts off the default route while the bridge is missing.
+    Those routes stop packets for the sandbox hosts from leaving through the default route when the
+    sandbox's bridge does not exist.
     """
     mark = _mark(name)
     routes: list[_Route] = []
@@ -142,9 +144,9 @@ def remove_routes(name: str, *, lock_fd: int) -> list[str]:
 
 
 def _mark(name: str) -> str:
-    """Return the ip(8) arguments that identify a sandbox's routes.
+    """Return the ``metric`` and ``proto`` arguments of ip(8) that identify a sandbox's routes.
 
-    The metric is derived from the name. It must exceed 0, the metric of the bridge's own route.
+    The metric is above 0, so that the route through the sandbox's bridge takes precedence.
     """
     return f"metric {int(link_prefix(name)[3:], 16) | 1 << 16} proto {_PROTOCOL}"
 

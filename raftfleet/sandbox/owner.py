@@ -1,7 +1,7 @@
-"""Decide whether sandboxes run as root or rootless, and where their state is stored.
+"""Determine whether sandboxes belong to root or to an unprivileged user, and where to store them.
 
-Each rootless sandbox lives in its own user namespace (see ``rootless``). Its state is kept in the
-user's private runtime directory.
+Root's sandbox state is in /run/raftfleet. An unprivileged user's is in that user's XDG runtime
+directory.
 """
 
 from __future__ import annotations
@@ -47,8 +47,8 @@ HOME = _home()
 def prepare(home: Path) -> Path:
     """Create ``home``, the directory for an unprivileged user's sandbox state. Return its parent.
 
-    The parent is the user's runtime directory. Raises SandboxError if other users can access it,
-    because they could then replace a sandbox.
+    ``home`` is inside the user's runtime directory. Raises SandboxError if other users can access
+    the runtime directory, because they could then tamper with a sandbox.
     """
     runtime = home.parents[1]
     try:

@@ -47,7 +47,7 @@ class Process(msgspec.Struct, frozen=True):
 
 
 def identify(pid: int, proc: Path = PROC) -> Process | None:
-    """Return the identity of the process with this PID, or None if it is gone or a zombie.
+    """Return the PID and start time of a process, or None if it does not exist or is a zombie.
 
     ``proc`` is the procfs mount of the PID namespace in which to look.
     """
@@ -77,8 +77,8 @@ def is_alive(process: Process, proc: Path = PROC) -> bool:
 def end(processes: Iterable[Process]) -> list[Process]:
     """Kill processes with SIGKILL, wait for them to exit, and return those that had been running.
 
-    When the init process of a PID namespace has exited, all other processes in it have exited too
-    (see pid_namespaces(7)). Raises SandboxError if a process survives SIGKILL for ten seconds.
+    Killing a sandbox host's init process also kills all other processes of that host. Raises
+    SandboxError if a process survives SIGKILL for ten seconds.
     """
     ending = list(_kill(processes))
     try:
@@ -113,9 +113,9 @@ def _kill(processes: Iterable[Process]) -> Iterator[tuple[Process, int]]:
 
 
 def find_tagged(sandbox: str, kind: str = TAG) -> dict[Process, str]:
-    """Return the processes of a sandbox, each mapped to the name of its host.
+    """Return the processes of a sandbox, each mapped to the name of its sandbox host.
 
-    They are recognised by the environment variable named ``kind``, whose value is ``SANDBOX/HOST``.
+    A process matches if its environment variable named ``kind`` has the value ``SANDBOX/HOST``.
     """
     tag = f"{kind}={sandbox}/".encode()
     uid = os.geteuid()

@@ -24,7 +24,7 @@ _PEER_TIMEOUT = 5.0
 
 
 def await_sshd(sandbox: Sandbox) -> None:
-    """Wait until every host's sshd sends its banner. Raise SandboxError with the cause if not."""
+    """Wait until sshd responds on every sandbox host. Otherwise raise SandboxError."""
     for host in sandbox.hosts:
         _await_banner(sandbox, host)
 
@@ -43,10 +43,10 @@ def _await_banner(sandbox: Sandbox, host: SandboxHost) -> None:
 
 
 def check_peers(sandbox: Sandbox) -> None:
-    """Check that the hosts can reach each other across the bridge.
+    """Raise SandboxError if the first sandbox host cannot connect to the last host's sshd.
 
-    Container engines set net.bridge.bridge-nf-call-iptables to 1, which sends bridged packets
-    through the machine's FORWARD chain. Their rules there drop traffic of other networks.
+    The usual cause is a container engine such as Docker. It sends all bridged packets through the
+    controller's iptables FORWARD chain, and drops those of networks that it does not manage.
     """
     if len(sandbox.hosts) == 1:
         return

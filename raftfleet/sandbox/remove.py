@@ -23,7 +23,10 @@ _TIMEOUT = 30.0
 
 
 class Removed(msgspec.Struct, frozen=True):
-    """The names of the resources that ``down`` removed. An instance is falsy if there were none."""
+    """The names of the hosts, interfaces and other resources that were removed with a sandbox.
+
+    An instance is falsy if nothing was removed.
+    """
 
     hosts: tuple[str, ...] = ()
     mounts: tuple[str, ...] = ()
@@ -77,7 +80,7 @@ def clear(name: str, lock: int, progress: Callable[[str], None] = lambda _: None
 
 
 def clear_rootless(name: str, progress: Callable[[str], None] = lambda _: None) -> Removed:
-    """Remove a rootless sandbox. The caller must hold the per-user sandbox lock."""
+    """Remove an unprivileged user's sandbox. The caller must hold `rootless.user_lock`."""
     progress("processes")
     hosts = rootless.stop(name)
     with state.registry_lock():
@@ -111,7 +114,8 @@ def _remove_resources(name: str, lock_fd: int, progress: Callable[[str], None]) 
 def _unregister(name: str, removed: Removed, progress: Callable[[str], None]) -> Removed:
     """Delete a sandbox's state directory, which frees its name and subnet for reuse.
 
-    The caller must hold `state.registry_lock`.
+    Returns ``removed`` with the deleted directories added. The caller must hold the lock on the
+    list of sandboxes, `state.registry_lock`.
     """
     progress("folder")
     swept = state.sweep()
@@ -134,8 +138,7 @@ def _kill_recorded(name: str) -> set[str]:
 def _mounts_below(directories: list[Path]) -> list[str]:
     """Return the mount points under the directories, innermost first.
 
-    They must be unmounted before the directories are deleted, or their contents would be deleted
-    too.
+    Deleting a directory without unmounting them would also delete the mounted files.
     """
     mounts = []
     for line in Path("/proc/self/mountinfo").read_text(encoding="utf-8").splitlines():

@@ -1,13 +1,13 @@
 """Create, find and join the namespaces of a rootless sandbox, which needs no root privileges.
 
-Each rootless sandbox has its own user, network, mount and PID namespaces. The user is root inside
-them, so the hosts are created there in the same way as in a sandbox that root owns. PID 1 of these
-namespaces is called the keeper. When it exits, the kernel removes everything inside. The keeper is
-identified by an environment variable, and is not recorded in the state file.
+Each rootless sandbox has its own user, network, mount and PID namespaces. The user has root
+privileges inside them, and raftfleet creates the hosts there. PID 1 of these namespaces is called
+the keeper. When the keeper exits, the kernel removes everything inside. raftfleet finds the keeper
+by searching /proc for the environment variable ``RAFTFLEET_KEEPER``.
 
-The hosts' addresses are unreachable from outside. A raftfleet command that uses the hosts therefore
-enters the sandbox's user and network namespaces, and keeps its original mount and PID namespaces. A
-proxy is not used, because its latency would distort the measured failover times.
+The hosts' addresses are unreachable from outside the namespaces. A raftfleet command that uses the
+hosts therefore enters the sandbox's user and network namespaces. A proxy would also work, but its
+latency would distort the measured failover times.
 """
 
 from __future__ import annotations
@@ -46,7 +46,10 @@ _CREATE_TIMEOUT = 60.0
 
 @contextmanager
 def user_lock(*, seconds: float = 30.0) -> Iterator[int]:
-    """Hold the per-user lock for creating or removing sandboxes, and yield its descriptor."""
+    """Prevent this user's other processes from creating or removing sandboxes during the block.
+
+    Yields the lock's file descriptor. Raises SandboxError after waiting ``seconds`` for the lock.
+    """
     descriptor = os.open(owner.prepare(owner.HOME), os.O_RDONLY | os.O_DIRECTORY)
 
     def check() -> str | None:
@@ -101,7 +104,7 @@ def find(name: str) -> Process | None:
 
 
 def stop(name: str) -> set[str]:
-    """Kill all processes of a rootless sandbox and return the names of their hosts."""
+    """Kill all processes of an unprivileged user's sandbox. Return their hosts' names."""
     hosts: set[str] = set()
 
     def check() -> str | None:
@@ -117,10 +120,11 @@ def stop(name: str) -> set[str]:
 
 
 def make_inside(name: str, hosts: int, disk_mb: int, keeper: Process, *, lock_fd: int) -> None:
-    """Create a rootless sandbox's hosts, using a child process inside the sandbox's namespaces.
+    """Create the hosts of an unprivileged user's sandbox, by running a child in its namespaces.
 
-    ``keeper`` is PID 1 of those namespaces. The child inherits the lock ``lock_fd``, so the lock
-    stays held if this process is killed.
+    ``keeper`` is PID 1 of those namespaces. ``lock_fd`` holds the lock that stops the user's other
+    processes from changing sandboxes. The child inherits it, so the lock stays held even if this
+    process is killed.
     """
     argv = ["nsenter", "--target", str(keeper.pid), "--user", "--net", "--mount", "--pid"]
     argv += [sys.executable, "-m", "raftfleet.sandbox.inside", name, str(hosts), str(disk_mb)]

@@ -51,7 +51,7 @@ class StartingHost:
             os.close(stdout)
 
     def _spawn(self, stdin: int, stdout: int) -> None:
-        """Start unshare(1) as a daemon: reparented, in a new session, with no signal ignored."""
+        """Start the host's unshare(1) process as a daemon, so that the host outlives raftfleet."""
         sandbox, host = self._sandbox, self._host
         directory = host_directory(sandbox, host)
         script = sandbox.directory / "build.sh"
@@ -77,7 +77,7 @@ class StartingHost:
             )
 
     def identity(self) -> SandboxHost:
-        """Wait for the init process to print its PID, and return the host with its PIDs set."""
+        """Wait until the host's init process exists, and return the host with its process IDs."""
         pid = self._read_pid()
         init = identify(int(pid)) if pid.isdecimal() else None
         keeper = identify(parent(init.pid)) if init else None
@@ -88,7 +88,7 @@ class StartingHost:
         return msgspec.structs.replace(self._host, init=init, keeper=keeper)
 
     def _read_pid(self) -> str:
-        """Return the line that the init process prints, or "" on EOF or timeout."""
+        """Read the PID that the host's init process prints. Return "" on EOF or timeout."""
         waiter = select.poll()
         waiter.register(self._output, select.POLLIN)
         if not waiter.poll(_TIMEOUT * 1000):
@@ -96,12 +96,12 @@ class StartingHost:
         return os.read(self._output, 64).decode("ascii").strip()
 
     def go(self) -> None:
-        """Signal the init process to set up the host and start sshd."""
+        """Let the host boot: tell its waiting init process to set up the host and start sshd."""
         with suppress(BrokenPipeError):  # the host died; await_sshd reports why
             os.write(self._input, b"go\n")
 
     def close(self) -> None:
-        """Close the pipes to the host's init process. If it has not booted yet, the host exits."""
+        """Close the pipes to the host's init process. The host exits unless `go` was called."""
         for descriptor in (self._output, self._input):
             os.close(descriptor)
 

@@ -1,15 +1,16 @@
 """Store each sandbox's state in a directory of its own, and lock it against concurrent changes.
 
-These rules let ``down`` find every resource after a SIGKILL at any point:
+These rules let ``raftfleet sandbox down`` find every resource, even after a SIGKILL:
 
-* A sandbox's directory is renamed into place with its state file already inside.
-* Every resource is recorded before it is created.
-* A process that creates or removes a sandbox locks its directory until it and its children exit.
-* The directory is renamed away atomically after everything else has been removed.
+* A sandbox's directory appears atomically, with its state file already inside.
+* Every resource is recorded in the state file before it is created.
+* A process locks the directory while it creates or removes the sandbox. Its children inherit
+  the lock, so cleanup cannot start while any of them is still running.
+* The directory disappears atomically, after all other resources have been removed.
 
-Names and subnets are allocated and freed under one lock for all sandboxes, the registry lock. To
-avoid deadlocks, a directory is locked before the registry. A new directory is exempt, because no
-other process can see it yet.
+A second lock, the registry lock, covers all sandboxes and protects the allocation of names and
+subnets. To avoid deadlocks, a process that needs both locks takes an existing sandbox's directory
+lock first.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ _NEW, _GONE = ".new-", ".gone-"
 
 
 def registered() -> list[str]:
-    """Return the sorted names of all sandboxes, including incomplete ones."""
+    """Return the sorted names of this user's sandboxes, even if only partly created or removed."""
     try:
         return sorted(entry.name for entry in HOME.iterdir() if not entry.name.startswith("."))
     except FileNotFoundError:
@@ -78,10 +79,10 @@ def write(sandbox: Sandbox, directory: Path | None = None) -> Sandbox:
 
 @contextmanager
 def locked(name: str, *, seconds: float = 30.0) -> Iterator[int | None]:
-    """Lock a sandbox's directory and yield the descriptor, which child processes can inherit.
+    """Lock a sandbox's state directory, so that no other process creates or removes the sandbox.
 
-    Yields None if the directory does not exist. Raises SandboxError if the lock is not acquired
-    within ``seconds``.
+    Yields the lock's file descriptor, or None if the directory does not exist. Raises SandboxError
+    after waiting ``seconds`` for the lock.
     """
     descriptor: int | None = None
 
@@ -110,7 +111,10 @@ def locked(name: str, *, seconds: float = 30.0) -> Iterator[int | None]:
 
 @contextmanager
 def registry_lock(*, seconds: float = 20.0) -> Iterator[int]:
-    """Hold the registry lock, which protects the allocation of sandbox names and subnets."""
+    """Lock the list of sandboxes, so that no other process allocates a name or subnet.
+
+    Yields the lock's file descriptor. Raises SandboxError after waiting ``seconds`` for the lock.
+    """
     HOME.mkdir(mode=0o700, parents=True, exist_ok=True)
     descriptor = os.open(HOME, os.O_RDONLY | os.O_DIRECTORY)
     try:
@@ -125,7 +129,7 @@ def registry_lock(*, seconds: float = 20.0) -> Iterator[int]:
 
 
 def subnets() -> set[str]:
-    """Return the subnets of all sandboxes. The caller must hold `registry_lock`."""
+    """Return the subnets of all sandboxes. The caller must have locked the list of sandboxes."""
     records = (read(name) for name in registered())
     return {record.subnet for record in records if record}
 
@@ -133,7 +137,7 @@ def subnets() -> set[str]:
 def publish(sandbox: Sandbox) -> int:
     """Create a sandbox's directory and state file. Return a descriptor that locks the directory.
 
-    The caller must hold `registry_lock`.
+    The caller must hold `registry_lock`, the lock on the list of sandboxes.
     """
     draft = HOME / f"{_NEW}{sandbox.name}"
     draft.mkdir(mode=0o700)
@@ -149,14 +153,14 @@ def publish(sandbox: Sandbox) -> int:
 
 
 def directories(name: str) -> list[Path]:
-    """Return the permanent path and the temporary paths of a sandbox's state directory."""
+    """Return the path of a sandbox's state directory, and its paths during creation and removal."""
     return [HOME / f"{stage}{name}" for stage in ("", _NEW, _GONE)]
 
 
 def erase(name: str) -> bool:
-    """Remove a sandbox's directory and return whether it existed.
+    """Remove a sandbox's state directory and return whether it existed.
 
-    The caller must hold `registry_lock`.
+    The caller must hold `registry_lock`, the lock on the list of sandboxes.
     """
     gone = HOME / f"{_GONE}{name}"
     try:
@@ -170,10 +174,10 @@ def erase(name: str) -> bool:
 
 
 def sweep() -> list[str]:
-    """Delete the temporary directories of interrupted ``up`` or ``down`` calls. Return their names.
+    """Delete temporary directories left by interrupted sandbox commands, and return their names.
 
-    The caller must hold `registry_lock`. A directory that still contains a mount is skipped, and is
-    removed later by ``raftfleet sandbox down`` for that sandbox.
+    The caller must hold `registry_lock`, the lock on the list of sandboxes. A directory that still
+    contains a mount is left for ``raftfleet sandbox down`` to remove.
     """
     swept = []
     for entry in HOME.iterdir():
@@ -193,7 +197,7 @@ def _take(descriptor: int) -> bool:
 
 
 def _is_at(descriptor: int, path: Path) -> bool:
-    """Return whether an open directory is still at this path. It may have been removed."""
+    """Return whether ``path`` still refers to the directory that ``descriptor`` has open."""
     try:
         return os.path.samestat(os.fstat(descriptor), path.stat())
     except FileNotFoundError:

@@ -1,9 +1,9 @@
-"""Configure systemd in a sandbox host, so that it does not start this machine's services.
+"""Configure systemd in a sandbox host, so that it does not start the controller's services.
 
-Vendor unit files stay visible, so that a playbook can start them. Everything that would start them
-at boot is hidden: the machine's /etc/systemd/system, the vendor's ``*.wants`` directories, init
-scripts and fstab. A host starts only journald, D-Bus on demand, sshd, and units that are enabled on
-the host.
+A sandbox host shares the controller's operating system files. Unit files from packages stay
+visible, so that a playbook can start them. The files that would start them at boot are hidden:
+/etc/systemd/system, the ``*.wants`` directories, init scripts and fstab. A host starts only
+journald, D-Bus on demand, sshd, and units that are later enabled on that host.
 """
 
 from __future__ import annotations
@@ -52,7 +52,10 @@ _JOURNAL: Final = "[Journal]\nStorage=volatile\nRuntimeMaxUse=16M\nRateLimitBurs
 
 
 def hidden() -> list[str]:
-    """Return the machine's boot configuration paths to hide from hosts, relative to /."""
+    """Return the paths to hide so that sandbox hosts do not start the controller's services.
+
+    The paths are relative to /.
+    """
     vendor = {Path(f"/{top}/systemd/system").resolve() for top in ("lib", "usr/lib")}
     local = [Path("/usr/local/lib/systemd/system")]
     dependencies = [
@@ -69,7 +72,10 @@ def hidden() -> list[str]:
 
 
 def write_seed(seed: Path) -> None:
-    """Write systemd units and journald settings into ``seed``, a sandbox host's initial files."""
+    """Write a sandbox host's systemd units and journald settings under the directory ``seed``.
+
+    The contents of ``seed`` are later added to the host's root file system.
+    """
     units = seed / _ETC
     units.mkdir(parents=True)
     (units / "default.target").symlink_to("/lib/systemd/system/multi-user.target")

@@ -43,7 +43,7 @@ _SYSTEMD_APT = "apt-get install systemd"
 
 
 def require_root() -> None:
-    """Raise SandboxError unless this process has the capabilities to create and remove hosts."""
+    """Raise SandboxError unless this process has the Linux capabilities to manage sandbox hosts."""
     refuse(list(_capability_problems()))
 
 
@@ -53,7 +53,7 @@ def require_machine() -> None:
 
 
 def require_systemd() -> None:
-    """Raise a SandboxError that lists every unmet requirement for systemd hosts, if any."""
+    """Raise SandboxError if sandbox hosts cannot run systemd as PID 1 on this machine."""
     if owner.ROOTLESS or owner.INSIDE:
         raise SandboxError(
             "hosts with systemd need root: rootless hosts cannot have cgroups",
@@ -107,17 +107,17 @@ def _kernel_problems() -> Iterator[tuple[str, str]]:
 def call(argv: Sequence[str], *, lock_fd: int, stdin: str = "") -> str:
     """Run one command and return its stdout. Raise SandboxError with its stderr if it fails.
 
-    The command inherits the lock descriptor ``lock_fd``, so the lock stays held until it exits.
+    The command inherits ``lock_fd``, the file lock that stops other processes from changing the
+    sandbox. The lock therefore stays held until the command exits, even if raftfleet is killed.
     """
     return call_all([argv], lock_fd=lock_fd, stdin=stdin)[0]
 
 
 def call_all(commands: Sequence[Sequence[str]], *, lock_fd: int, stdin: str = "") -> list[str]:
-    """Run commands in parallel and return their stdout.
+    """Run commands in parallel and return each stdout. Raise SandboxError if any command fails.
 
-    The commands inherit ``lock_fd``, the descriptor of a sandbox lock. Even if this process is
-    killed, no cleanup can then start until they have all exited. Raises SandboxError with the
-    stderr of the first command that fails.
+    The commands inherit ``lock_fd``, the file lock that stops other processes from changing the
+    sandbox. The lock therefore stays held until they all exit, even if raftfleet is killed.
     """
     with ExitStack() as ends:
         started = [ends.enter_context(_running(argv, lock_fd)) for argv in commands]

@@ -1,4 +1,4 @@
-"""Check the requirements of a rootless sandbox, and suggest commands that satisfy them."""
+"""Check whether an unprivileged user can create a sandbox, and suggest fixes if not."""
 
 from __future__ import annotations
 

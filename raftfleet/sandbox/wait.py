@@ -25,10 +25,10 @@ def until(
     hint: str | None = None,
     clock: Clock | None = None,
 ) -> None:
-    """Call ``check`` repeatedly until it returns None, which means that the condition holds.
+    """Poll ``check`` until it returns None, or raise SandboxError after ``seconds``.
 
-    Any other return value describes the current state. After ``seconds``, a SandboxError is raised
-    that includes the last description.
+    While its condition is not met, ``check`` returns a text that describes the current state. The
+    error quotes the last such text, and names the awaited condition with ``what``.
     """
     clock = clock or SystemClock()
     deadline = Deadline.after(seconds, clock)
