@@ -159,7 +159,8 @@ def redact(text: str) -> str:
     shell quoting makes it impossible to tell where the value ends.
     """
     # All spans are found first, because masking one secret could hide the syntax of another.
-    parts, position = [], 0
+    parts: list[str] = []
+    position = 0
     for start, end in sorted(_secret_spans(text)):
         if start > position or not parts:
             parts += [text[position:start], HIDDEN]
