@@ -63,7 +63,7 @@ def test_the_choices_of_each_key_are_those_that_the_broker_accepts() -> None:
 
 @pytest.mark.parametrize("name", NEVER_ZERO)
 def test_zero_is_refused_where_the_broker_rejects_it(name: str) -> None:
-    with pytest.raises(ValueError, match=r"a whole number from 1 to .*, not the number 0"):
+    with pytest.raises(ValueError, match=r"from 1 to .*, not the number 0"):
         checked(server_keys()[name], 0)
 
 

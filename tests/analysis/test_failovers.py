@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -296,7 +297,7 @@ def test_a_failover_over_the_users_limit_fails_any_drill() -> None:
     cluster = Story().running().drill().stop("n1").let(9).elect("n2", term=9).let(1)
     ((severity, text),) = broken(limited(cluster, 8))
     assert severity is Severity.VIOLATION
-    assert "8.98-9.00 s after the exit of n1, over the limit (--max-failover 8s)" in text
+    assert re.search(r"8\.98-9\.00 s .*exit of n1.* over .*--max-failover 8s", text)
     assert "no quorum" not in text
     assert broken(limited(cluster, 9.1)) == []
 

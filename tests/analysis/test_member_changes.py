@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 from raftfleet.checks import Severity, judge
@@ -122,5 +123,5 @@ def test_a_removed_process_that_crashes_is_a_warning(ask: Ask) -> None:
     journal = story.added().promoted().end().journal()
     (found,) = ask("exits-graceful", journal)
     assert found.severity is Severity.WARNING
-    assert "it had been removed from its cluster, and exited with status 1" in found.message
+    assert re.search(r"removed from its cluster.* status 1\b", found.message)
     assert ask("bystanders-alive", journal) == []

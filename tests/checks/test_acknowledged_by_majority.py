@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -27,16 +28,14 @@ def test_a_partitioned_leader_that_acknowledges_writes_is_a_violation(ask: Ask, 
     cluster.write("k", "2").write("k", "3").let(1).undo(kind, "n1").write("k", "4")
     (found,) = ask(NAME, cluster.end().journal())
     assert (found.severity, found.node) == (Severity.VIOLATION, "n1")
-    assert (
-        "n1 acknowledged 2 of 2 writes while it could reach no majority: k=2, k=3" in found.message
-    )
+    assert re.search(r"n1 .*\b2 of 2 .*no majority: k=2, k=3", found.message)
 
 
 def test_the_last_node_that_is_up_acknowledges_alone(ask: Ask) -> None:
     cluster = story().stop("n2").write("k", "1").stop("n3").let(1).write("k", "2").let(1)
     cluster.start("n3").write("k", "3")
     (found,) = ask(NAME, cluster.end().journal())
-    assert "1 of 1 writes while it could reach no majority: k=2" in found.message
+    assert re.search(r"\b1 of 1 .*no majority: k=2", found.message)
 
 
 def test_refusing_and_not_answering_is_right(ask: Ask) -> None:

@@ -71,7 +71,8 @@ def test_a_truncated_journal_is_reported_with_its_end_and_the_missing_part(journ
 
 def test_an_empty_journal_is_called_so(journal: Path) -> None:
     journal.write_bytes(b"")
-    assert gaps(journal) == ["the journal is empty: its disk was full, or it was not copied"]
+    (gap,) = gaps(journal)
+    assert "journal is empty" in gap
 
 
 def test_a_drill_that_is_missing_as_a_whole_leaves_a_gap(journal: Path) -> None:

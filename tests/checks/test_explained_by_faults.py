@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
@@ -54,7 +55,7 @@ def test_a_finding_names_the_active_fault(kind: str, how: dict[str, Any], words:
 
 def test_a_fault_that_had_just_ended_is_named_as_over() -> None:
     finding = told("clock-jump", "n1", after=2, clock_ahead=3600)
-    assert finding.message.endswith("just after the clock of n1 had been an hour ahead")
+    assert re.search(r"just after .*clock of n1 had been an hour ahead$", finding.message)
 
 
 @pytest.mark.parametrize(

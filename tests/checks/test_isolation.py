@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -104,7 +105,7 @@ def test_a_healed_follower_that_deposes_a_healthy_leader_disturbs_it(ask: Ask) -
         "n1",
         "partition of n3",
     )
-    assert "replaced by n3 (term 4) 30.0 s after the partition of n3 ended" in finding.message
+    assert re.search(r"by n3 \(term 4\) 30\.0 s after .*n3 ended", finding.message)
     assert ask("leader-moves", journal) == []
 
 

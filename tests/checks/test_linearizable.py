@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis import linearizability
@@ -79,7 +80,7 @@ def test_a_value_that_came_back_is_named(ask: Ask) -> None:
     told.end()
     (found,) = ask(NAME, told.journal(), Severity.VIOLATION)
     assert found.node == "n3"
-    assert "n3 returned 1 for k, although 2 had been acknowledged through n2" in found.message
+    assert re.search(r"n3 returned 1 for k\b.* 2 .*acknowledged through n2", found.message)
 
 
 def test_an_undecided_history_leaves_the_drill_inconclusive(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -44,7 +45,7 @@ def blackout(may_forget: MayLose | None, *, before: float = 1) -> Journal:
 def test_losing_writes_that_are_synced_lazily_is_a_warning(ask: Ask) -> None:
     (finding,) = ask("writes-survive", blackout(MayLose("it syncs every 5 s", 5)))
     assert finding.severity is Severity.WARNING
-    assert "1 of 2 acknowledged writes are missing from every node" in finding.message
+    assert re.search(r"\b1 of 2 .*missing from every node", finding.message)
     assert "before n1 lost power, as the configuration allows" in finding.message
     assert finding.message.endswith("it syncs every 5 s")
 

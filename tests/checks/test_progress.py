@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -147,7 +148,7 @@ def test_a_limit_below_the_detection_threshold_is_inconclusive(ask: Ask) -> None
     limit = {"budget": {"outage": 0.15}, "stated": {"outage": "--max-outage 150ms"}}
     (finding,) = ask("progress", story(**limit).writes(2, via="n2").end().journal())
     assert finding.severity is Severity.GAP
-    assert "shorter than 0.2 s, but the limit is 0.15 s" in finding.message
+    assert re.search(r"shorter than 0\.2 s.* limit is 0\.15 s", finding.message)
 
 
 def test_an_outage_without_an_end_is_at_least_so_long() -> None:

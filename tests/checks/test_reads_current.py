@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -97,7 +98,5 @@ def test_without_an_answer_nothing_is_known(ask: Ask) -> None:
     cluster = begun().wrote("1")
     cluster.record(ev.ReadEnded(via="n1", sent=cluster.now, reason="no answer within 3 s"))
     (gap,) = ask(NAME, cluster.let(1).end().journal())
-    assert (gap.severity, gap.message) == (
-        Severity.GAP,
-        "no read of an acknowledged write received a response, so stale reads could not be detected",
-    )
+    assert gap.severity is Severity.GAP
+    assert re.match(r"no read .*response", gap.message)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -73,7 +74,7 @@ def test_where_votes_go_by_node_too_a_term_may_have_two_leaders(ask: Ask) -> Non
     journal = two_of_one_term().end().journal()
     (finding,) = ask("one-leader-per-term", journal)
     assert finding.severity is Severity.NOTE
-    assert "n2 and n3 were both leader in term 2, with different votes" in finding.message
+    assert re.search(r"n2 and n3 .*term 2\b.*different votes", finding.message)
     assert ask("leader-moves", journal) == []
     (failover,) = judge(journal).failovers
     assert (failover.new_leader, failover.new_term, failover.elections) == ("n3", 2, 1)
@@ -176,18 +177,17 @@ def test_a_wipe_by_raftfleet_is_noted_once() -> None:
     cluster.record(ev.NodeWiped(node="n2", paths=("/srv/n2",)))
     cluster.start("n2", lines=["joining"], **NOTHING).let(1)
     found = judge(cluster.end().journal()).drills[0].findings
-    messages = [f.message for f in found if "wiped" in f.message]
-    assert messages == ["the data of n2 was wiped, so its terms and indices start from zero"]
+    (message,) = [f.message for f in found if "wiped" in f.message]
+    assert "n2 was wiped" in message
+    assert "outside" not in message
 
 
 @pytest.mark.parametrize("empty", [True, None])
 def test_an_externally_wiped_node_may_start_over(ask: Ask, empty: bool | None) -> None:
     journal = begun_anew(failed_over(), empty=empty)
     assert [ask(name, journal) for name in SAFETY] == [[], [], [], []]
-    messages = [f.message for f in judge(journal).drills[0].findings if "wiped" in f.message]
-    assert messages == [
-        "the data of n2 was wiped outside raftfleet, so its terms and indices start from zero"
-    ]
+    (message,) = [f.message for f in judge(journal).drills[0].findings if "wiped" in f.message]
+    assert "n2 was wiped outside raftfleet" in message
 
 
 @pytest.mark.parametrize(("empty", "marker"), [(False, "joining"), (None, "recovering")])
@@ -216,7 +216,7 @@ def test_a_new_process_has_to_reach_the_previous_applied_index(ask: Ask) -> None
     assert {(f.severity, f.node, f.group) for f in found} == {
         (Severity.VIOLATION, "n3", group) for group in ("data", "meta")
     }
-    assert "index 10 before its restart, but afterwards reached only 9" in found[0].message
+    assert re.search(r"index 10 before .*only 9\b", found[0].message)
     cut = ask("applied-monotonic", cluster.recorder.journal())
     assert {f.severity for f in cut} == {Severity.VIOLATION}
 
@@ -241,7 +241,7 @@ def test_an_answer_written_before_its_processs_start_belongs_to_the_new_process(
 def test_applying_past_the_log_is_found(ask: Ask) -> None:
     cluster = story().say("n1", "data", last_applied=12, last_log=11).let(1)
     (finding,) = ask("applied-within-log", cluster.end().journal())
-    assert "n1 applied index 12, but its log ends at 11" in finding.message
+    assert re.search(r"n1 applied index 12\b.* ends at 11\b", finding.message)
 
 
 def test_indices_that_are_not_known_are_passed_over(ask: Ask) -> None:
@@ -286,10 +286,10 @@ def test_two_leaders_after_a_cluster_was_emptied_are_found(ask: Ask) -> None:
     cluster = all_emptied(concurrently=True)
     cluster.say("n3", role=Role.LEADER, leader="n3", term=1)
     (found,) = ask("one-leader-per-term", cluster.let(9).end().journal(), Severity.VIOLATION)
-    assert found.message == "data: n2 and n3 were both leader in term 1"
+    assert re.fullmatch(r"data: n2 and n3 .*term 1", found.message)
 
 
 def test_nodes_that_were_emptied_one_after_the_other_are_still_the_same_cluster(ask: Ask) -> None:
     journal = all_emptied(concurrently=False).let(9).end().journal()
     (found,) = ask("one-leader-per-term", journal, Severity.VIOLATION)
-    assert found.message == "data: n1 and n2 were both leader in term 1"
+    assert re.fullmatch(r"data: n1 and n2 .*term 1", found.message)

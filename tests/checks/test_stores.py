@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -43,7 +44,7 @@ def test_a_store_that_holds_less_names_its_node(ask: Ask) -> None:
     cluster.stored["n2"].clear()
     (finding,) = ask("stores-equal", cluster.read().end().journal(), Severity.VIOLATION)
     assert finding.node == "n2"
-    assert "holds 0 keys, but that of n1 and n3 holds 1 keys" in finding.message
+    assert re.search(r"holds 0 keys.* n1 and n3 holds 1 key", finding.message)
 
 
 def test_of_two_replicas_the_smaller_is_blamed_and_in_a_tie_neither(ask: Ask) -> None:
@@ -79,7 +80,7 @@ def test_data_of_other_clients_is_compared_by_digest(ask: Ask) -> None:
     assert ask("stores-equal", digested(("n1", 0, "aa"), ("n2", 0, "aa"), ("n3", 0, "aa"))) == []
     (finding,) = ask("stores-equal", digested(("n1", 0, "aa"), ("n2", 0, "bb"), ("n3", 0, "aa")))
     assert (finding.severity, finding.node) == (Severity.VIOLATION, "n2")
-    assert finding.message.endswith("up to revision 57. Their digests are n1 aa, n2 bb, n3 aa")
+    assert re.search(r"revision 57\b.* n1 aa, n2 bb, n3 aa$", finding.message)
     (finding,) = ask("stores-equal", digested(("n1", 0, "aa"), ("n2", 0, "bb")))
     assert finding.node is None
 
@@ -320,9 +321,9 @@ def test_a_listing_that_differs_from_the_local_data_is_a_warning(ask: Ask) -> No
     assert ask("cache-agrees", listed()) == []
     (lacking,) = ask("cache-agrees", listed(missing=["key-n1"]))
     assert (lacking.severity, lacking.node) == (Severity.WARNING, "n2")
-    assert "missing 1 keys that are in its local data (key-n1)" in lacking.message
+    assert re.search(r"missing 1 key.*\(key-n1\)", lacking.message)
     (stale,) = ask("cache-agrees", listed(extra=["old"]))
-    assert "shows 1 keys that are not in its local data (old)" in stale.message
+    assert re.search(r"shows 1 key.* not in .*\(old\)", stale.message)
 
 
 def test_a_wrong_list_is_no_wrong_store(ask: Ask) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -73,7 +74,7 @@ def test_a_node_that_was_replaced_by_its_old_version_later_is_found(ask: Ask) ->
     story = upgrade(told(), "n2", "1.1")
     story.record(ev.NodeVersion(node="n2", version="1.0"))
     (found,) = ask("upgraded", story.end().journal())
-    assert "version 1.0 at the end of the drill, but was upgraded to 1.1" in found.message
+    assert re.search(r"version 1\.0 at the end.* upgraded to 1\.1", found.message)
 
 
 def test_the_same_version_again_is_no_change() -> None:

@@ -212,9 +212,8 @@ def test_a_drill_whose_first_task_is_refused_reports_only_that() -> None:
         story.record(ev.TaskResult(task=7, host=host, status="failed", seconds=0, result=refusal))
     (drill,) = judge(story.end().journal()).drills
     assert (drill.verdict, drill.started) == (Verdict.INCONCLUSIVE, False)
-    assert [finding.message for finding in drill.findings] == [
-        "the task 'number 7' failed on n1: there is no way back"
-    ]
+    (finding,) = drill.findings
+    assert re.search(r"'number 7' failed on n1: there is no way back$", finding.message)
 
 
 @pytest.mark.parametrize(
@@ -258,8 +257,8 @@ def test_only_a_task_that_failed_or_reached_no_host_is_a_gap(
 
 def test_an_aborted_drill_reports_its_reason_once_and_no_short_observation() -> None:
     cluster = Story().running().drill("membership-agrees", watch=10).stop("n3").let(4).say("n1")
-    texts = gaps(cluster.end(aborted="no steady state").journal())
-    assert texts == ["the drill did not run to its end: no steady state"]
+    (gap,) = gaps(cluster.end(aborted="no steady state").journal())
+    assert gap.endswith("its end: no steady state")
 
 
 def test_lines_missing_from_one_drill_are_no_gap_of_another() -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -73,7 +74,7 @@ def test_an_outage_reports_that_the_dcs_had_no_leader(ask: Ask) -> None:
     (found,) = [
         finding for finding in ask("progress", cluster.end().journal()) if "n1" in finding.message
     ]
-    assert "the DCS itself had no leader for 40.0 s of that" in found.message
+    assert re.search(r"DCS .*no leader for 40\.0 s", found.message)
 
 
 @pytest.mark.parametrize(

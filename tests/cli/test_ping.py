@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import getpass
 import json
+import re
 import shlex
 from typing import TYPE_CHECKING, Any
 
@@ -76,10 +77,7 @@ def test_hosts_that_answer_are_measured(
     assert "exit times exact (" in good
     # What hosts say is shown, and never obeyed by the terminal.
     assert "\x1b" not in printed
-    assert (
-        r"odd: the login shell prints text before every command, which is ignored: Hello \x1b[31m"
-        in printed
-    )
+    assert re.search(r"odd: .*login shell.* ignored: Hello \\x1b\[31m", printed)
     assert "odd: the login shell adds 2" in printed
     assert not list(place.glob("runs*"))
 

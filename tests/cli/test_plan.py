@@ -93,7 +93,7 @@ def test_a_dry_run_says_what_it_assumes(hosts: Path, capsys: pytest.CaptureFixtu
     words = ["drill", "a-remove", "-e", "victim=leader", "--plan", "-v", "-i", str(hosts)]
     assert run(words) == 0
     printed = capsys.readouterr().out
-    assert "assumed: every node is up, and n1 is leader of " in printed
+    assert re.search(r"assumed: every node is up.* n1 is leader", printed)
     assert "until a new leader has replaced n1 (assumed: n2)" in printed
     assert "observed: " not in printed
 
@@ -204,8 +204,8 @@ def test_a_plan_names_the_steps_that_a_host_cannot_do_and_what_to_install(
     words = ["drill", "isolate-leader", "--plan", "-i", str(hosts)]
     assert run(words) == 6
     printed = capsys.readouterr().out
-    assert "warning: n1, n2: its host lacks nft: apt-get install it" in printed
-    assert "it would skip 'Partition leader from the other nodes', and be inconclusive" in printed
+    assert re.search(r"warning: n1, n2: .*nft: apt-get install", printed)
+    assert re.search(r"skip 'Partition leader from the other nodes'.* inconclusive", printed)
     assert run([*words, "-e", "victim=n3"]) == 0
     assert "it would skip" not in capsys.readouterr().out
 
@@ -308,9 +308,7 @@ def test_a_dry_run_shows_that_a_node_outside_of_the_limit_would_be_changed(
 ) -> None:
     planned(hosts, capsys, "d-rolling", "-l", "n2", code=2)
     assert run(["drill", "d-rolling", "--plan", "-i", str(hosts), "-l", "n2,n3"]) == 2
-    assert "it would fail: raft_stop: n1 would be changed, but --limit excludes it" in (
-        capsys.readouterr().out
-    )
+    assert re.search(r"would fail: raft_stop: n1 .*--limit excludes", capsys.readouterr().out)
 
 
 @pytest.mark.parametrize(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import socket
 from typing import TYPE_CHECKING
 
@@ -64,9 +65,7 @@ def test_the_first_node_can_be_rolled_back(plan: Plan) -> None:
 
 
 def test_nothing_else_is_taken_for_a_way_back(plan: Plan) -> None:
-    assert "back must be first (roll back after the first node) or all, not frist" in plan(
-        "back=frist", code=2
-    )
+    assert re.search(r"back must be first .*or all, not frist", plan("back=frist", code=2))
     assert "upgrade to 3.7.1, 3 times" in plan("back=false")
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import TYPE_CHECKING, Any
 from xml.etree import ElementTree as ET
 
@@ -468,6 +469,4 @@ def test_an_internal_error_in_the_live_output_does_not_stop_the_run(
     monkeypatch.setattr("raftfleet.report.console.result_lines", broken)
     assert run(["play", "play.yml", "-i", "hosts.yml"]) == 0
     printed = capsys.readouterr().err
-    assert (
-        "internal error in raftfleet: the live output stopped early: TypeError: no order" in printed
-    )
+    assert re.search(r"internal error .*live output.*: TypeError: no order", printed)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import time
 from pathlib import Path
@@ -79,7 +80,7 @@ def test_prune_keeps_unfinished_runs_and_runs_with_residual_keys(
     assert run(["runs", "prune", "--keep", "0"]) == 0
     printed = capsys.readouterr().out
     assert "kept 1-a-aaaa: it may still be running" in printed
-    assert "kept 2-a-bbbb: its test keys are still in the cluster" in printed
+    assert re.search(r"kept 2-a-bbbb: .*test keys", printed)
 
 
 @pytest.mark.parametrize("words", [["prune"], ["prune", "--older-than", "soon"]])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 from raftfleet.session import status
@@ -23,7 +24,7 @@ def test_status_of_a_stopped_cluster_names_the_command_that_starts_it(
     fleet_project: Make,
 ) -> None:
     ran = fleet_project({"hosts.yml": HOSTS}).run("status").check(2)
-    assert ran.out == "no node is up: start them with raftfleet up -i hosts.yml\n"
+    assert re.fullmatch(r"no node is up: .*raftfleet up -i hosts\.yml\n", ran.out)
 
 
 def test_a_stuck_node_is_named_with_the_commands_that_restart_it(

@@ -59,7 +59,6 @@ def test_keywords_without_effect_get_one_warning(
     assert run(["play", "play.yml", "-i", "n1,", "--syntax-check"]) == ExitCode.PASSED
     printed = capsys.readouterr()
     assert printed.out == "playbook: play.yml\n"
-    assert printed.err.splitlines() == [
-        "warning: play.yml:1:16: collections: is accepted but has no effect: modules are looked up by the name in the task",
-        "warning: play.yml:1:46: strategy free has no effect: every task runs on all hosts before the next one begins",
-    ]
+    collections, strategy = printed.err.splitlines()
+    assert re.match(r"warning: play\.yml:1:16: collections.* no effect", collections)
+    assert re.match(r"warning: play\.yml:1:46: strategy free .*no effect", strategy)

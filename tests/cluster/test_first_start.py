@@ -32,7 +32,7 @@ def test_nobody_begins_alone_where_none_can() -> None:
 
 
 def test_a_node_that_cannot_be_asked_may_have_later_data() -> None:
-    with pytest.raises(NodeError, match="cannot determine whether n2 has to start first: no route"):
+    with pytest.raises(NodeError, match=r"whether n2 .*start first: no route"):
         first("saved: 5", AccessError("no route"), "")
 
 

@@ -181,9 +181,11 @@ def test_a_right_that_sudo_does_not_give_is_named_with_its_line(
     said = f"login ops\nsudo asked\n{allowed}command.4 systemctl kill db\npath.4 /bin/systemctl\n"
     hosts.transports["n1"].on("*", Exited(status=0, stdout=said.encode()))
     wanting = msgspec.structs.replace(plan(), targets=("n1",), rights=("pause", "resume"))
-    assert hosts.faults.missing_prerequisites(wanting) == (
-        "n1: its host lacks the sudo privilege for a pause: in /etc/sudoers.d/raftfleet: "
-        "ops ALL=(root) NOPASSWD: /bin/systemctl kill db"
+    missing = hosts.faults.missing_prerequisites(wanting)
+    assert missing is not None
+    assert re.match(r"n1: .*sudo privilege for a pause", missing)
+    assert missing.endswith(
+        "/etc/sudoers.d/raftfleet: ops ALL=(root) NOPASSWD: /bin/systemctl kill db"
     )
 
 

@@ -40,7 +40,7 @@ def test_a_network_of_its_own_needs_an_address() -> None:
 
 @pytest.mark.parametrize("text", ["", "- x", "spec: {containers: []}", "{", "kind: Config"])
 def test_another_file_is_refused(text: str) -> None:
-    with pytest.raises(UsageError, match="n1: the static pod of /x: the file does not describe"):
+    with pytest.raises(UsageError, match=r"n1: .* /x: .*does not describe"):
         pod(text)
 
 

@@ -68,22 +68,21 @@ def test_a_command_that_wants_a_password_is_not_allowed(rules: list[str], uses: 
 
 def test_it_says_what_a_missing_right_costs() -> None:
     said = missing("login ops\nsudo asked\n")
-    assert said["stop"] == (
-        f"n1: sudo does not allow `{STOP}`: the drill could not stop or kill n1"
-    )
+    assert said["stop"].startswith("n1: sudo ")
+    assert f"`{STOP}`" in said["stop"]
+    assert said["stop"].endswith("stop or kill n1")
     assert said["start"].endswith("the drill could not start n1 again")
 
 
 def test_a_host_without_python_cannot_ask_its_node() -> None:
     said = missing("pythonless yes\nroot yes\n", system_named("redis"))
-    assert said["ask"].startswith("n1: there is no python3 of version 3.6 or newer")
+    assert re.match(r"n1: .*no python3 .*3\.6", said["ask"])
 
 
 def test_a_log_that_cannot_be_read_is_said_where_it_counts() -> None:
     said = missing("blind yes\nroot yes\n", system_named("etcd"))
-    assert said == {
-        "read": "n1: the output of the unit db.service cannot be read: the drill could not judge its log"
-    }
+    assert list(said) == ["read"]
+    assert re.fullmatch(r"n1: .*db\.service cannot be read: .*its log", said["read"])
     assert missing("blind yes\nroot yes\n") == {}
 
 

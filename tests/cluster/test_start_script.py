@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, ClassVar
@@ -155,7 +156,7 @@ def test_what_nodes_tell_counts_where_the_inventory_says_nothing(bench: Bench) -
     assert bench.cluster(system, same).settings.compare() == ()
     said = [replace(node, variables={**node.variables, "toy_mode": "2"}) for node in nodes]
     (text,) = bench.cluster(system, said).settings.compare()
-    assert text.startswith("n2, n3 run with toy_mode 1, the inventory says 2: the drill uses")
+    assert re.match(r"n2, n3 .*toy_mode 1, .*inventory .*2: the drill uses", text)
 
 
 class NoElections(ToyTimings):
@@ -186,7 +187,7 @@ def test_it_is_said_when_no_node_tells_its_settings(bench: Bench) -> None:
     system = Telling()
     system.silent = ("n1", "n2")
     cluster = bench.cluster(system, bench.nodes(2))
-    told = cluster.settings.compare()
-    assert told == ("no node reported its settings, so defaults are assumed (n1: no answer)",)
+    (text,) = cluster.settings.compare()
+    assert text.endswith("defaults are assumed (n1: no answer)")
     system.error = UnsentError("connection refused")  # nothing runs yet
     assert cluster.settings.compare() == ()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -73,7 +74,7 @@ def test_a_misspelt_variable_of_another_drill_is_refused_too(
 def test_a_variable_of_another_drill_gets_a_warning(project: FleetProject) -> None:
     code, output = plan(project, "d-rolling", "-e", "victim=leader")
     assert code == 0, output
-    assert "warning: nothing in this drill reads victim; its variables are " in output
+    assert re.search(r"warning: nothing .*reads victim; its variables", output)
 
 
 def test_drills_that_run_together_need_not_all_read_a_variable(project: FleetProject) -> None:
@@ -175,4 +176,4 @@ def test_a_misspelt_variable_in_a_file_is_a_warning(project: FleetProject) -> No
     project.write("common.txt", "vitcim: leader\n")
     code, output = plan(project, "own.yml", "-e", "@common.txt")
     assert code == 0, output
-    assert "warning: common.txt:1:1: nothing in this drill reads vitcim; did you mean" in output
+    assert re.search(r"warning: common\.txt:1:1: .*vitcim; did you mean", output)

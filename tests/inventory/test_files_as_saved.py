@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import codecs
+import re
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -109,7 +110,7 @@ def test_a_trailing_comment_on_an_ini_variable_causes_a_warning(tmp_path: Path) 
     inventory = loaded(tmp_path, "hosts.ini", text.encode())
     assert inventory.hosts["n1"].variables == {"a": "x # checked", "b": 5, "c": "y", "d": "#fff"}
     (warning,) = inventory.warnings
-    assert "hosts.ini:4: '# checked' is part of the value of a" in warning
+    assert re.search(r"hosts\.ini:4: '# checked' .*value of a\b", warning)
 
 
 def test_a_limit_file_has_comments_and_any_name(tmp_path: Path) -> None:

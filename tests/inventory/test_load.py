@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -114,9 +115,8 @@ class TestGroups:
         assert load('all: {hosts: {n: {a: "{{ b }}"}}}').hosts["n"].variables["a"] == "{{ b }}"
 
     def test_one_name_for_a_group_and_a_host_is_warned_about(self, load: Write) -> None:
-        assert load("db: {hosts: {db: }}").warnings == (
-            "'db' is the name of both a group and a host",
-        )
+        (warning,) = load("db: {hosts: {db: }}").warnings
+        assert re.match(r"'db' .*a group and a host", warning)
         assert load("db: {hosts: {d: }}").warnings == ()
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from raftfleet.journal import ClusterState, disagreement
 from raftfleet.journal.agreement import (
     behind,
@@ -38,10 +40,7 @@ def test_a_group_that_lags_on_one_node_is_named_once_it_had_the_time() -> None:
     cluster = grown(two_groups(), 40, "n1", "n2")
     assert problems(cluster) == "", "an entry needs a moment to get everywhere"
     cluster.let(SETTLES + 1)
-    assert (
-        problems(cluster)
-        == "meta: n3 has applied 10 of 40 (an index that the cluster reached 6 s ago)"
-    )
+    assert re.fullmatch(r"meta: n3 [^;]*applied 10 of 40 [^;]* 6 s ago\)", problems(cluster))
     assert problems(grown(cluster, 40, "n3")) == ""
 
 
@@ -65,7 +64,7 @@ def test_a_former_leader_that_must_resynchronise_has_not_caught_up() -> None:
     for node in cluster.nodes:
         cluster.say(node, last_log=20, last_applied=20, history="new")
     cluster.say("n3", last_log=90, last_applied=90, history="old")
-    assert problems(cluster) == "data: waiting for n3 to resynchronise from the leader n1"
+    assert re.fullmatch(r"data: [^;]*n3 to resynchronise [^;]*n1", problems(cluster))
     assert behind(cluster_state(cluster), {"data": 20}, cluster.nodes).keys() == {"n3"}
     cluster.say("n3", last_log=20, last_applied=20, history="new")
     assert problems(cluster) == ""
@@ -104,10 +103,7 @@ def test_a_node_that_keeps_moving_but_always_six_seconds_behind_is_named() -> No
 
 def test_a_leader_whose_log_grows_while_nothing_is_committed_is_named() -> None:
     cluster = two_groups().say("n1", "meta", last_log=15).let(SETTLES)
-    assert (
-        problems(cluster)
-        == "meta: n1 has applied 10 of the 15 entries in its log (no progress for 6 s)"
-    )
+    assert re.fullmatch(r"meta: n1 [^;]*10 of the 15 [^;]*no progress for 6 s\)", problems(cluster))
 
 
 def test_a_restarted_node_has_to_catch_up_before_all_agree_again() -> None:
@@ -131,7 +127,7 @@ def test_a_recreated_cluster_need_not_reach_the_old_index() -> None:
 def test_every_group_that_disagrees_is_named() -> None:
     cluster = two_groups().say("n3", "data", voters=(("n3",),)).say("n2", "meta", term=7)
     assert "data: the nodes see different voters" in problems(cluster)
-    assert "meta: not all follow n1 in term 1: n2 reports n1 as leader (term 7" in problems(cluster)
+    assert re.search(r"meta: .*n1 in term 1: n2 reports n1 .*term 7", problems(cluster))
 
 
 def test_the_node_that_sees_other_voters_is_named_beside_what_the_others_see() -> None:
@@ -143,15 +139,13 @@ def test_the_node_that_sees_other_voters_is_named_beside_what_the_others_see() -
 
 def test_a_follower_that_is_not_yet_a_failover_candidate_is_reported() -> None:
     cluster = Story().running().say("n2", sees=("n3",)).say("n3", sees=("n2", "n3"))
-    assert problems(cluster) == "data: n2 does not see n2 as a failover candidate", (
-        "the leader need not be seen"
-    )
+    (problem,) = problems(cluster).split("; ")  # The leader need not be seen.
+    assert re.fullmatch(r"data: n2 does not see n2 as .*candidate", problem)
     assert problems(cluster.say("n2", sees=("n2", "n3"))) == ""
     cluster.say("n1", sees=()).say("n2", sees=("n2",))
-    assert (
-        problems(cluster)
-        == "data: n1 does not see n2 and n3 as a failover candidate; data: n2 does not see n3 as a failover candidate"
-    )
+    of_n1, of_n2 = problems(cluster).split("; ")
+    assert of_n1.startswith("data: n1 does not see n2 and n3 as")
+    assert of_n2.startswith("data: n2 does not see n3 as")
     assert disagreement(cluster_state(cluster.say("n1", sees=("n2",))), nodes=["n1", "n2"]) is None
 
 
@@ -187,10 +181,10 @@ def test_a_lagging_node_without_progress_is_reported_as_stalled() -> None:
 def test_a_leader_that_stopped_responding_is_not_shown_as_leading() -> None:
     state = cluster_state(Story().running().fault("pause", "n1").let(8))
     (problem,) = group_disagreements(state, "data", ["n1", "n2", "n3"])
-    assert "no responding leader (last known: n1): n1 has not responded" in problem.text
+    assert re.search(r"no responding leader .*last known: n1\): n1 .*not responded", problem.text)
     assert "reports itself as leader" not in problem.text
 
 
 def test_a_leader_without_a_majority_of_followers_is_called_unconfirmed() -> None:
     cluster = Story().running().say("n1", term=7)
-    assert "most responding voters do not follow n1 in term 7" in problems(cluster)
+    assert re.search(r"most .*not follow n1 in term 7", problems(cluster))

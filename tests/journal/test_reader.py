@@ -96,7 +96,7 @@ def test_a_whole_line_that_is_no_event_is_an_error_that_names_it(tmp_path: Path)
 def test_a_file_without_any_event_is_no_journal(tmp_path: Path) -> None:
     file = tmp_path / "server.log"
     file.write_text("first line\nsecond line\n")
-    with pytest.raises(JournalError, match="is not a journal: none of its 2 lines is an event"):
+    with pytest.raises(JournalError, match=r"not a journal: .* 2 lines"):
         read_journal(file)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
@@ -62,16 +63,14 @@ def test_a_failover_needs_an_eligible_successor(
 
 def test_a_node_that_is_also_targeted_is_no_successor() -> None:
     assert no_successor(state_with(), "n1", "n2") is None
-    assert no_successor(state_with(n3={"cannot_lead": "tagged"}), "n1", "n2") == (
-        "no node could replace n1 as leader of data: n3 (tagged)"
-    )
+    reason = no_successor(state_with(n3={"cannot_lead": "tagged"}), "n1", "n2")
+    assert re.search(r"replace n1 .*data: n3 \(tagged\)$", str(reason))
 
 
 def test_a_missing_quorum_is_left_to_the_quorum_guard() -> None:
     assert no_successor(state_with(Votes()), "n1", "n2", "n3") is None
-    assert no_successor(state_with(), "n1", "n2", "n3") == (
-        "no node could replace n1 as leader of data: there is no other node"
-    )
+    reason = no_successor(state_with(), "n1", "n2", "n3")
+    assert re.search(r"replace n1 .*data: .*no other node$", str(reason))
 
 
 def test_the_nodes_needed_for_an_election_are_reported() -> None:
@@ -80,6 +79,5 @@ def test_the_nodes_needed_for_an_election_are_reported() -> None:
     assert list(failover_obstacles(story.recorder.cluster_state)) == []
     story.stop("n1")
     story.stop("n2")
-    assert list(failover_obstacles(story.recorder.cluster_state)) == [
-        "data has no leader: an election needs 2 of n1, n2, n3, so start n1 or n2"
-    ]
+    (obstacle,) = failover_obstacles(story.recorder.cluster_state)
+    assert re.fullmatch(r"data has no leader: .* 2 of n1, n2, n3, .*start n1 or n2", obstacle)

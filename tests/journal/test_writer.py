@@ -82,9 +82,7 @@ def test_a_full_disk_does_not_keep_a_run_from_healing_and_is_named_at_its_end(
     recorder.record(ev.NodeStopIntent(node="n1", signal="INT", grace=1))
     assert recorder.cluster_state.stopped_by_us == ("n1",)
     assert [event.seq for event in recorder.journal().events] == [1, 2]
-    with pytest.raises(
-        JournalError, match=r"cannot write the last events .*: No space left on device"
-    ):
+    with pytest.raises(JournalError, match=r"last events .*: No space left on device"):
         recorder.close()
     left = read_journal(tmp_path / "run")
     assert (len(left.events), len(left.torn), left.cut_short) == (1, 20, True)

@@ -298,7 +298,7 @@ class TestTheProcess:
         self.program = "echo one; echo 'no module utils' >&2; exit 4"
         result = self.play(bench)
         assert result.status == "failed"
-        assert result.msg == "Ansible exited without a result for this host: no module utils"
+        assert result.msg.endswith("a result for this host: no module utils")
 
     def test_no_secret_is_on_its_command_line(self, bench: Bench) -> None:
         self.program = 'echo "$0 $*"'

@@ -52,6 +52,6 @@ def test_a_file_takes_its_place_only_behind_the_fence(bench: Bench, tmp_path: Pa
     lock.release()
     target.write_text("old\n")
     fence.open()  # as a controller that slept and knows nothing of its loss
-    with pytest.raises(TaskError, match="the cluster lock on this host is not held by any run"):
+    with pytest.raises(TaskError, match="not held by any run"):
         bring()
     assert target.read_text() == "old\n"

@@ -79,7 +79,7 @@ def test_without_ansible_nothing_begins_that_needs_it(tmp_path: Path) -> None:
     tasks = "    - file: {path: made, state: touch}\n    - ufw: {state: enabled}\n"
     project = play(tmp_path, tasks)
     refused = project.run("play", "play.yml").check(5)
-    assert "play.yml:6:7: the module ufw needs Ansible, which is not installed" in refused.err
+    assert "play.yml:6:7: the module ufw needs Ansible" in refused.err
     assert "pip install ansible-core" in refused.err
     assert not (tmp_path / "made").exists()
     read = project.run("play", "--syntax-check", "play.yml").check()

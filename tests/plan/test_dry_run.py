@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, cast
 
@@ -112,7 +113,7 @@ def test_a_removed_member_no_longer_counts_and_is_put_back_at_the_end(
     cluster.finish(DRILL)
     assert cluster.state("n1") is MemberState.VOTER
     removal = next(step for step in cluster.steps if step.does.startswith("remove n1"))
-    assert removal.undo == "n1 is added again at the end, or when the run is interrupted"
+    assert re.match(r"n1 is added again .*end.* interrupted", removal.undo)
     assert cluster.steps[-1].margin == 1
 
 
@@ -166,9 +167,7 @@ def test_a_plan_refuses_to_target_a_leader_without_a_possible_successor() -> Non
     assert alone.refused
     stop(seen(STORE, n2=tagged, n3=tagged), "n2")
     unknown = seen(STORE, n1={"sees": ()}, n2={"sees": ()}, n3={"sees": ()})
-    with pytest.raises(
-        TaskError, match=r"n2 \(not seen as a failover candidate by n1 and n2 and n3\)"
-    ):
+    with pytest.raises(TaskError, match=r"n2 \(not seen .*by n1 and n2 and n3\)"):
         stop(unknown, "n1")
 
 

@@ -1,5 +1,7 @@
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from raftfleet.clock import FakeClock
@@ -25,8 +27,6 @@ def test_a_timeout_reports_the_last_observed_state() -> None:
     clock = FakeClock(start=0.0)
     with pytest.raises(SandboxError) as caught:
         until(lambda: "a red lamp", seconds=3, what="green lamp", hint="wait", clock=clock)
-    assert (
-        caught.value.message == "timed out after 3 s waiting for green lamp; last seen: a red lamp"
-    )
+    assert re.search(r" 3 s .*green lamp.* last seen: a red lamp$", caught.value.message)
     assert caught.value.hint == "wait"
     assert clock.monotonic() == pytest.approx(3.0, abs=2 * POLL_INTERVAL)

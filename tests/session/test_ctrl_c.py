@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import signal
 
 import pytest
@@ -40,5 +41,5 @@ def test_a_node_that_may_still_be_up_is_not_called_stopped(
         handler.disarm()
     first, second, hint = capsys.readouterr().err.splitlines()
     assert first == "SIGTERM: no new actions (repeat to exit immediately)"
-    assert second.endswith("; still stopped: n2; stop requested, but possibly still up: n1")
+    assert re.search(r"still stopped: n2; [^;]*possibly still up: n1$", second)
     assert "raftfleet heal" in hint

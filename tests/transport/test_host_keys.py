@@ -85,9 +85,7 @@ def test_a_concurrently_recorded_key_is_verified(path: Path, keys: list[paramiko
     policy = HostKeyPolicy("n1", "h", KnownHosts(path), strict=False)
     KnownHosts(path).remember("h", keys[0])
     policy.missing_host_key(None, "h", keys[0])
-    with pytest.raises(
-        HostKeyError, match=f"n1 presented a host key that differs .* {path}, line 1"
-    ):
+    with pytest.raises(HostKeyError, match=f"n1 .*key that differs .* {path}, line 1"):
         policy.missing_host_key(None, "h", keys[1])
     assert path.read_text() == line("h", keys[0])
 

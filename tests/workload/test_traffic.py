@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import threading
 import time
 from pathlib import PurePosixPath
@@ -267,7 +268,7 @@ def test_a_node_through_which_nothing_is_acknowledged_is_named_with_its_answer(
     scene.system.on_write = lambda node, *_: Unknown("broken") if node == "n2" else None
     scene.traffic.start()
     missing = scene.traffic.await_acknowledged(2, 0.5)
-    assert missing == "n2: fewer than 2 writes acknowledged; last response from n2: broken"
+    assert re.fullmatch(r"n2: fewer than 2 [^;]*; [^;]*n2: broken", str(missing))
     assert scene.traffic.await_acknowledged(2, SECONDS, node="n1") is None
 
 

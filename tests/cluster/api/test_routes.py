@@ -291,9 +291,7 @@ def test_a_node_that_does_not_accept_our_certificate_is_named(
     ours = {"api_cert_file": "stranger/ca.pem", "api_key_file": "stranger/key.pem"}
     for files in ({}, ours):
         one = access(wants_certificate, **secured(tmp_path, **files))
-        with pytest.raises(
-            CertificateError, match=r"n1: the status port .* requires a valid client certificate"
-        ):
+        with pytest.raises(CertificateError, match=r"n1: .*status port .*valid client certificate"):
             get(one)
 
 

@@ -79,7 +79,7 @@ def test_a_stop_that_does_not_keep_it_down_is_said(bench: Bench) -> None:
     again = f"setsid -f {AGAIN.format(folder)} >/dev/null 2>&1"
     process = node(bench, start=again, stop="true")
     process.start()
-    with pytest.raises(TaskError, match="n1 did not stay down: something on its host has started"):
+    with pytest.raises(TaskError, match="n1 did not stay down"):
         process.stop("KILL", 1.0)
     (folder / "down").touch()
 

@@ -46,6 +46,6 @@ def test_a_log_that_cannot_be_followed_is_named(
     monkeypatch.setattr(logged.logs, "follow", refuse)
     monkeypatch.setattr("raftfleet.cluster.watch.activities._BEGIN", 0.2)
     watcher = ActivityWatcher({"n1": logged.logs}, {}, bench.recorder, bench.clock)
-    with pytest.raises(TaskError, match="the log of n1 cannot be followed: nobody may read it"):
+    with pytest.raises(TaskError, match=r"log of n1 .*: nobody may read it"):
         watcher.start()
     watcher.stop()

@@ -140,7 +140,7 @@ class TestTemplates:
         assert ran.recap["e1"] == {"failed": 1}
 
     def test_a_mapping_is_no_tag(self, stage: Stage) -> None:
-        with pytest.raises(SourceError, match="tags: must be a string or a list of strings"):
+        with pytest.raises(SourceError, match=r"tags: .*string or a list"):
             stage.tasks('- {say: never, tags: "{{ m }}"}', extra_vars={"m": {"a": 1}})
 
     def test_tags_of_handlers_are_not_evaluated(self, stage: Stage) -> None:

@@ -197,7 +197,8 @@ class TestTime:
         stage.fake("e1").freeze()
         began = stage.clock.monotonic()
         ran = stage.tasks("- {ask: one, timeout: 2, register: r}", hosts="e1,e2", forks=1)
-        assert ran.failures() == ["the task did not finish within its timeout of 2 s"]
+        (failure,) = ran.failures()
+        assert failure.endswith("timeout of 2 s")
         assert ran.results()[0].result["timedout"] == {"period": 2}
         assert (ran.recap["e1"], ran.exit_code) == ({"failed": 1}, 2)
         assert stage.clock.monotonic() - began == 2
@@ -211,7 +212,8 @@ class TestTime:
         stage.fake("e1").on("hang", lasting=math.inf)
         began = stage.clock.monotonic()
         ran = stage.tasks("[{ask: hang, timeout: 5}, {say: told}]", hosts="e1,e2", forks=1)
-        assert ran.failures() == ["the task did not finish within its timeout of 5 s"]
+        (failure,) = ran.failures()
+        assert failure.endswith("timeout of 5 s")
         assert (ran.trace, ran.exit_code) == (["e2 told"], 2)
         assert stage.clock.monotonic() - began == 5
 

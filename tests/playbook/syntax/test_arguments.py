@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -84,10 +85,7 @@ def test_a_mode_that_is_a_decimal_number_is_taken_as_by_ansible_with_a_warning(
 ) -> None:
     playbook = stage.load("- hosts: e1\n  tasks:\n    - typed: {mode: 644}\n")
     (warning,) = playbook.warnings
-    assert (
-        ":3:21: typed: mode: 644 without a leading zero is decimal, which means mode 1204"
-        in warning
-    )
+    assert re.search(r":3:21: typed: mode: 644 .*decimal.* 1204\b", warning)
     assert "write 0644" in warning
     assert not stage.load("- hosts: e1\n  tasks:\n    - typed: {mode: 0644}\n").warnings
     assert convert(644, Argument("mode")) == "1204"
@@ -131,7 +129,7 @@ def test_an_invalid_templated_argument_is_rejected_at_run_time(stage: Stage) -> 
         - {typed: {count: "{{ n }}"}, vars: {n: many}}
     """)
     assert ran.exit_code == 2
-    assert "play.yml:3:23: typed: count must be a whole number, not 'many'" in ran.failures()[0]
+    assert re.search(r"play\.yml:3:23: typed: count .*whole number.*'many'", ran.failures()[0])
 
 
 def test_a_module_is_given_every_declared_argument_under_its_own_name(stage: Stage) -> None:

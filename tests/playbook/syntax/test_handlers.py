@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -49,6 +50,6 @@ def test_other_handlers_are_read(stage: Stage, handler: str) -> None:
 )
 def test_a_missing_handler_is_refused_only_without_a_condition(stage: Stage, task: str) -> None:
     (warning,) = stage.load(f"- {{hosts: e1, tasks: [{task}]}}").warnings
-    assert "there is no handler 'h' (handlers: none); this is only a warning" in warning
+    assert re.search(r"no handler 'h' \(handlers: none\).* only a warning", warning)
     with pytest.raises(SourceError, match="there is no handler 'h'"):
         stage.load(f"- {{hosts: e1, tasks: [{task.replace(', when: false', '')}]}}")

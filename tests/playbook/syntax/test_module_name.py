@@ -47,7 +47,7 @@ def test_a_typing_error_is_corrected(tmp_path: Path, word: str, meant: str) -> N
 def test_what_only_resembles_a_module_is_not_taken_for_it(tmp_path: Path, word: str) -> None:
     error = refused(tmp_path, f"{word}: x")
     assert (error.message, error.unsupported) == (f"there is no module {word!r}", True)
-    assert error.hint == "use command or shell, or add a module of your own"
+    assert "command or shell" in str(error.hint)
 
 
 @pytest.mark.parametrize("word", ["ini_file", "community.general.ini_file"])

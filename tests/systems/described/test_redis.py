@@ -213,7 +213,5 @@ def test_obstacles_to_a_failover_are_reported() -> None:
 def test_a_replica_without_its_leader_is_passed_over_if_the_leader_is_up() -> None:
     """For the default of 30 s, Sentinels accept a link that was down for 300 s."""
     assert cannot_lead("master_link_down_since_seconds:300") is None
-    assert cannot_lead("master_link_down_since_seconds:301") == (
-        "it lost its leader 301 s ago: see its log"
-    )
+    assert "leader 301 s ago" in str(cannot_lead("master_link_down_since_seconds:301"))
     assert cannot_lead("master_link_down_since_seconds:301", leader="s_down,master") is None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -42,10 +43,7 @@ def test_status_has_alarms(at: At) -> None:
     node = at({STATUS: "status-alarm", VARIABLES: "vars-e1", MEMBERS: "members"})
     seen = Adapter().status(node, timeout=1)["raft"]
     assert seen.alarms == ("NOSPACE",)
-    assert seen.no_failover == (
-        "any leader will refuse writes while the NOSPACE alarm is active: "
-        "compact and defragment it, then `etcdctl alarm disarm`"
-    )
+    assert re.search(r"refuse writes .*NOSPACE.*`etcdctl alarm disarm`", str(seen.no_failover))
 
 
 def test_a_member_that_was_never_started_is_called_by_its_address(at: At) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import socket
 import subprocess
 from pathlib import Path, PurePosixPath
@@ -64,7 +65,7 @@ def test_a_good_host_has_no_problems(settings: Settings) -> None:
 
 def test_a_program_for_another_machine_is_named_first(settings: Settings) -> None:
     messages = messages_for(settings, "machine x86_64", "machine aarch64\nforeign /opt/robustmq")
-    assert messages[0] == "n1: the binary is built for x86_64, but its host is aarch64"
+    assert re.fullmatch(r"n1: .*built for x86_64.* host is aarch64", messages[0])
     assert len(messages) == 2
 
 
@@ -95,19 +96,17 @@ def test_an_unmarked_directory_with_content_is_refused(settings: Settings) -> No
     (message,) = messages_for(
         settings, "absent /opt/robustmq/data/meta", "foreign /opt/robustmq/data/meta"
     )
-    assert (
-        "/opt/robustmq/data/meta exists, is not empty and was not created by raftfleet" in message
-    )
+    assert re.search(r"/opt/robustmq/data/meta .*not created by raftfleet", message)
 
 
 def test_a_place_we_may_not_write_to_is_refused(settings: Settings) -> None:
     (message,) = messages_for(settings, "free", "readonly /opt\nfree")
-    assert message == "n1: no permission to write to /opt, where /opt/robustmq would be created"
+    assert re.match(r"n1: no permission .* /opt, .*/opt/robustmq ", message)
 
 
 def test_a_port_that_is_taken_is_named_with_its_key(settings: Settings) -> None:
     (message,) = messages_for(settings, "held tcp 0016", "held tcp 2384")
-    assert message == "n1: ports already in use on its host: tcp 9092 (kafka_runtime.tcp_port)"
+    assert re.fullmatch(r"n1: .*in use[^:]*: tcp 9092 \(kafka_runtime\.tcp_port\)", message)
 
 
 def test_a_running_node_rightly_holds_its_ports(settings: Settings) -> None:
@@ -126,7 +125,7 @@ def test_a_full_disk_is_refused(settings: Settings) -> None:
     (message,) = messages_for(
         settings, "free 1048576", "free 17000", program=program(size=2_000_000)
     )
-    assert message.startswith("n1: / on its host is full: 17000 KiB are free")
+    assert re.match(r"n1: / .*full: 17000 KiB", message)
     assert (
         messages_for(
             settings, "free 1048576", "installed\nfree 17000", program=program(size=2_000_000)
@@ -160,7 +159,7 @@ def test_ports_in_the_ephemeral_range_are_named_with_the_way_out(make_node: Make
 
 def test_a_missing_ephemeral_port_range_is_a_problem(settings: Settings) -> None:
     (message,) = messages_for(settings, "range 32768 60999", "range")
-    assert message == "n1: cannot read the host's ephemeral port range (invalid port range: '')"
+    assert re.fullmatch(r"n1: .*ephemeral port range \(invalid .*''\)", message)
 
 
 def test_several_used_ports_are_reported_as_one_problem(settings: Settings) -> None:

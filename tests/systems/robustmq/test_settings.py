@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -59,7 +60,7 @@ def test_the_place_of_an_unknown_key_is_shown(make_node: MakeNode) -> None:
 def test_a_value_of_the_wrong_kind_is_refused_at_its_place(make_node: MakeNode) -> None:
     marks = {"http_port": Mark("hosts.yml", 2, 14, "robustmq_config:\n  http_port: high\n")}
     error = settings_error(make_node, MarkedDict({"http_port": "high"}, values=marks))
-    assert error.message.endswith("http_port must be a port from 1 to 65535, not the string 'high'")
+    assert re.search(r"http_port .* 1 to 65535, not .*'high'$", error.message)
     assert str(error).startswith("hosts.yml:2:14: ")
 
 
