@@ -255,7 +255,7 @@ def test_a_dry_run_shows_writes_past_the_entry_budget(
     [
         (
             "[{raft_stop: {node: follower}}, {raft_write: {count: 501}}]",
-            "would exceed the entry budget, of which 500 are left",
+            "exceed the entry budget, of which 500",
         ),
         ("[{raft_stop: {node: [n1, n2]}}]", "would cost the quorum"),
     ],

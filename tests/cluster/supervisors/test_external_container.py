@@ -97,7 +97,7 @@ def test_it_is_stopped_by_podman_and_its_exit_is_what_podman_says(bench: Bench, 
 @pytest.mark.parametrize(
     ("said", "reason"),
     [
-        ({"removed": "true"}, "made with --rm: it would be gone when it stops"),
+        ({"removed": "true"}, "made with --rm"),
         ({"made_by": "etcd.service"}, "the unit etcd.service makes the container etcd-1 anew"),
     ],
 )

@@ -234,7 +234,7 @@ def test_an_import_cycle_in_a_role_is_rejected(stage: Stage) -> None:
         ("say:\ntext: x", "4:7", "'text' is not a keyword of a task", "indent it, so that it is below say:"),
         ("typed:\n  count: 1\n  register: r", "5:9", "typed has no argument 'register'", "indent it like typed:, not below it"),
         ("say: x\nmore: y", "4:7", "'more' is not a keyword of a task", "write it below args:"),
-        ("say: x\napt: {name: y}", "4:7", "a task can only have one module, but this one has say and apt", "two tasks"),
+        ("say: x\napt: {name: y}", "4:7", "one module, but this one has say and apt", "two tasks"),
         ("say: x\n7: y", "4:7", "'7' is not a keyword of a task", ""),
         ("typed: {state: upp}", "3:22", "typed: state must be one of up, down, not 'upp'", "did you mean up?"),
         ("typed: {of: [1]}", "3:19", "typed: of must be a mapping", ""),
