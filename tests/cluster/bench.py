@@ -59,10 +59,10 @@ def end_lives(root: Path) -> None:
     """End every process that a record below ``root`` names and that is still the same."""
     for record in root.rglob("life-*"):
         with contextlib.suppress(OSError, ValueError):
-            said = dict(line.split(" ", 1) for line in record.read_text().splitlines())
-            pid = int(said["pid"])
+            fields = dict(line.split(" ", 1) for line in record.read_text().splitlines())
+            pid = int(fields["pid"])
             stat = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-            if stat[19] == said["start"]:
+            if stat[19] == fields["start"]:
                 os.kill(pid, signal.SIGKILL)
 
 
@@ -142,7 +142,7 @@ class Bench:
 def end_in(records: Path, transport: Transport) -> None:
     """End on a host what its records name, and forget the records."""
     for record in records.rglob("life-*"):
-        said = dict(line.split(" ", 1) for line in record.read_text().splitlines())
-        line = f'read -r s </proc/{said["pid"]}/stat && set -- ${{s##*) }} && [ "${{20}}" = {said["start"]} ]'
-        transport.run(Command(f"{line} && kill -9 {said['pid']}; true"), timeout=TIMEOUT)
+        fields = dict(line.split(" ", 1) for line in record.read_text().splitlines())
+        line = f'read -r s </proc/{fields["pid"]}/stat && set -- ${{s##*) }} && [ "${{20}}" = {fields["start"]} ]'
+        transport.run(Command(f"{line} && kill -9 {fields['pid']}; true"), timeout=TIMEOUT)
     transport.run(Command("rm -rf /run/raftfleet /opt/toy*"), timeout=TIMEOUT)

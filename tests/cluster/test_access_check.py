@@ -21,10 +21,10 @@ def refused(system: str, variables: dict[str, Any], answers: dict[str, str | Exc
     """Return what two nodes refuse that answer to questions with these words."""
 
     def answer(question: Query) -> str:
-        said = next((a for word, a in answers.items() if word in repr(question)), "")
-        if isinstance(said, Exception):
-            raise said
-        return said
+        response = next((a for word, a in answers.items() if word in repr(question)), "")
+        if isinstance(response, Exception):
+            raise response
+        return response
 
     adapter = system_named(system)
     accesses = {name: saying(node(name, **variables), answer) for name in ("n1", "n2")}
@@ -46,8 +46,8 @@ def test_redis_says_what_it_wants(
     variables: dict[str, str], word: str, answer: str, hint: str
 ) -> None:
     others = {asked: ANSWERS[asked] for asked in ANSWERS if asked != word}
-    said = refused("redis", variables, {word: answer, **others})
-    message, _, helps = said.partition("\nhint: ")
+    refusal = refused("redis", variables, {word: answer, **others})
+    message, _, helps = refusal.partition("\nhint: ")
     assert message == f"n1, n2: access denied: {answer}"
     assert hint in helps
 
@@ -71,12 +71,12 @@ def test_a_node_that_lets_us_in_or_is_down_refuses_nothing() -> None:
     ],
 )
 def test_an_error_may_be_what_says_it(system: str, word: str, error: str, hint: str) -> None:
-    said = refused(system, {}, {word: AccessError(error)})
-    assert said.startswith("n1, n2: access denied: ")
-    assert hint in said
+    refusal = refused(system, {}, {word: AccessError(error)})
+    assert refusal.startswith("n1, n2: access denied: ")
+    assert hint in refusal
 
 
 def test_a_password_is_never_part_of_it() -> None:
-    said = refused("redis", {"redis_password": "s3cret"}, {**ANSWERS, "INFO": "-NOAUTH"})
-    assert "-NOAUTH" in said
-    assert "s3cret" not in said
+    refusal = refused("redis", {"redis_password": "s3cret"}, {**ANSWERS, "INFO": "-NOAUTH"})
+    assert "-NOAUTH" in refusal
+    assert "s3cret" not in refusal

@@ -224,7 +224,7 @@ def fleet(hosts: Sandbox, ssh: dict[str, Transport], tmp_path: Path) -> Iterator
         cluster = Cluster("raft", system, nodes, ssh, recorder, SystemClock())
         cluster.describe()
         yield Fleet(cluster, recorder, hosts, ssh)
-    assert not [one for one in threading.enumerate() if one.name.startswith("observe")]
+    assert not [thread for thread in threading.enumerate() if thread.name.startswith("observe")]
 
 
 @pytest.mark.hosts

@@ -15,14 +15,14 @@ PORTS = (Port("client", 2379), Port("peer", 2380))
 
 
 def container(ports: dict[str, Any] | None, mode: str = "bridge") -> ContainerSetup:
-    said = {
+    inspection = {
         "Path": "etcd",
         "Args": ["--name", "e1"],
         "Config": {"Env": ["ETCD_X=a=b", "PATH=/bin"]},
         "HostConfig": {"NetworkMode": mode},
         "NetworkSettings": {"Ports": ports},
     }
-    return ContainerSetup.of(json.dumps([said]))
+    return ContainerSetup.of(json.dumps([inspection]))
 
 
 def at(address: str, number: int) -> list[dict[str, str]]:
@@ -30,9 +30,9 @@ def at(address: str, number: int) -> list[dict[str, str]]:
 
 
 def test_its_command_line_and_environment_are_those_of_its_next_start() -> None:
-    one = container({})
-    assert one.arguments == ["etcd", "--name", "e1"]
-    assert one.environment == {"ETCD_X": "a=b", "PATH": "/bin"}
+    setup = container({})
+    assert setup.arguments == ["etcd", "--name", "e1"]
+    assert setup.environment == {"ETCD_X": "a=b", "PATH": "/bin"}
 
 
 def test_published_ports_are_where_the_node_is_reached() -> None:
@@ -44,8 +44,8 @@ def test_published_ports_are_where_the_node_is_reached() -> None:
     }
     inside = container({"2379/tcp": at("127.0.0.1", 2379)})
     assert inside.api_variables("n1", PORTS)["api_via"] == "ssh"
-    one = container({"2379/tcp": at("10.0.0.7", 2379)})
-    assert one.api_variables("n1", PORTS)["api_address"] == "10.0.0.7"
+    setup = container({"2379/tcp": at("10.0.0.7", 2379)})
+    assert setup.api_variables("n1", PORTS)["api_address"] == "10.0.0.7"
 
 
 def test_on_the_hosts_network_nothing_differs() -> None:

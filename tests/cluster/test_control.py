@@ -42,17 +42,17 @@ def guarded(looking: Looking) -> Iterator[Looking]:
 
 WAITS: dict[str, tuple[Wait, Callable[[Scene], None], str]] = {
     "agreement": (
-        lambda one: one.waits.agreement(5),
+        lambda control: control.waits.agreement(5),
         lambda scene: scene.say("n2", 2, names=("n2", "n3")),
         "not all follow n2 in term 2",
     ),
     "convergence": (
-        lambda one: one.waits.converged(5),
+        lambda control: control.waits.converged(5),
         lambda scene: scene.say("n1", 1, applied={"n1": 100, "n2": 100, "n3": 40}),
         "a node is still behind its leader",
     ),
     "leaders": (
-        lambda one: one.waits.leaders(5),
+        lambda control: control.waits.leaders(5),
         lambda scene: scene.say(None, 2),
         "no leader for main",
     ),
@@ -69,7 +69,7 @@ def test_what_was_not_met_says_what_was_lacking(looking: Looking, what: str) -> 
 
 @pytest.mark.parametrize(
     "look",
-    [lambda one: one.waits.disagreement(), lambda one: one.waits.agreement(60)],
+    [lambda control: control.waits.disagreement(), lambda control: control.waits.agreement(60)],
     ids=["status", "start of a drill"],
 )
 def test_a_node_that_lags_for_good_is_no_agreement(looking: Looking, look: Wait) -> None:

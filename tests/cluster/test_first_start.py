@@ -18,8 +18,10 @@ first_start:
 NAMES = ("n1", "n2", "n3")
 
 
-def first(*said: str | Exception, wanted: tuple[str, ...] = NAMES) -> str:
-    at = {name: saying(node(name), one) for name, one in zip(NAMES, said, strict=True)}
+def first(*responses: str | Exception, wanted: tuple[str, ...] = NAMES) -> str:
+    at = {
+        name: saying(node(name), response) for name, response in zip(NAMES, responses, strict=True)
+    }
     return bootstrap_node(described(STORE + BEGINS), at, wanted)
 
 

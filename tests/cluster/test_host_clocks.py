@@ -53,9 +53,9 @@ class FakeHost:
         self.clock.advance(self.there)
         began, wall = self.boot, self.wall
         self.clock.advance(self.work)
-        said = f"began {began:.6f}\nwall {wall:.6f}\nended {self.boot:.6f}\nmethod python\n"
+        output = f"began {began:.6f}\nwall {wall:.6f}\nended {self.boot:.6f}\nmethod python\n"
         self.clock.advance(self.back)
-        return Exited(status=0, stdout=said.encode())
+        return Exited(status=0, stdout=output.encode())
 
 
 @pytest.fixture

@@ -108,7 +108,9 @@ def test_what_is_to_happen_at_once_does_so_within_10_ms(
     assert hosts.faults.inject(msgspec.structs.replace(plan(), concurrently=True)) is not bool(
         failed
     )
-    assert [one.reason for one in events_of(recorder, ev.FaultFailed)] == [failed] * bool(failed)
+    assert [event.reason for event in events_of(recorder, ev.FaultFailed)] == [failed] * bool(
+        failed
+    )
     for confirmed in events_of(recorder, ev.FaultConfirmed):
         assert confirmed.struck == {node: Interval(*at) for node, at in struck.items()}
         assert confirmed.at == Interval(5.0, last + 0.001)
@@ -131,15 +133,15 @@ def test_a_host_that_fails_has_all_undone(recorder: Recorder, step: str) -> None
     assert not hosts.faults.inject(plan())
     assert hosts.steps()[-2:] == [step, "undo"]
     assert sorted(hosts.did[-3:]) == [("undo", node) for node in NODES]
-    assert [one.reason for one in events_of(recorder, ev.FaultFailed)] == ["n1: no answer"]
+    assert [event.reason for event in events_of(recorder, ev.FaultFailed)] == ["n1: no answer"]
     assert hosts.faults.nodes_with("pause") == ()
 
 
-@pytest.mark.parametrize(("one", "outside"), [("", True), ("holds", False)])
-def test_what_has_no_effect_is_undone(recorder: Recorder, one: str, outside: bool) -> None:
-    hosts = Hosts(recorder, holds_n2=one)
+@pytest.mark.parametrize(("holds_output", "outside"), [("", True), ("holds", False)])
+def test_what_has_no_effect_is_undone(recorder: Recorder, holds_output: str, outside: bool) -> None:
+    hosts = Hosts(recorder, holds_n2=holds_output)
     assert not hosts.faults.inject(plan(in_effect=outside))
-    assert [one.reason for one in events_of(recorder, ev.FaultFailed)] == [
+    assert [event.reason for event in events_of(recorder, ev.FaultFailed)] == [
         "its effect was not seen"
     ]
     assert hosts.steps()[-1] == "undo"
@@ -163,7 +165,7 @@ def test_what_the_deadman_undid_is_put_down_to_it(recorder: Recorder) -> None:
     hosts = Hosts(recorder, undo_n3="before")
     assert hosts.faults.inject(plan())
     hosts.faults.undo("pause", NODES)
-    assert [one.by for one in events_of(recorder, ev.FaultUndone)] == ["deadman"]
+    assert [event.by for event in events_of(recorder, ev.FaultUndone)] == ["deadman"]
 
 
 def test_what_a_host_lacks_is_named(recorder: Recorder) -> None:
@@ -178,8 +180,8 @@ def test_a_right_that_sudo_does_not_give_is_named_with_its_line(
     toy, theirs = toy_node("n1", 1, tmp_path, 7000), {"raft_service": "db", "ansible_become": True}
     hosts.cluster.system, hosts.nodes["n1"] = FakeSystem(), replace(toy, variables=theirs)
     allowed = "".join(f"allowed.{number} /usr/bin/any\n" for number in (0, 1, 2, 3))
-    said = f"login ops\nsudo asked\n{allowed}command.4 systemctl kill db\npath.4 /bin/systemctl\n"
-    hosts.transports["n1"].on("*", Exited(status=0, stdout=said.encode()))
+    output = f"login ops\nsudo asked\n{allowed}command.4 systemctl kill db\npath.4 /bin/systemctl\n"
+    hosts.transports["n1"].on("*", Exited(status=0, stdout=output.encode()))
     wanting = msgspec.structs.replace(plan(), targets=("n1",), rights=("pause", "resume"))
     missing = hosts.faults.missing_prerequisites(wanting)
     assert missing is not None
@@ -217,7 +219,7 @@ def test_the_host_undoes_it_when_nobody_holds_the_lock(bench: Bench) -> None:
     until(lambda: not list((bench.records() / "armed").iterdir()), "the deadman's work")
     until(lambda: state_of(pid) == "S", "the process running")
     faults.undo("pause", ["n1"])
-    assert {one.by for one in bench.all(ev.FaultUndone)} <= {"deadman"}
+    assert {event.by for event in bench.all(ev.FaultUndone)} <= {"deadman"}
 
 
 def test_a_pause_that_silently_does_nothing_is_not_believed(bench: Bench) -> None:
@@ -278,4 +280,4 @@ def test_no_fault_is_reported_that_a_reboot_has_ended(bench: Bench) -> None:
     for fault, armed_in in (("pause-1", "an-earlier-boot\n"), ("pause-2", boot)):
         (bench.records() / "armed" / fault).write_text(f"# boot {armed_in}# by run one\n")
     found = find_residue(bench.shell())
-    assert [(one.fault, one.by.run) for one in found] == [("pause-2", "one")]
+    assert [(fault.fault, fault.by.run) for fault in found] == [("pause-2", "one")]

@@ -75,17 +75,17 @@ def test_a_host_that_cannot_be_had_was_never_asked(fake: FakeTransport, shell: H
 
 
 @pytest.mark.parametrize(
-    ("outcome", "said"),
+    ("outcome", "message"),
     [
         (Exited(status=1, stderr=b"first\n\x1b[31mno room\x1b[0m\n"), "exit status 1: no room"),
         (Signalled(signal="KILL"), "a signal: it printed nothing"),
     ],
 )
 def test_a_script_that_fails_says_its_last_line(
-    fake: FakeTransport, shell: HostShell, outcome: Exited | Signalled, said: str
+    fake: FakeTransport, shell: HostShell, outcome: Exited | Signalled, message: str
 ) -> None:
     fake.on("*", outcome)
-    with pytest.raises(TaskError, match=said):
+    with pytest.raises(TaskError, match=message):
         shell.ask("record.sh", timeout=1)
 
 

@@ -64,9 +64,9 @@ class Logged:
 
     def collected(self) -> list[tuple[str, int, int, int]]:
         return [
-            (os.path.basename(one.path), one.start, one.end, one.lines)  # noqa: PTH119
-            for one in self.bench.all(LogCollected)
-            if not one.path.endswith("console.log")
+            (os.path.basename(event.path), event.start, event.end, event.lines)  # noqa: PTH119
+            for event in self.bench.all(LogCollected)
+            if not event.path.endswith("console.log")
         ]
 
 
@@ -204,7 +204,7 @@ def test_the_console_is_the_log_of_a_system_that_only_prints(bench: Bench) -> No
     logged.write("oops", "terminating", path=logged.console)
     logged.logs.collect()
     assert [line.marker for line in bench.all(LogLine)] == ["terminating"]
-    assert {one.rule for one in bench.all(LogTally)} == {"", "oops"}
+    assert {tally.rule for tally in bench.all(LogTally)} == {"", "oops"}
     assert [event.newest for event in bench.all(LogCollected)] == [None]
     assert logged.missing() == []
 
@@ -269,8 +269,8 @@ def test_a_log_that_is_gone_is_named(logged: Logged) -> None:
     logged.log.unlink()
     logged.logs.collect()
     missing = logged.missing()
-    assert any(f"{logged.log}: it was removed" in one for one in missing)
-    assert any("toy*.log: no such file" in one for one in missing)
+    assert any(f"{logged.log}: it was removed" in reason for reason in missing)
+    assert any("toy*.log: no such file" in reason for reason in missing)
     assert logged.collected() == []
 
 
@@ -298,13 +298,13 @@ def test_a_home_that_is_gone_is_named(logged: Logged) -> None:
     logged.logs.remember()
     logged.folder.parent.rename(logged.bench.folder / "moved")
     logged.logs.collect()
-    assert any(f"{logged.bench.folder}/n1: no such file" in one for one in logged.missing())
+    assert any(f"{logged.bench.folder}/n1: no such file" in reason for reason in logged.missing())
 
 
 def test_what_is_no_file_is_not_read(logged: Logged) -> None:
     (logged.folder / "toy.log").mkdir()
     logged.logs.collect()
-    assert any("not a readable file" in one for one in logged.missing())
+    assert any("not a readable file" in reason for reason in logged.missing())
 
 
 class OddNames(FakeSystem):
@@ -320,7 +320,7 @@ def test_a_name_that_leads_out_of_the_run_folder_is_refused(bench: Bench) -> Non
     (bench.folder / "outside").mkdir()
     logged.write("terminating", path=bench.folder / "outside/evil.log")
     logged.logs.collect()
-    assert any("would leave the run directory" in one for one in logged.missing())
+    assert any("would leave the run directory" in reason for reason in logged.missing())
     assert not list(bench.folder.glob("run/**/evil.log"))
     assert bench.all(LogLine) == []
 
@@ -417,12 +417,12 @@ def test_every_line_is_counted_by_its_rule_and_the_last_ones_time_is_kept(logged
     logged.logs.remember()
     logged.write("request 1 took 5 ms", "request 2 took 7 ms", "oops, secret-of-the-toy")
     logged.logs.collect()
-    counted = {one.template: one for one in logged.bench.all(LogTally)}
-    assert {(one.rule, one.count) for one in counted.values()} == {("", 2), ("oops", 1)}
+    counted = {tally.template: tally for tally in logged.bench.all(LogTally)}
+    assert {(tally.rule, tally.count) for tally in counted.values()} == {("", 2), ("oops", 1)}
     assert "secret" not in str(counted)
-    newest = max(one.newest or 0.0 for one in logged.bench.all(LogCollected))
+    newest = max(event.newest or 0.0 for event in logged.bench.all(LogCollected))
     assert 0 <= logged.bench.clock.monotonic() - newest < 60
-    assert all(one.spells[0].first > 0 for one in counted.values())
+    assert all(tally.spells[0].first > 0 for tally in counted.values())
 
 
 def test_the_age_of_a_log_says_nothing_where_idle_nodes_are_silent(bench: Bench) -> None:
@@ -431,7 +431,7 @@ def test_the_age_of_a_log_says_nothing_where_idle_nodes_are_silent(bench: Bench)
     logged = Logged(bench, system)
     logged.write("one")
     logged.logs.collect()
-    assert {one.newest for one in bench.all(LogCollected)} == {None}
+    assert {event.newest for event in bench.all(LogCollected)} == {None}
 
 
 def test_lines_are_counted_once_though_logs_are_collected_again(logged: Logged) -> None:
@@ -440,7 +440,7 @@ def test_lines_are_counted_once_though_logs_are_collected_again(logged: Logged) 
     logged.logs.collect()
     logged.write("two")
     logged.logs.collect()
-    assert [one.template for one in logged.bench.all(LogTally)] == ["one", "two"]
+    assert [tally.template for tally in logged.bench.all(LogTally)] == ["one", "two"]
 
 
 @pytest.fixture

@@ -210,15 +210,15 @@ def test_the_last_words_are_those_of_this_life_without_secrets_or_colours(bench:
     )
     process.start()
     until(lambda: (known := latest_process(process.shell)) and known.ended, "the record")
-    said = process.last_output(latest_process(process.shell))
-    assert said.splitlines()[0] == "    line 6 ***"
-    assert said.splitlines()[-1] == "    line 20 ***"
-    assert len(said.splitlines()) == 15
+    output = process.last_output(latest_process(process.shell))
+    assert output.splitlines()[0] == "    line 6 ***"
+    assert output.splitlines()[-1] == "    line 20 ***"
+    assert len(output.splitlines()) == 15
 
 
 def test_the_words_of_an_earlier_life_are_not_those_of_this_one(bench: Bench) -> None:
-    for said in ("first life", "second life"):
-        process = bench.process(f"echo {said}")
+    for text in ("first life", "second life"):
+        process = bench.process(f"echo {text}")
         process.start()
         until(lambda: (known := latest_process(process.shell)) and known.ended, "the record")  # noqa: B023
     assert process.last_output(latest_process(process.shell)) == "    second life"

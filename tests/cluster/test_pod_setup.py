@@ -26,10 +26,10 @@ def pod(text: str) -> PodSetup:
 
 
 def test_the_container_with_the_nodes_program_counts() -> None:
-    one = pod(MANIFEST.format(network="hostNetwork: true"))
-    assert one.arguments == ["/usr/bin/db", "--name=d1", "--port", "7000"]
-    assert one.environment == {"DB_X": "1"}
-    assert one.api_variables("n1", ()) == {}
+    setup = pod(MANIFEST.format(network="hostNetwork: true"))
+    assert setup.arguments == ["/usr/bin/db", "--name=d1", "--port", "7000"]
+    assert setup.environment == {"DB_X": "1"}
+    assert setup.api_variables("n1", ()) == {}
 
 
 def test_a_network_of_its_own_needs_an_address() -> None:

@@ -38,7 +38,7 @@ def missing(output: str, system: System | None = None) -> dict[str, str]:
     transport = FakeTransport("n1")
     transport.on("*", Exited(status=0, stdout=output.encode()))
     found = missing_privileges(system or LineSystem(":"), "raft", node("db"), transport)
-    return {one.use: str(one) for one in found}
+    return {privilege.use: str(privilege) for privilege in found}
 
 
 def test_root_may_do_everything() -> None:
@@ -67,22 +67,22 @@ def test_a_command_that_wants_a_password_is_not_allowed(rules: list[str], uses: 
 
 
 def test_it_says_what_a_missing_right_costs() -> None:
-    said = missing("login ops\nsudo asked\n")
-    assert said["stop"].startswith("n1: sudo ")
-    assert f"`{STOP}`" in said["stop"]
-    assert said["stop"].endswith("stop or kill n1")
-    assert said["start"].endswith("the drill could not start n1 again")
+    problems = missing("login ops\nsudo asked\n")
+    assert problems["stop"].startswith("n1: sudo ")
+    assert f"`{STOP}`" in problems["stop"]
+    assert problems["stop"].endswith("stop or kill n1")
+    assert problems["start"].endswith("the drill could not start n1 again")
 
 
 def test_a_host_without_python_cannot_ask_its_node() -> None:
-    said = missing("pythonless yes\nroot yes\n", system_named("redis"))
-    assert re.match(r"n1: .*no python3 .*3\.6", said["ask"])
+    problems = missing("pythonless yes\nroot yes\n", system_named("redis"))
+    assert re.match(r"n1: .*no python3 .*3\.6", problems["ask"])
 
 
 def test_a_log_that_cannot_be_read_is_said_where_it_counts() -> None:
-    said = missing("blind yes\nroot yes\n", system_named("etcd"))
-    assert list(said) == ["read"]
-    assert re.fullmatch(r"n1: .*db\.service cannot be read: .*its log", said["read"])
+    problems = missing("blind yes\nroot yes\n", system_named("etcd"))
+    assert list(problems) == ["read"]
+    assert re.fullmatch(r"n1: .*db\.service cannot be read: .*its log", problems["read"])
     assert missing("blind yes\nroot yes\n") == {}
 
 
@@ -96,8 +96,8 @@ def commands_of(*processes: str, **variables: str) -> dict[str, str]:
     """Return the commands for a node whose system says that it has these processes."""
     system = LineSystem(":")
     system.processes = processes
-    one = replace(node("db"), variables={"raft_service": "db", **variables})
-    found = supervisors.external_supervisor(system, one, "raft")
+    db_node = replace(node("db"), variables={"raft_service": "db", **variables})
+    found = supervisors.external_supervisor(system, db_node, "raft")
     assert found is not None
     return dict(found.root_commands)
 
@@ -113,7 +113,7 @@ def test_a_crash_and_a_pause_are_of_all_processes_of_a_node_or_of_the_one_that_i
 
 
 @pytest.mark.parametrize(
-    ("processes", "wanted", "said"),
+    ("processes", "wanted", "message"),
     [
         ((), "keeper", "n1: a node of toy has only one process"),
         (("keeper", "database"), "databse", "n1: raft_process names no process of toy: 'databse'"),
@@ -121,11 +121,11 @@ def test_a_crash_and_a_pause_are_of_all_processes_of_a_node_or_of_the_one_that_i
     ],
 )
 def test_only_the_process_that_the_unit_starts_can_be_struck_alone(
-    processes: tuple[str, ...], wanted: str, said: str
+    processes: tuple[str, ...], wanted: str, message: str
 ) -> None:
     with pytest.raises(UsageError) as refused:
         commands_of(*processes, raft_process=wanted)
-    assert refused.value.message.startswith(said)
+    assert refused.value.message.startswith(message)
 
 
 def test_without_become_only_root_may() -> None:
@@ -159,10 +159,10 @@ def test_the_page_lists_what_is_asked_for(runs_it: dict[str, str]) -> None:
     page = (REPOSITORY / "docs/attach.md").read_text()
     page = page.replace("/var/lib/etcd/default", str(runs_it["etcd_data_dir"]))
     documented = re.findall(r"^ops ALL=\(root\) NOPASSWD: .*$", page, re.MULTILINE)
-    one = replace(node("etcd"), variables={"ansible_become": True, **runs_it})
+    etcd_node = replace(node("etcd"), variables={"ansible_become": True, **runs_it})
     transport = FakeTransport("n1")
     transport.on("*", refuse_all)
-    found = missing_privileges(system_named("etcd"), "raft", one, transport)
+    found = missing_privileges(system_named("etcd"), "raft", etcd_node, transport)
     lines = [right.sudoers for right in found]
     assert len(lines) == 11
     assert set(lines) <= set(documented)

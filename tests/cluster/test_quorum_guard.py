@@ -93,19 +93,19 @@ def cluster_state(
 def quorum_stays(states: dict[str, str], sets: Sets, victim: str) -> bool:
     """Count by hand: more than half of every set answers and is not the victim."""
     staying = [name for name, state in states.items() if state == LIVE and name != victim]
-    return all(2 * sum(name in staying for name in one) > len(one) for one in sets)
+    return all(2 * sum(name in staying for name in voters) > len(voters) for voters in sets)
 
 
 def clusters() -> Iterator[tuple[dict[str, str], Sets]]:
     """Every state of up to four nodes with every single and joint voter set of them."""
     names = ("n1", "n2", "n3", "n4")
-    subsets = [one for size in (1, 2, 3, 4) for one in combinations(names, size)]
+    subsets = [voters for size in (1, 2, 3, 4) for voters in combinations(names, size)]
     for states in product((LIVE, DOWN, SILENT), repeat=4):
         if LIVE not in states:
             continue
         known = dict(zip(names, states, strict=True))
-        for one in subsets:
-            yield known, (one,)
+        for subset in subsets:
+            yield known, (subset,)
         for old, new in combinations(subsets[4:], 2):
             yield known, (old, new)
 
@@ -198,7 +198,9 @@ def some_quorum_stays(
             caught_up = mark is None or all(
                 (log := logs[name]) is not None and mark - log <= LAG for name in subset
             )
-            if caught_up and all(2 * len(set(subset) & set(one)) > len(one) for one in sets):
+            if caught_up and all(
+                2 * len(set(subset) & set(voters)) > len(voters) for voters in sets
+            ):
                 return True
     return False
 

@@ -15,7 +15,10 @@ def found(*lines: str, login: str = "login ops") -> dict[str, dict[str, object]]
     """Return the variables of each node, by its name, on a host whose script printed this."""
     transport = FakeTransport("n1")
     transport.on("*", Exited(status=0, stdout="\n".join([login, *lines, ""]).encode()))
-    return {one.name: dict(one.variables) for one in running_nodes(transport, ["db"])}
+    return {
+        running_node.name: dict(running_node.variables)
+        for running_node in running_nodes(transport, ["db"])
+    }
 
 
 @pytest.mark.parametrize(
@@ -61,9 +64,9 @@ def test_a_static_pod_is_known_by_its_manifest() -> None:
 
 def test_several_nodes_of_a_host_are_told_apart_and_several_processes_of_one_are_not() -> None:
     lines = [
-        f"{kind} {pid} {said}"
+        f"{kind} {pid} {value}"
         for pid, unit in ((7, "a"), (8, "a"), (9, "b"))
-        for kind, said in (("process", "db"), ("cgroup", f"0::/x/{unit}.service"), ("main", pid))
+        for kind, value in (("process", "db"), ("cgroup", f"0::/x/{unit}.service"), ("main", pid))
     ]
     assert found(*lines).keys() == {"a", "b"}
     assert found() == {}

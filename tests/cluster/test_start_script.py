@@ -154,8 +154,8 @@ def test_what_nodes_tell_counts_where_the_inventory_says_nothing(bench: Bench) -
     assert cluster.settings.timing.election_max == 7
     same = [replace(node, variables={**node.variables, "toy_mode": 1}) for node in nodes]
     assert bench.cluster(system, same).settings.compare() == ()
-    said = [replace(node, variables={**node.variables, "toy_mode": "2"}) for node in nodes]
-    (text,) = bench.cluster(system, said).settings.compare()
+    configured = [replace(node, variables={**node.variables, "toy_mode": "2"}) for node in nodes]
+    (text,) = bench.cluster(system, configured).settings.compare()
     assert re.match(r"n2, n3 .*toy_mode 1, .*inventory .*2: the drill uses", text)
 
 

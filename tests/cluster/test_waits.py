@@ -74,7 +74,7 @@ class Scene:
         now = self.clock.monotonic()
         due = min([at for at, _ in self.plan] + [now + 1.0, now + timeout])
         self.clock.advance(due - now)
-        for at, act in [one for one in self.plan if one[0] <= due]:
+        for at, act in [step for step in self.plan if step[0] <= due]:
             self.plan.remove((at, act))
             act()
         self.recorder.record(

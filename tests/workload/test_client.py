@@ -51,8 +51,8 @@ def test_a_refusal_is_followed_to_whom_it_names_and_both_legs_are_kept(scene: Sc
 
 
 def test_a_leader_may_be_named_by_its_address(scene: Scene) -> None:
-    said: dict[str, WriteOutcome] = {"n3": Refused("no", "127.0.0.1:7002"), "n2": Ack()}
-    scene.system.on_write = lambda node, *_: said[node]
+    responses: dict[str, WriteOutcome] = {"n3": Refused("no", "127.0.0.1:7002"), "n2": Ack()}
+    scene.system.on_write = lambda node, *_: responses[node]
     assert [leg.via for leg in scene.write().legs] == ["n3", "n2"]
 
 
@@ -71,11 +71,11 @@ def test_nodes_that_name_each_other_are_each_asked_once(scene: Scene) -> None:
 
 
 def test_what_may_have_been_written_is_never_sent_again(scene: Scene) -> None:
-    said: dict[str, WriteOutcome] = {
+    responses: dict[str, WriteOutcome] = {
         "n3": Refused("no", "1"),
         "n1": Unknown("the connection broke"),
     }
-    scene.system.on_write = lambda node, *_: said[node]
+    scene.system.on_write = lambda node, *_: responses[node]
     done = scene.write("n3")
     assert (done.outcome, done.reason) == ("unknown", "the connection broke")
     assert scene.system.stores == {}

@@ -112,11 +112,13 @@ def test_they_work_at_the_same_moments_and_give_back_what_they_hold(
             clock.wait(waiting, 0.01)
     clients.end()
     assert scene.system.locks.holders == {}
-    taken = [one for one in events_of(scene.recorder, ev.SharedLockUsed) if one.kind == "take"]
-    assert {one.outcome for one in taken} == {"ok", "differs"}
-    (key,) = {one.key for one in scene.used()}
+    taken = [
+        event for event in events_of(scene.recorder, ev.SharedLockUsed) if event.kind == "take"
+    ]
+    assert {event.outcome for event in taken} == {"ok", "differs"}
+    (key,) = {event.key for event in scene.used()}
     assert key in clients.keys
-    assert {one.via for one in scene.used()} == {"n1", "n2", "n3"}
+    assert {event.via for event in scene.used()} == {"n1", "n2", "n3"}
 
 
 def test_they_do_not_wait_for_their_next_turn_to_end(scene: Scene) -> None:
@@ -151,7 +153,7 @@ def test_each_swap_expects_what_the_last_one_left(scene: Scene) -> None:
     key = scene.shared_key()
     for turn in range(3):
         key.act("n1", scene.accesses["n1"], turn)
-    assert [(one.expected, one.value, one.outcome) for one in scene.used()] == [
+    assert [(event.expected, event.value, event.outcome) for event in scene.used()] == [
         (None, "1", "ok"),
         ("1", "2", "ok"),
         ("2", "3", "ok"),
@@ -165,7 +167,7 @@ def test_another_key_follows_when_one_is_spent(scene: Scene, why: str) -> None:
     key = scene.shared_key()
     for turn in range(2):
         key.act("n1", scene.accesses["n1"], turn)
-    assert [one.expected for one in scene.used()] == [None, None]
+    assert [event.expected for event in scene.used()] == [None, None]
     assert key.keys == [f"{PREFIX}shared-1", f"{PREFIX}shared-2"]
 
 

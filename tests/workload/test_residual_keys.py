@@ -78,13 +78,13 @@ def test_it_is_known_from_a_compressed_journal_too(dead: Dead, tmp_path: Path) -
 def test_all_of_it_is_removed_and_nothing_else(dead: Dead, tmp_path: Path) -> None:
     dead.recorder.close()
     wrote = len(dead.ours)
-    (one,) = find_residual_keys(tmp_path, IDENTITIES)
-    assert one.run == "dead"
-    done = remove(dead.system, dead.accesses, SystemClock(), one)
+    (residue,) = find_residual_keys(tmp_path, IDENTITIES)
+    assert residue.run == "dead"
+    done = remove(dead.system, dead.accesses, SystemClock(), residue)
     assert (done.prefix, done.count, done.left.count) == (PREFIX, wrote, 0)
     assert dead.ours == set()
     assert all(store == {"theirs": "stays"} for store in dead.system.stores.values())
-    assert remove(dead.system, dead.accesses, SystemClock(), one).count == 0
+    assert remove(dead.system, dead.accesses, SystemClock(), residue).count == 0
 
 
 @pytest.mark.parametrize("outcome", [Ack(), Unknown("no answer")])
@@ -100,8 +100,8 @@ def test_what_was_made_for_the_keys_goes_last(
 
     monkeypatch.setattr(dead.system, "clean_up", clean_up)
     dead.recorder.close()
-    (one,) = find_residual_keys(tmp_path, IDENTITIES)
-    done = remove(dead.system, dead.accesses, SystemClock(), one)
+    (residue,) = find_residual_keys(tmp_path, IDENTITIES)
+    done = remove(dead.system, dead.accesses, SystemClock(), residue)
     assert not any(stored)
     if isinstance(outcome, Ack):
         assert (len(stored), done.left.count) == (1, 0)
@@ -113,8 +113,8 @@ def test_keys_are_known_by_name_where_a_system_cannot_list_them(dead: Dead, tmp_
     dead.system.stores["n1"][f"{PREFIX}c-n2-b1-00011"] = "under way when the run was killed"
     dead.system.store = None
     dead.recorder.close()
-    (one,) = find_residual_keys(tmp_path, IDENTITIES)
-    remove(dead.system, dead.accesses, SystemClock(), one)
+    (residue,) = find_residual_keys(tmp_path, IDENTITIES)
+    remove(dead.system, dead.accesses, SystemClock(), residue)
     assert dead.ours == set()
 
 
@@ -140,9 +140,9 @@ def test_what_replaced_a_register_of_unknown_fate_is_sought_too(dead: Dead, tmp_
     dead.recorder.record(lost)
     dead.recorder.record(lost)
     dead.recorder.close()
-    (one,) = find_residual_keys(tmp_path, IDENTITIES)
-    assert {f"{writer}{last - 1}", f"{writer}{last}"} <= set(one.registers)
-    assert f"{writer}{last + 1}" not in one.registers
+    (residue,) = find_residual_keys(tmp_path, IDENTITIES)
+    assert {f"{writer}{last - 1}", f"{writer}{last}"} <= set(residue.registers)
+    assert f"{writer}{last + 1}" not in residue.registers
 
 
 def test_a_killed_run_that_was_to_keep_its_data_keeps_them(tmp_path: Path) -> None:
@@ -155,9 +155,9 @@ def test_a_killed_run_that_was_to_keep_its_data_keeps_them(tmp_path: Path) -> No
 def test_what_a_journal_does_not_call_kept_or_not_is_named_and_marked(tmp_path: Path) -> None:
     dead = Dead(tmp_path, keep=None)
     dead.recorder.close()
-    (one,) = find_residual_keys(tmp_path, IDENTITIES)
-    assert one.unclear
-    assert one.prefix.startswith(PREFIX)
+    (residue,) = find_residual_keys(tmp_path, IDENTITIES)
+    assert residue.unclear
+    assert residue.prefix.startswith(PREFIX)
 
 
 def test_each_drill_of_a_run_speaks_for_its_own_writers(dead: Dead, tmp_path: Path) -> None:
@@ -167,10 +167,10 @@ def test_each_drill_of_a_run_speaks_for_its_own_writers(dead: Dead, tmp_path: Pa
             ev.WriterStarted(writer=f"w{number}", kind="create", via="n1", prefix=f"own-{number}-")
         )
     dead.recorder.close()
-    said, unclear = find_residual_keys(tmp_path, IDENTITIES)
-    assert not said.unclear
-    assert set(said.prefixes) >= {"own-1-"}
-    assert {"own-0-", "own-2-"}.isdisjoint(said.prefixes)
+    certain, unclear = find_residual_keys(tmp_path, IDENTITIES)
+    assert not certain.unclear
+    assert set(certain.prefixes) >= {"own-1-"}
+    assert {"own-0-", "own-2-"}.isdisjoint(certain.prefixes)
     assert (unclear.prefixes, unclear.unclear) == (["own-2-"], True)
 
 
@@ -179,8 +179,8 @@ def test_a_writer_without_a_prefix_is_not_taken_for_the_owner_of_every_key(
 ) -> None:
     dead.recorder.record(ev.WriterStarted(writer="w", kind="create", via="n1"))
     dead.recorder.close()
-    (one,) = find_residual_keys(tmp_path, IDENTITIES)
-    assert "" not in one.prefixes
+    (residue,) = find_residual_keys(tmp_path, IDENTITIES)
+    assert "" not in residue.prefixes
 
 
 def test_data_that_a_run_kept_on_purpose_are_left_alone(dead: Dead, tmp_path: Path) -> None:
@@ -199,8 +199,8 @@ def test_a_run_that_could_not_remove_all_left_some(dead: Dead, tmp_path: Path) -
     dead.recorder.record(ev.WritesRemoved(prefix=PREFIX, count=9, left=MissingKeys(1, ("x",))))
     dead.recorder.record(ev.RunEnded(exit_code=ExitCode.PASSED))
     dead.recorder.close()
-    (one,) = find_residual_keys(tmp_path, IDENTITIES)
-    assert len(one.prefixes) == 6
+    (residue,) = find_residual_keys(tmp_path, IDENTITIES)
+    assert len(residue.prefixes) == 6
 
 
 def test_runs_of_other_clusters_and_broken_journals_are_passed_over(
@@ -217,9 +217,9 @@ def test_runs_of_other_clusters_and_broken_journals_are_passed_over(
 
 def test_what_cannot_be_removed_is_counted(dead: Dead, tmp_path: Path) -> None:
     dead.recorder.close()
-    (one,) = find_residual_keys(tmp_path, IDENTITIES)
+    (residue,) = find_residual_keys(tmp_path, IDENTITIES)
     dead.system.leader = "9"  # nobody leads: everybody refuses
-    done = remove(dead.system, dead.accesses, SystemClock(), one)
+    done = remove(dead.system, dead.accesses, SystemClock(), residue)
     assert (done.count, done.left.count) == (0, len(dead.ours))
 
 
@@ -227,7 +227,7 @@ def test_a_key_that_one_node_does_not_remove_is_given_to_every_other(
     dead: Dead, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     dead.recorder.close()
-    (one,) = find_residual_keys(tmp_path, IDENTITIES)
+    (residue,) = find_residual_keys(tmp_path, IDENTITIES)
 
     def only_the_last(at: Access, kind: str, key: str, **_: float) -> WriteOutcome:
         deaf = {"n1"} if kind == "create" else {"n1", "n2"}
@@ -238,14 +238,14 @@ def test_a_key_that_one_node_does_not_remove_is_given_to_every_other(
         return Ack()
 
     monkeypatch.setattr(dead.system.writes, "remove", only_the_last)
-    done = remove(dead.system, dead.accesses, SystemClock(), one)
+    done = remove(dead.system, dead.accesses, SystemClock(), residue)
     assert done.left.count == 0
     assert dead.ours == set()
 
 
 def test_when_no_node_answers_nobody_knows(dead: Dead, tmp_path: Path) -> None:
     dead.recorder.close()
-    (one,) = find_residual_keys(tmp_path, IDENTITIES)
+    (residue,) = find_residual_keys(tmp_path, IDENTITIES)
     dead.system.unreachable = set(NAMES)
     with pytest.raises(AccessError):
-        remove(dead.system, dead.accesses, SystemClock(), one)
+        remove(dead.system, dead.accesses, SystemClock(), residue)

@@ -90,16 +90,18 @@ def test_every_write_is_told_and_every_writer_says_when_it_ended(scene: Scene) -
     assert scene.traffic.await_acknowledged(5, SECONDS) is None
     scene.traffic.end()
     started, stopped = scene.all(ev.WriterStarted), scene.all(ev.WriterStopped)
-    assert {(one.kind, one.via) for one in started} == {
+    assert {(event.kind, event.via) for event in started} == {
         (kind, via) for kind in ("register", "create") for via in NAMES
     }
-    assert {one.writer for one in stopped} == {one.writer for one in started}
+    assert {event.writer for event in stopped} == {event.writer for event in started}
     writes = scene.all(ev.WriteEnded)
-    assert all(one.outcome == "ok" for one in writes)
-    assert all(one.key.startswith(PREFIX) and one.intended <= one.sent <= one.t for one in writes)
-    ends = {one.writer: one.t for one in stopped}
-    assert all(one.t <= ends[one.writer] for one in writes)
-    assert all(len(one.legs) == (0 if one.via == "n1" else 2) for one in writes)
+    assert all(write.outcome == "ok" for write in writes)
+    assert all(
+        write.key.startswith(PREFIX) and write.intended <= write.sent <= write.t for write in writes
+    )
+    ends = {event.writer: event.t for event in stopped}
+    assert all(write.t <= ends[write.writer] for write in writes)
+    assert all(len(write.legs) == (0 if write.via == "n1" else 2) for write in writes)
 
 
 def test_keys_are_short_however_long_a_nodes_name_is(scene: Scene) -> None:
@@ -108,7 +110,7 @@ def test_keys_are_short_however_long_a_nodes_name_is(scene: Scene) -> None:
     scene.accesses[name] = NodeAccess(toy_node(name, 4, PurePosixPath("/opt/4"), 7004), {})
     for kind in scene.system.writes.kinds:
         assert scene.traffic.burst(kind, 4, [name, "n1"]) == 4
-    keys = {one.key for one in scene.all(ev.WriteEnded)}
+    keys = {write.key for write in scene.all(ev.WriteEnded)}
     assert len(keys) == 8
     assert max(len(key.encode()) for key in keys) <= 128
     assert scene.traffic.remove() == 0
@@ -141,7 +143,9 @@ def test_slots_keep_their_schedule_while_answers_hang(scene: Scene) -> None:
     scene.until(lambda: ended_via_n1() > before, "writes through n1 continue")
     hanging.set()
     scene.traffic.end()
-    slots = [one.intended for one in scene.all(ev.WriteEnded) if one.writer == "create via n3"]
+    slots = [
+        write.intended for write in scene.all(ev.WriteEnded) if write.writer == "create via n3"
+    ]
     (period,) = (e.period for e in scene.all(ev.WriterStarted) if e.writer == "create via n3")
     first = min(slots)
     for slot in slots:
@@ -157,12 +161,12 @@ def test_reading_back_finds_what_is_missing(scene: Scene) -> None:
     register = scene.traffic.written.registers[0]
     scene.system.stores["n3"][register] = "99999"
     assert scene.traffic.read_back(NAMES) == {"n1": 0, "n2": 1, "n3": 0}
-    reads = {one.node: one for one in scene.all(ev.StoreRead)}
-    assert {one.round for one in reads.values()} == {1}
+    reads = {read.node: read for read in scene.all(ev.StoreRead)}
+    assert {read.round for read in reads.values()} == {1}
     assert reads["n2"].lacks.examples == (created[0],)
     assert reads["n1"].asked == len(created)
     assert reads["n3"].values[register] == "99999"
-    assert len({one.digest for one in reads.values()}) == 3
+    assert len({read.digest for read in reads.values()}) == 3
     assert (reads["n1"].count, reads["n2"].count) == (
         len(created) + len(scene.traffic.written.registers),
         len(created) + len(scene.traffic.written.registers) - 1,
@@ -185,10 +189,10 @@ def test_created_keys_are_read_by_name_where_a_system_cannot_list_them(scene: Sc
         stop=scene.stop,
     )
     assert reading.read(NAMES, scene.traffic.written) == {"n1": 0, "n2": 1, "n3": 0}
-    reads = {one.node: one for one in scene.all(ev.StoreRead)}
+    reads = {read.node: read for read in scene.all(ev.StoreRead)}
     assert reads["n2"].lacks.examples == (gone,)
     assert reads["n3"].values == {other: "changed"}
-    assert len({one.digest for one in reads.values()}) == 3
+    assert len({read.digest for read in reads.values()}) == 3
 
 
 def test_a_node_that_does_not_answer_is_a_read_that_was_missed(scene: Scene) -> None:
@@ -196,7 +200,7 @@ def test_a_node_that_does_not_answer_is_a_read_that_was_missed(scene: Scene) -> 
     scene.traffic.read_back(NAMES)
     (missed,) = scene.all(ev.ReadMissed)
     assert (missed.node, missed.what, missed.round) == ("n2", "store", 1)
-    assert {one.node for one in scene.all(ev.StoreRead)} == {"n1", "n3"}
+    assert {read.node for read in scene.all(ev.StoreRead)} == {"n1", "n3"}
 
 
 def test_an_open_write_is_looked_for_by_name(scene: Scene) -> None:
@@ -294,9 +298,11 @@ def test_a_defect_in_the_adapter_comes_out_at_the_end(scene: Scene) -> None:
 
 def test_what_was_acknowledged_is_read_through_every_node(scene: Scene) -> None:
     scene.traffic.start()
-    scene.until(lambda: {one.via for one in scene.all(ev.ReadEnded)} == set(NAMES), "reads")
+    scene.until(lambda: {read.via for read in scene.all(ev.ReadEnded)} == set(NAMES), "reads")
     scene.traffic.end()
-    acknowledged = {one.key: one.t for one in scene.all(ev.WriteEnded) if one.outcome == "ok"}
+    acknowledged = {
+        write.key: write.t for write in scene.all(ev.WriteEnded) if write.outcome == "ok"
+    }
     for read in scene.all(ev.ReadEnded):
         assert read.values.keys() <= acknowledged.keys()
         assert None not in read.values.values()

@@ -291,7 +291,7 @@ def test_a_chunked_answer_is_read(serve: Serve) -> None:
 
 
 @pytest.mark.parametrize(
-    ("said", "reason"),
+    ("response", "reason"),
     [
         (b"", "the connection was closed without an answer"),
         (b"SSH-2.0-OpenSSH\r\n\r\n", "invalid response: SSH-2.0-OpenSSH"),
@@ -305,10 +305,10 @@ def test_a_chunked_answer_is_read(serve: Serve) -> None:
         ),
     ],
 )
-def test_an_answer_that_is_none_says_why(serve: Serve, said: bytes, reason: str) -> None:
+def test_an_answer_that_is_none_says_why(serve: Serve, response: bytes, reason: str) -> None:
     def talk(peer: Peer, connection: socket.socket) -> None:
         peer.read(connection)
-        connection.sendall(said)
+        connection.sendall(response)
         connection.close()
 
     _, access = serve(talk)

@@ -55,7 +55,7 @@ def asking(transport: Transport) -> HostQueries:
     return HostQueries(node, transport, DirectRoute("127.0.0.1"), [])
 
 
-def said(text: str) -> ProgramQuery:
+def program_query(text: str) -> ProgramQuery:
     return ProgramQuery(PROGRAM, text, f"say {MARK}")
 
 
@@ -148,7 +148,7 @@ def node(transport: Transport) -> Iterator[HostQueries]:
 
 
 def pid_of(node: HostQueries) -> int:
-    return int(node.ask(said("pid"), timeout=TIMEOUT).text)
+    return int(node.ask(program_query("pid"), timeout=TIMEOUT).text)
 
 
 def runs(pid: int) -> bool:
@@ -186,9 +186,9 @@ def test_who_has_to_log_in_does_so_on_every_connection(node: HostQueries) -> Non
 def test_a_node_is_asked_through_a_program_that_is_started_once(node: HostQueries) -> None:
     first = pid_of(node)
     for text in ("one", "'two' \"$HOME\" `id`", "é\\n"):
-        assert node.ask(said(f"say {text}"), timeout=TIMEOUT).text == f"{text}\n"
-    assert node.ask(said("say out\ncomplain err"), timeout=TIMEOUT).text == "out\nerr\n"
-    assert node.ask(said(""), timeout=TIMEOUT).text == ""
+        assert node.ask(program_query(f"say {text}"), timeout=TIMEOUT).text == f"{text}\n"
+    assert node.ask(program_query("say out\ncomplain err"), timeout=TIMEOUT).text == "out\nerr\n"
+    assert node.ask(program_query(""), timeout=TIMEOUT).text == ""
     assert pid_of(node) == first
 
 
@@ -311,11 +311,11 @@ def test_a_program_that_is_given_up_is_interrupted_first(node: HostQueries, tmp_
 def test_an_answer_that_does_not_come_is_unknown(
     node: HostQueries, http_port: int, way: str
 ) -> None:
-    question = HttpQuery(http_port, "/hang") if way == "http" else said("hang")
+    question = HttpQuery(http_port, "/hang") if way == "http" else program_query("hang")
     with pytest.raises(AccessError, match="no answer") as caught:
         node.ask(question, timeout=0.3)
     assert not isinstance(caught.value, UnsentError)
-    assert node.ask(said("say again"), timeout=TIMEOUT).text == "again\n"
+    assert node.ask(program_query("say again"), timeout=TIMEOUT).text == "again\n"
 
 
 def test_what_a_program_says_without_an_end_is_quoted(node: HostQueries) -> None:
@@ -333,18 +333,18 @@ def test_a_program_that_ends_is_started_again(node: HostQueries) -> None:
     before = pid_of(node)
     for text in ("end server closed the connection", "mute could not connect"):
         with pytest.raises(AccessError, match=text.partition(" ")[2]) as caught:
-            node.ask(said(text), timeout=TIMEOUT)
+            node.ask(program_query(text), timeout=TIMEOUT)
         assert not isinstance(caught.value, UnsentError)
     assert pid_of(node) != before
 
 
 def test_a_program_is_started_again_with_the_nodes_process(node: HostQueries) -> None:
     before = pid_of(node)
-    assert node.latest([said("pid")], timeout=TIMEOUT)[0].text == f"{before}\n"
+    assert node.latest([program_query("pid")], timeout=TIMEOUT)[0].text == f"{before}\n"
     node.renew()
     assert pid_of(node) != before
     deadline = time.monotonic() + TIMEOUT
-    while node.latest([said("pid")], timeout=TIMEOUT)[0].text == f"{before}\n":
+    while node.latest([program_query("pid")], timeout=TIMEOUT)[0].text == f"{before}\n":
         assert time.monotonic() < deadline
     assert not runs(before)
 
@@ -353,9 +353,9 @@ def test_a_program_is_started_again_with_the_nodes_process(node: HostQueries) ->
 
 
 def test_a_change_lies_between_two_rounds(node: HostQueries, http_port: int) -> None:
-    questions = [HttpQuery(http_port, "/role"), said("say up")]
+    questions = [HttpQuery(http_port, "/role"), program_query("say up")]
     old = node.latest(questions, timeout=TIMEOUT)
-    assert [one.text for one in old] == ["follower", "up\n"]
+    assert [response.text for response in old] == ["follower", "up\n"]
     try:
         before = time.monotonic()
         Server.role = "leader"
@@ -428,7 +428,7 @@ def answers(node: HostQueries, questions: list[HttpQuery]) -> bool:
 def test_closing_ends_the_programs_and_the_next_question_starts_anew(transport: Transport) -> None:
     node = asking(transport)
     pid = pid_of(node)
-    node.latest([said("say up")], timeout=TIMEOUT)
+    node.latest([program_query("say up")], timeout=TIMEOUT)
     node.close()
     until(lambda: not runs(pid), "the end of the program")
     assert pid_of(node) != pid
@@ -474,7 +474,7 @@ def test_a_host_without_python_is_named(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(dialogue, "_PYTHON", f"exit {dialogue._NO_PYTHON_STATUS}")
     node = asking(make_transport("h1", LocalOptions()))
     with pytest.raises(TaskError, match="h1 has no python3") as caught:
-        node.latest([said("pid")], timeout=TIMEOUT)
+        node.latest([program_query("pid")], timeout=TIMEOUT)
     assert "apt install python3" in str(caught.value.hint)
 
 

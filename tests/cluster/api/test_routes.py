@@ -47,11 +47,11 @@ def server(
 
     def talk(peer: socket.socket) -> None:
         try:
-            with context.wrap_socket(peer, server_side=True) if context else peer as one:
-                while asked := one.recv(4096):
+            with context.wrap_socket(peer, server_side=True) if context else peer as connection:
+                while asked := connection.recv(4096):
                     if heard is not None:
                         heard.append(asked)
-                    one.sendall(OK)
+                    connection.sendall(OK)
         except OSError:
             peer.close()
 
@@ -107,34 +107,34 @@ def ask_on_host(port: int, question: Query | None = None, **variables: object) -
     """Return what the host of a node got from it."""
     node = toy_node("n1", 1, PurePosixPath("/opt/toy"), port)
     node.variables.update(variables)  # type: ignore[attr-defined]
-    one = access_to(node, [Port("status", port)], make_transport("n1", LocalOptions()))
+    node_access = access_to(node, [Port("status", port)], make_transport("n1", LocalOptions()))
     try:
-        return one.ask(question or HttpQuery(port, "/"), timeout=TIMEOUT).text
+        return node_access.ask(question or HttpQuery(port, "/"), timeout=TIMEOUT).text
     finally:
-        one.close()
+        node_access.close()
 
 
-def get(one: NodeAccess) -> bytes:
-    return one.request("status", "GET", "/x", timeout=TIMEOUT).body
+def get(node_access: NodeAccess) -> bytes:
+    return node_access.request("status", "GET", "/x", timeout=TIMEOUT).body
 
 
 @pytest.mark.needs("ssh", "sshd")
 def test_a_port_is_reached_through_ssh_and_again_after_the_connection_died(tmp_path: Path) -> None:
     with Sshd(tmp_path) as sshd, server() as port:
         transport = make_transport("n1", sshd.options())
-        one = access(port, transport, api_via="ssh", api_address="127.0.0.1")
-        assert one.over_loopback
-        assert [get(one) for _ in range(3)] == [b"ok"] * 3
+        node_access = access(port, transport, api_via="ssh", api_address="127.0.0.1")
+        assert node_access.over_loopback
+        assert [get(node_access) for _ in range(3)] == [b"ok"] * 3
         sshd.cut()
 
         def again() -> bool:
             try:
-                return get(one) == b"ok"
+                return get(node_access) == b"ok"
             except AccessError:
                 return False
 
         until(again, "an answer over a new connection")
-        one.close()
+        node_access.close()
         transport.close()
 
 
@@ -161,22 +161,22 @@ def test_an_sshd_that_does_not_forward_is_named(tmp_path: Path, rule: str) -> No
 @pytest.mark.parametrize("via", ["direct", "ssh"])
 def test_a_certificate_that_is_good_is_accepted(tmp_path: Path, via: str) -> None:
     with server(certificate(tmp_path, DNS("meta.example"))) as port:
-        one = access(
+        node_access = access(
             port,
             api_via=via,
             api_scheme="https",
             api_ca_file=str(tmp_path / "ca.pem"),
             api_server_name="meta.example",
         )
-        assert [get(one) for _ in range(3)] == [b"ok"] * 3
-        one.close()
+        assert [get(node_access) for _ in range(3)] == [b"ok"] * 3
+        node_access.close()
 
 
 def test_the_ca_that_a_node_names_itself_is_trusted_beside_the_systems(tmp_path: Path) -> None:
     with server(certificate(tmp_path, HERE)) as port:
-        one = access(port, api_scheme="https", api_ca=(tmp_path / "ca.pem").read_text())
-        assert get(one) == b"ok"
-        one.close()
+        node_access = access(port, api_scheme="https", api_ca=(tmp_path / "ca.pem").read_text())
+        assert get(node_access) == b"ok"
+        node_access.close()
 
 
 def test_tls_may_begin_after_a_greeting(tmp_path: Path) -> None:
@@ -209,12 +209,12 @@ def test_tls_over_a_real_ssh_channel_says_whom_it_is_for(tmp_path: Path) -> None
             "api_scheme": "https",
             "api_ca_file": str(tmp_path / "ca.pem"),
         }
-        one = access(port, transport, api_server_name="meta.example", **secured)
-        assert [get(one) for _ in range(3)] == [b"ok"] * 3
+        node_access = access(port, transport, api_server_name="meta.example", **secured)
+        assert [get(node_access) for _ in range(3)] == [b"ok"] * 3
         assert all(f"Host: meta.example:{port}\r\n".encode() in asked for asked in heard), heard
         with pytest.raises(CertificateError, match=r"127\.0\.0\.1:\d+: .*mismatch"):
             get(access(port, transport, api_server_name="other.example", **secured))
-        one.close()
+        node_access.close()
         transport.close()
 
 
@@ -276,9 +276,9 @@ def test_a_node_that_wants_a_certificate_gets_ours(wants_certificate: int, tmp_p
         {"api_cert_file": "ca.pem", "api_key_file": "key.pem"},
         {"api_cert_file": "both.pem"},
     ):
-        one = access(wants_certificate, **secured(tmp_path, **files))
-        assert [get(one) for _ in range(2)] == [b"ok"] * 2
-        one.close()
+        node_access = access(wants_certificate, **secured(tmp_path, **files))
+        assert [get(node_access) for _ in range(2)] == [b"ok"] * 2
+        node_access.close()
 
 
 def test_a_node_that_does_not_accept_our_certificate_is_named(
@@ -290,9 +290,9 @@ def test_a_node_that_does_not_accept_our_certificate_is_named(
     certificate(stranger, HERE)
     ours = {"api_cert_file": "stranger/ca.pem", "api_key_file": "stranger/key.pem"}
     for files in ({}, ours):
-        one = access(wants_certificate, **secured(tmp_path, **files))
+        node_access = access(wants_certificate, **secured(tmp_path, **files))
         with pytest.raises(CertificateError, match=r"n1: .*status port .*valid client certificate"):
-            get(one)
+            get(node_access)
 
 
 @pytest.mark.parametrize(

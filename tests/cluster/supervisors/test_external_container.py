@@ -71,8 +71,8 @@ def pid(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[int]:
 
 def says(folder: Path, removed: str = "false", made_by: str = "") -> None:
     finished = "2026-01-01T10:00:01.25Z"
-    said = SAID.format(finished=finished, removed=removed, made_by=made_by)
-    (folder / "bin/said").write_text(said)
+    inspection = SAID.format(finished=finished, removed=removed, made_by=made_by)
+    (folder / "bin/said").write_text(inspection)
 
 
 def node(bench: Bench, name: str = "etcd-1") -> NodeProcess:
@@ -95,7 +95,7 @@ def test_it_is_stopped_by_podman_and_its_exit_is_what_podman_says(bench: Bench, 
 
 
 @pytest.mark.parametrize(
-    ("said", "reason"),
+    ("inspection", "reason"),
     [
         ({"removed": "true"}, "made with --rm"),
         ({"made_by": "etcd.service"}, "the unit etcd.service makes the container etcd-1 anew"),
@@ -103,9 +103,9 @@ def test_it_is_stopped_by_podman_and_its_exit_is_what_podman_says(bench: Bench, 
 )
 @pytest.mark.needs("ps")
 def test_what_could_not_be_started_again_is_not_stopped(
-    bench: Bench, pid: int, said: dict[str, str], reason: str
+    bench: Bench, pid: int, inspection: dict[str, str], reason: str
 ) -> None:
-    says(bench.folder, **said)
+    says(bench.folder, **inspection)
     process = node(bench)
     with pytest.raises(TaskError, match=reason) as refused:
         process.stop("KILL", 5.0, undo="run x")

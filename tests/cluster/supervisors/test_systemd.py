@@ -66,7 +66,7 @@ def test_the_environment_lies_apart_because_anybody_may_read_a_unit() -> None:
 
 
 def test_nothing_in_it_is_a_specifier_or_a_variable_of_systemds() -> None:
-    line = next(one for one in unit(Odd()).text(CONSOLE).splitlines() if "ExecStart=" in one)
+    line = next(entry for entry in unit(Odd()).text(CONSOLE).splitlines() if "ExecStart=" in entry)
     assert line == 'ExecStart=/bin/sh -c "exec ./run \\"$$HOME\\" 100%% \'\\\\n\'"'
 
 
@@ -75,10 +75,10 @@ def test_systemd_finds_nothing_wrong_with_it(tmp_path: Path) -> None:
     made = unit(Odd())
     file = tmp_path / made.name
     file.write_text(made.text(CONSOLE).replace(str(made.environment_path), "/dev/null"))
-    said = subprocess.run(
+    verification = subprocess.run(
         ["systemd-analyze", "verify", "--man=no", str(file)],
         capture_output=True,
         text=True,
         check=False,
     )
-    assert made.name not in said.stderr, said.stderr
+    assert made.name not in verification.stderr, verification.stderr

@@ -27,12 +27,12 @@ def test_lines_are_followed_into_the_next_file(bench: Bench) -> None:
     until(lambda: len(bench.all(NodeActivity)) == 3, "a line of the next file")
     watcher.stop()
     found = bench.all(NodeActivity)
-    assert [(one.activity, one.begins) for one in found] == [
+    assert [(event.activity, event.begins) for event in found] == [
         ("taking a snapshot", True),
         ("taking a snapshot", False),
         ("shutting down", True),
     ]
-    assert all(before <= one.at.hi <= one.t for one in found)
+    assert all(before <= event.at.hi <= event.t for event in found)
 
 
 def test_a_log_that_cannot_be_followed_is_named(

@@ -34,11 +34,11 @@ class Lists:
 
     def ids(self, at: Access, *, timeout: float) -> Sequence[str]:
         del at, timeout
-        said = self.lists[min(self.asked, len(self.lists) - 1)]
+        response = self.lists[min(self.asked, len(self.lists) - 1)]
         self.asked += 1
-        if isinstance(said, Exception):
-            raise said
-        return said
+        if isinstance(response, Exception):
+            raise response
+        return response
 
 
 def watched(lists: Lists, enough: Callable[[], bool]) -> Recorder:
@@ -57,16 +57,16 @@ def test_only_what_changed_is_written() -> None:
     lists = Lists(["1", "2"], ["2", "1"], ["1"], ["1", "9"])
     recorder = watched(lists, lambda: lists.asked > 5)
     read = events_of(recorder, PeersRead)
-    assert [one.peers for one in read] == [("#2", "n1"), ("n1",), ("#9", "n1")]
-    assert all(one.since <= one.t for one in read)
+    assert [event.peers for event in read] == [("#2", "n1"), ("n1",), ("#9", "n1")]
+    assert all(event.since <= event.t for event in read)
 
 
 def test_a_row_of_misses_is_written_once_and_the_list_anew_after_it() -> None:
     broken = AccessError("connection refused")
     lists = Lists(["1"], broken, broken, broken, ["1"])
     recorder = watched(lists, lambda: lists.asked > 6)
-    assert [one.reason for one in events_of(recorder, ReadMissed)] == ["connection refused"]
-    assert [one.peers for one in events_of(recorder, PeersRead)] == [("n1",), ("n1",)]
+    assert [event.reason for event in events_of(recorder, ReadMissed)] == ["connection refused"]
+    assert [event.peers for event in events_of(recorder, PeersRead)] == [("n1",), ("n1",)]
 
 
 def test_a_defect_comes_out_at_the_end() -> None:
