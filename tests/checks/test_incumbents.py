@@ -52,7 +52,7 @@ ELSEWHERE = {
     "S8": ["tests/cluster/test_processes.py::test_a_recycled_pid_is_no_node"],
     "S9": [
         "tests/e2e/test_heal.py::test_a_running_drill_locks_out_other_controllers",
-        "tests/cluster/test_quorum_guard.py::test_it_refuses_exactly_what_costs_a_quorum",
+        "tests/cluster/test_quorum_guard.py::test_the_guard_refuses_exactly_the_stops_that_break_a_quorum",
         "tests/e2e/test_left_as_found.py::test_a_node_that_hangs_does_not_hang_the_drill",
     ],
     "S10": [

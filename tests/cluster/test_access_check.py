@@ -42,7 +42,7 @@ def refused(system: str, variables: dict[str, Any], answers: dict[str, str | Exc
         ({}, "SET", "-NOPERM this user has no permissions", "the user needs +info"),
     ],
 )
-def test_redis_says_what_it_wants(
+def test_redis_access_errors_name_the_required_setting(
     variables: dict[str, str], word: str, answer: str, hint: str
 ) -> None:
     others = {asked: ANSWERS[asked] for asked in ANSWERS if asked != word}
@@ -52,7 +52,7 @@ def test_redis_says_what_it_wants(
     assert hint in helps
 
 
-def test_a_node_that_lets_us_in_or_is_down_refuses_nothing() -> None:
+def test_an_accessible_or_stopped_node_passes_the_check() -> None:
     assert refused("redis", {}, dict(ANSWERS)) == ""
     assert refused("redis", {}, {"": AccessError("connection refused")}) == ""
 
@@ -70,13 +70,15 @@ def test_a_node_that_lets_us_in_or_is_down_refuses_nothing() -> None:
         ),
     ],
 )
-def test_an_error_may_be_what_says_it(system: str, word: str, error: str, hint: str) -> None:
+def test_denied_access_is_recognised_in_an_error(
+    system: str, word: str, error: str, hint: str
+) -> None:
     refusal = refused(system, {}, {word: AccessError(error)})
     assert refusal.startswith("n1, n2: access denied: ")
     assert hint in refusal
 
 
-def test_a_password_is_never_part_of_it() -> None:
+def test_the_message_never_contains_the_password() -> None:
     refusal = refused("redis", {"redis_password": "s3cret"}, {**ANSWERS, "INFO": "-NOAUTH"})
     assert "-NOAUTH" in refusal
     assert "s3cret" not in refusal

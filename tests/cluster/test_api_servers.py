@@ -79,7 +79,7 @@ def test_a_server_that_is_down_is_recorded_with_the_reason(bench: Bench) -> None
     assert events_of(bench.recorder, ChangeApplied)[0].reason == "connection refused"
 
 
-def test_nothing_is_asked_where_there_are_none(bench: Bench) -> None:
+def test_nothing_is_queried_without_api_servers(bench: Bench) -> None:
     before = threading.active_count()
     with using_api_servers(control(bench)):
         assert threading.active_count() == before

@@ -63,7 +63,7 @@ class OfOthers(LineSystem):
 
 
 @pytest.mark.parametrize(("line", "folder"), [(WRITING, "the data"), ("exec sleep 60", None)])
-def test_data_lies_where_a_node_says_or_else_where_it_writes_most(
+def test_the_data_directory_is_the_reported_one_or_else_the_most_written(
     bench: Bench, line: str, folder: str | None
 ) -> None:
     (node,) = bench.nodes(1)
@@ -78,7 +78,7 @@ def test_data_lies_where_a_node_says_or_else_where_it_writes_most(
         cluster.stop("n1", "KILL", 5.0)
 
 
-def test_the_description_holds_all_that_judging_needs(bench: Bench) -> None:
+def test_the_cluster_description_has_everything_that_checks_need(bench: Bench) -> None:
     nodes = bench.nodes(2)
     bench.cluster(FakeSystem(("main", "other"), bound=1.5), nodes, period=0.05)
     event = bench.only(ClusterDescribed)
@@ -92,21 +92,21 @@ def test_the_description_holds_all_that_judging_needs(bench: Bench) -> None:
     assert (event.exit_bound, event.watchdog, event.poll_period) == (1.5, None, 0.05)
 
 
-def test_a_host_that_asks_its_node_sets_the_pace(bench: Bench) -> None:
+def test_polling_from_the_host_uses_the_hosts_poll_period(bench: Bench) -> None:
     system = FakeSystem()
     system.asked_by_host = True
     bench.cluster(system, bench.nodes(1), period=0.02)
     assert bench.only(ClusterDescribed).poll_period == EVERY
 
 
-def test_a_node_that_is_none_names_the_nearest(bench: Bench) -> None:
+def test_an_unknown_node_name_gets_a_suggestion(bench: Bench) -> None:
     cluster = bench.cluster(FakeSystem(), bench.nodes(2))
     with pytest.raises(UsageError, match="bench has no node 'n22'") as caught:
         cluster.stop("n22")
     assert "n2" in str(caught.value.hint)
 
 
-def test_finding_asks_every_host_and_returns_those_that_cannot_say(bench: Bench) -> None:
+def test_find_queries_every_host_and_returns_the_failures(bench: Bench) -> None:
     nodes = bench.nodes(2)
     cluster = bench.cluster(FakeSystem(), nodes)
     away = FakeTransport("n2")
@@ -126,7 +126,7 @@ def test_finding_asks_every_host_and_returns_those_that_cannot_say(bench: Bench)
     assert {event.host for event in bench.all(HostClockRead)} == {"n1"}
 
 
-def test_what_was_deployed_is_what_must_run(bench: Bench) -> None:
+def test_a_started_node_must_run_the_deployed_binary(bench: Bench) -> None:
     (node,) = bench.nodes(1)
     system = FakeSystem()
     cluster = bench.cluster(system, [node])
@@ -142,7 +142,7 @@ def test_what_was_deployed_is_what_must_run(bench: Bench) -> None:
     assert [event.digest[:4] for event in bench.all(NodeDeployed)] == [artifact.digest[:4], "0000"]
 
 
-def test_a_failover_is_waited_for_in_the_terms_the_victim_led(bench: Bench) -> None:
+def test_a_failover_is_awaited_for_the_terms_in_which_the_target_was_leader(bench: Bench) -> None:
     cluster = bench.cluster(FakeSystem(), bench.nodes(3))
     cluster.start(["n1", "n2", "n3"])
     with cluster.observing():
@@ -172,7 +172,7 @@ def test_wiping_nodes_one_after_the_other_begins_a_generation_once_all_are(bench
     assert bench.only(ClusterGeneration).generation == 1
 
 
-def test_every_process_is_looked_at_again_when_logs_are_collected(bench: Bench) -> None:
+def test_every_process_is_checked_again_when_logs_are_collected(bench: Bench) -> None:
     """Only its host can show that a bystander was not replaced between two polls."""
     cluster = bench.cluster(FakeSystem(), bench.nodes(2))
     cluster.start(["n1", "n2"])
@@ -186,7 +186,7 @@ def test_every_process_is_looked_at_again_when_logs_are_collected(bench: Bench) 
     assert {event.node for event in bench.all(LogCollected)} == {"n1", "n2"}
 
 
-def test_patience_covers_what_the_timing_promises(bench: Bench) -> None:
+def test_the_default_wait_timeout_is_at_least_a_minute(bench: Bench) -> None:
     cluster = bench.cluster(FakeSystem(), bench.nodes(1))
     assert cluster.settings.wait_timeout >= 60
 
@@ -310,7 +310,7 @@ def test_records_lie_where_only_root_may_look(fleet: Fleet) -> None:
 
 
 @pytest.mark.parametrize(("given", "waited"), [(25.0, 60.0), (90.0, 90.0), (5.0, 5.0)])
-def test_a_stop_waits_as_long_as_the_node_may_need_unless_less_is_wanted(
+def test_a_stop_waits_for_the_nodes_exit_bound_unless_a_shorter_timeout_is_given(
     bench: Bench, given: float, waited: float
 ) -> None:
     cluster = bench.cluster(FakeSystem(bound=60.0), bench.nodes(1))

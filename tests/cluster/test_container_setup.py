@@ -29,7 +29,7 @@ def at(address: str, number: int) -> list[dict[str, str]]:
     return [{"HostIp": address, "HostPort": str(number)}]
 
 
-def test_its_command_line_and_environment_are_those_of_its_next_start() -> None:
+def test_the_command_line_and_environment_are_those_of_the_next_start() -> None:
     setup = container({})
     assert setup.arguments == ["etcd", "--name", "e1"]
     assert setup.environment == {"ETCD_X": "a=b", "PATH": "/bin"}
@@ -48,11 +48,11 @@ def test_published_ports_are_where_the_node_is_reached() -> None:
     assert setup.api_variables("n1", PORTS)["api_address"] == "10.0.0.7"
 
 
-def test_on_the_hosts_network_nothing_differs() -> None:
+def test_host_networking_needs_no_overrides() -> None:
     assert container({}, mode="host").api_variables("n1", PORTS) == {}
 
 
-def test_ports_that_nobody_outside_reaches_are_asked_for() -> None:
+def test_unpublished_ports_require_api_address() -> None:
     with pytest.raises(UsageError, match="publishes none of the ports 2379") as asked:
         container({"2379/tcp": None}).api_variables("n1", PORTS)
     assert "api_address" in str(asked.value.hint)

@@ -60,7 +60,7 @@ WAITS: dict[str, tuple[Wait, Callable[[Scene], None], str]] = {
 
 
 @pytest.mark.parametrize("what", WAITS)
-def test_what_was_not_met_says_what_was_lacking(looking: Looking, what: str) -> None:
+def test_a_wait_that_times_out_reports_the_unmet_condition(looking: Looking, what: str) -> None:
     wait, spoil, lacking = WAITS[what]
     assert wait(looking.control) is None
     spoil(looking.scene)
@@ -72,7 +72,7 @@ def test_what_was_not_met_says_what_was_lacking(looking: Looking, what: str) -> 
     [lambda control: control.waits.disagreement(), lambda control: control.waits.agreement(60)],
     ids=["status", "start of a drill"],
 )
-def test_a_node_that_lags_for_good_is_no_agreement(looking: Looking, look: Wait) -> None:
+def test_a_permanently_lagging_node_prevents_agreement(looking: Looking, look: Wait) -> None:
     lagging = {"n1": 100, "n2": 100, "n3": 40}
     looking.scene.say("n1", 1, applied=lagging)
     looking.scene.clock.advance(60)
@@ -107,7 +107,7 @@ def say_also(scene: Scene, **more: object) -> None:
         )
 
 
-def test_the_quorum_guard_waits_until_a_replica_may_take_over(guarded: Looking) -> None:
+def test_the_quorum_guard_waits_for_a_failover_candidate(guarded: Looking) -> None:
     scene, control = guarded.scene, guarded.control
     say_also(scene, sees=())
     scene.after(1, lambda: say_also(scene, sees=("n2",)))
@@ -115,7 +115,9 @@ def test_the_quorum_guard_waits_until_a_replica_may_take_over(guarded: Looking) 
     assert scene.ended.met
 
 
-def test_the_quorum_guard_does_not_wait_for_replicas_that_never_may(guarded: Looking) -> None:
+def test_the_quorum_guard_does_not_wait_for_replicas_that_cannot_be_elected(
+    guarded: Looking,
+) -> None:
     scene, control = guarded.scene, guarded.control
     say_also(scene, cannot_lead="tagged")
     began = scene.clock.monotonic()
@@ -124,14 +126,16 @@ def test_the_quorum_guard_does_not_wait_for_replicas_that_never_may(guarded: Loo
     assert scene.clock.monotonic() == began
 
 
-def test_what_leaders_have_is_read_after_the_call(looking: Looking) -> None:
+def test_convergence_uses_a_fresh_status_of_the_leader(looking: Looking) -> None:
     """The last status may be older than the last write, which a follower may still lack."""
     indices = {"n1": 11, "n2": 11, "n3": 10}
     looking.control.cluster.look_again = lambda: looking.scene.say("n1", 1, applied=indices)
     assert looking.control.waits.converged(5) == "a node is still behind its leader"
 
 
-def test_who_shows_what_it_knew_before_has_recovered_only_with_new_writes(looking: Looking) -> None:
+def test_a_node_with_an_unchanged_status_has_recovered_only_after_new_writes(
+    looking: Looking,
+) -> None:
     """A leader with a full disk goes on calling itself one until the others have elected anew."""
     acknowledged = {"n1": 5, "n2": 5, "n3": 5}
     lacking = ["n1: fewer than 3 writes acknowledged", None, None]
@@ -150,7 +154,7 @@ def test_who_shows_what_it_knew_before_has_recovered_only_with_new_writes(lookin
     assert "not all follow n2 in term 2" in (looking.control.writes.recovery("n1", 5) or "")
 
 
-def test_nodes_that_are_only_just_asked_anew_are_not_silent(looking: Looking) -> None:
+def test_nodes_are_not_unresponsive_just_after_polling_resumes(looking: Looking) -> None:
     """Between two drills of a run nobody asks them for a moment."""
     for name in NAMES:
         looking.scene.recorder.record(StatusMissed(node=name, since=0, reason="nobody asked"))
@@ -162,7 +166,7 @@ def test_nodes_that_are_only_just_asked_anew_are_not_silent(looking: Looking) ->
     assert looking.control.look().leader == "n1"
 
 
-def test_templates_of_a_drill_never_take_a_leader_that_was_not_heard_for_a_follower(
+def test_templates_never_treat_an_unresponsive_leader_as_a_follower(
     looking: Looking,
 ) -> None:
     looking.scene.recorder.record(DrillStarted(drill="quorum-loss", expects=()))
@@ -174,7 +178,7 @@ def test_templates_of_a_drill_never_take_a_leader_that_was_not_heard_for_a_follo
     assert looking.control.view_for_templates().leader == "n1"
 
 
-def test_nodes_that_do_not_answer_are_named(looking: Looking) -> None:
+def test_unresponsive_nodes_are_named(looking: Looking) -> None:
     assert looking.control.waits.answers(["n1", "n2"], 5) is None
     assert looking.control.waits.answers(["n1", "n9"], 5) == "n1, n9 did not answer in time"
 
@@ -186,7 +190,7 @@ def test_a_wait_that_was_stopped_is_an_interruption_and_no_verdict(looking: Look
         looking.control.waits.leaders(600)
 
 
-def test_the_groups_are_those_that_nodes_show_the_one_that_matters_most_first(
+def test_raft_groups_come_from_the_nodes_with_the_main_group_first(
     looking: Looking,
 ) -> None:
     looking.control.cluster.system.groups = ("main", "gone")

@@ -60,7 +60,7 @@ def stop(scene: Scene, count: int | None, seconds: float) -> tuple[str, ...]:
     return stop_store_members(control, lambda: control, count, seconds)
 
 
-def test_without_its_quorum_no_node_reaches_the_store() -> None:
+def test_no_node_reaches_a_dcs_without_quorum() -> None:
     scene = Scene()
     assert stop(scene, None, 60) == ("e2", "e3")
     assert scene.did == ["lock", "TERM e2", "TERM e3", "wait 60", "start e2 e3", "release"]
@@ -70,13 +70,13 @@ def test_without_its_quorum_no_node_reaches_the_store() -> None:
     assert len(journal.of(FaultConfirmed)) == len(journal.of(FaultUndone)) == 1
 
 
-def test_one_member_less_costs_no_node_its_store() -> None:
+def test_every_node_reaches_the_dcs_after_one_member_stops() -> None:
     scene = Scene()
     assert stop(scene, 1, 5) == ("e2",)
     assert not scene.recorder.journal().of(FaultIntent)
 
 
-def test_members_are_started_whatever_happens() -> None:
+def test_dcs_members_are_always_restarted() -> None:
     scene = Scene()
     scene.interrupted = True
     with pytest.raises(InterruptedRun):
@@ -86,7 +86,7 @@ def test_members_are_started_whatever_happens() -> None:
 
 
 @pytest.mark.parametrize("count", [0, 4])
-def test_only_members_that_there_are_can_be_stopped(count: int) -> None:
+def test_only_existing_dcs_members_can_be_stopped(count: int) -> None:
     scene = Scene()
     with pytest.raises(TaskError, match=f"cannot stop {count} members"):
         stop(scene, count, 60)

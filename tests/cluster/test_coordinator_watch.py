@@ -20,17 +20,17 @@ def store() -> Story:
     return Story(MEMBERS).running()
 
 
-def test_whom_most_members_name_leads(store: Story) -> None:
+def test_the_dcs_leader_is_the_member_that_a_majority_reports(store: Story) -> None:
     assert leader(store) == "e1"
     assert leader(store.say("e3", leader=None)) == "e1"
     assert leader(store.say("e2", leader=None)) == ""
 
 
-def test_a_store_without_its_quorum_has_no_leader(store: Story) -> None:
+def test_a_dcs_without_quorum_has_no_leader(store: Story) -> None:
     store.stop("e1").stop("e2")
     assert leader(store) == ""
 
 
-def test_a_silent_member_may_name_the_one_that_most_follow(store: Story) -> None:
+def test_the_stale_status_of_a_paused_member_does_not_confirm_a_leader(store: Story) -> None:
     store.say("e2", role=Role.FOLLOWER, leader=None).fault("pause", "e3").let(3).say("e1").say("e2")
     assert leader(store) is None

@@ -42,7 +42,7 @@ def upgrade(home: Path) -> None:
         (home / name).write_text("new")
 
 
-def test_all_is_put_back(tmp_path: Path) -> None:
+def test_all_files_are_restored(tmp_path: Path) -> None:
     node(tmp_path)
     step(tmp_path, "keep")
     upgrade(tmp_path)
@@ -52,7 +52,7 @@ def test_all_is_put_back(tmp_path: Path) -> None:
     assert not (tmp_path / FILES[2]).exists()
 
 
-def test_an_upgrade_that_died_does_not_pass_for_what_was_there(tmp_path: Path) -> None:
+def test_an_interrupted_upgrade_does_not_overwrite_the_backup(tmp_path: Path) -> None:
     node(tmp_path)
     step(tmp_path, "keep")
     upgrade(tmp_path)
@@ -61,7 +61,7 @@ def test_an_upgrade_that_died_does_not_pass_for_what_was_there(tmp_path: Path) -
     assert (tmp_path / FILES[0]).read_text() == "old"
 
 
-def test_the_next_upgrade_keeps_what_this_one_brought(tmp_path: Path) -> None:
+def test_the_next_upgrade_backs_up_the_files_of_a_completed_upgrade(tmp_path: Path) -> None:
     node(tmp_path)
     step(tmp_path, "keep")
     upgrade(tmp_path)
@@ -72,13 +72,13 @@ def test_the_next_upgrade_keeps_what_this_one_brought(tmp_path: Path) -> None:
     assert (tmp_path / FILES[0]).read_text() == "new"
 
 
-def test_without_anything_kept_nothing_is_removed(tmp_path: Path) -> None:
+def test_nothing_is_removed_without_a_backup(tmp_path: Path) -> None:
     node(tmp_path)
     assert step(tmp_path, "restore").startswith("refused")
     assert (tmp_path / FILES[0]).read_text() == "old"
 
 
-def test_a_host_whose_run_died_starts_a_node_that_is_down_with_what_it_ran_before(
+def test_after_a_killed_run_the_host_starts_a_stopped_node_with_its_old_files(
     tmp_path: Path,
 ) -> None:
     node(tmp_path)
@@ -92,7 +92,7 @@ def test_a_host_whose_run_died_starts_a_node_that_is_down_with_what_it_ran_befor
     assert not (tmp_path / "started").exists()
 
 
-def test_a_host_whose_run_died_leaves_a_node_alone_that_came_up(tmp_path: Path) -> None:
+def test_after_a_killed_run_the_host_leaves_a_running_node_alone(tmp_path: Path) -> None:
     node(tmp_path)
     step(tmp_path, "keep")
     upgrade(tmp_path)

@@ -25,20 +25,20 @@ def first(*responses: str | Exception, wanted: tuple[str, ...] = NAMES) -> str:
     return bootstrap_node(described(STORE + BEGINS), at, wanted)
 
 
-def test_the_one_whose_data_have_come_furthest_begins() -> None:
+def test_the_node_with_the_latest_data_bootstraps() -> None:
     assert first("saved: 5", "saved: 9", "") == "n2"
 
 
-def test_nobody_begins_alone_where_none_can() -> None:
+def test_no_node_bootstraps_if_none_has_saved_state() -> None:
     assert not first("", "", "")
 
 
-def test_a_node_that_cannot_be_asked_may_have_later_data() -> None:
+def test_an_unreachable_node_blocks_the_bootstrap_as_it_may_have_later_data() -> None:
     with pytest.raises(NodeError, match=r"whether n2 .*start first: no route"):
         first("saved: 5", AccessError("no route"), "")
 
 
-def test_others_are_not_started_without_it() -> None:
+def test_other_nodes_are_not_started_without_the_bootstrap_node() -> None:
     with pytest.raises(NodeError, match="n2 has to start first") as caught:
         first("saved: 5", "saved: 9", "", wanted=("n1", "n3"))
     assert caught.value.hint == "start it too: --limit n2,n1,n3"

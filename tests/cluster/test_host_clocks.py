@@ -63,7 +63,7 @@ def host(tmp_path: Path) -> FakeHost:
     return FakeHost(tmp_path)
 
 
-def test_a_stamp_is_placed_within_the_request(host: FakeHost) -> None:
+def test_a_timestamp_is_placed_within_the_request(host: FakeHost) -> None:
     host.clocks.read(host.shell)
     now, theirs = host.clock.monotonic(), host.boot
     placed = host.clocks.ours(host.shell, Interval(theirs, theirs))
@@ -71,7 +71,7 @@ def test_a_stamp_is_placed_within_the_request(host: FakeHost) -> None:
     assert placed.width == pytest.approx(0.012, abs=1e-4)
 
 
-def test_what_the_host_does_in_between_is_no_uncertainty(tmp_path: Path) -> None:
+def test_processing_time_on_the_host_adds_no_uncertainty(tmp_path: Path) -> None:
     slow = FakeHost(tmp_path, work=3.0)
     slow.clocks.read(slow.shell)
     theirs = slow.boot
@@ -80,7 +80,7 @@ def test_what_the_host_does_in_between_is_no_uncertainty(tmp_path: Path) -> None
     assert placed.width < 0.02
 
 
-def test_requests_bound_the_clock_better_than_the_best_of_them(tmp_path: Path) -> None:
+def test_several_requests_bound_the_clock_better_than_the_best_single_one(tmp_path: Path) -> None:
     """One is quick to go, another quick to return."""
     host = FakeHost(tmp_path)
     for there, back in ((0.001, 0.3), (0.4, 0.001), (0.2, 0.2)):
@@ -122,7 +122,7 @@ def test_a_reading_is_journalled_with_both_clocks(host: FakeHost) -> None:
     )
 
 
-def test_a_reading_serves_some_seconds_and_is_then_renewed(host: FakeHost) -> None:
+def test_a_reading_is_reused_for_some_seconds_and_then_renewed(host: FakeHost) -> None:
     host.clocks.fresh(host.shell)
     asked = len(host.transport.lines())
     host.clocks.fresh(host.shell)
@@ -186,7 +186,7 @@ def test_away_from_a_step_an_interval_stays_narrow(host: FakeHost) -> None:
     assert placed.width < 0.05
 
 
-def test_a_host_that_was_never_asked_says_nothing_of_its_wall_clock(host: FakeHost) -> None:
+def test_the_wall_clock_of_a_host_is_unknown_before_the_first_reading(host: FakeHost) -> None:
     assert host.clocks.of_wall("n1", 1.7e9) is None
 
 
@@ -203,7 +203,7 @@ def test_an_exit_is_as_exact_as_the_finer_of_its_two_stamps(host: FakeHost) -> N
 
 
 @pytest.mark.parametrize("way", METHODS)
-def test_every_way_of_reading_contains_the_truth(bench: Bench, way: str) -> None:
+def test_every_method_of_reading_the_clock_brackets_the_true_time(bench: Bench, way: str) -> None:
     clocks = HostClocks(bench.recorder, bench.clock, (way,))
     mapping = clocks.read(bench.shell())
     shift = time.clock_gettime(time.CLOCK_BOOTTIME) - time.monotonic()

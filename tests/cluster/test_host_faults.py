@@ -99,7 +99,7 @@ def plan(*, in_effect: bool = True) -> FaultPlan:
 
 
 @pytest.mark.parametrize(("last", "failed"), [(5.009, ""), (5.024, "its hosts were 22 ms apart")])
-def test_what_is_to_happen_at_once_does_so_within_10_ms(
+def test_simultaneous_faults_must_start_within_10_ms(
     recorder: Recorder, last: float, failed: str
 ) -> None:
     struck = {"n1": (5.0, 5.002), "n2": (5.001, 5.003), "n3": (last, last + 0.001)}
@@ -116,7 +116,7 @@ def test_what_is_to_happen_at_once_does_so_within_10_ms(
         assert confirmed.at == Interval(5.0, last + 0.001)
 
 
-def test_all_hosts_are_armed_before_any_is_broken(recorder: Recorder) -> None:
+def test_all_hosts_are_armed_before_any_fault_is_injected(recorder: Recorder) -> None:
     hosts = Hosts(recorder)
     assert hosts.faults.inject(plan())
     assert [act for act, _ in hosts.did] == ["arm"] * 3 + ["inject"] * 3 + ["holds"] * 3
@@ -128,7 +128,7 @@ def test_all_hosts_are_armed_before_any_is_broken(recorder: Recorder) -> None:
 
 
 @pytest.mark.parametrize("step", ["arm", "inject", "holds"])
-def test_a_host_that_fails_has_all_undone(recorder: Recorder, step: str) -> None:
+def test_a_failure_on_one_host_undoes_the_fault_everywhere(recorder: Recorder, step: str) -> None:
     hosts = Hosts(recorder, **{f"{step}_n1": UnreachableError("n1: no answer")})
     assert not hosts.faults.inject(plan())
     assert hosts.steps()[-2:] == [step, "undo"]
@@ -138,7 +138,9 @@ def test_a_host_that_fails_has_all_undone(recorder: Recorder, step: str) -> None
 
 
 @pytest.mark.parametrize(("holds_output", "outside"), [("", True), ("holds", False)])
-def test_what_has_no_effect_is_undone(recorder: Recorder, holds_output: str, outside: bool) -> None:
+def test_a_fault_without_effect_is_undone(
+    recorder: Recorder, holds_output: str, outside: bool
+) -> None:
     hosts = Hosts(recorder, holds_n2=holds_output)
     assert not hosts.faults.inject(plan(in_effect=outside))
     assert [event.reason for event in events_of(recorder, ev.FaultFailed)] == [
@@ -150,7 +152,7 @@ def test_what_has_no_effect_is_undone(recorder: Recorder, holds_output: str, out
 @pytest.mark.parametrize(
     ("reply", "error"), [(UnreachableError("no answer"), UnreachableError), ("", NodeError)]
 )
-def test_what_one_host_could_not_undo_is_undone_on_the_others_and_stays_known(
+def test_a_failed_undo_stays_recorded_and_the_other_hosts_are_restored(
     recorder: Recorder, reply: str | RaftfleetError, error: type[RaftfleetError]
 ) -> None:
     hosts = Hosts(recorder, undo_n1=reply)
@@ -161,19 +163,19 @@ def test_what_one_host_could_not_undo_is_undone_on_the_others_and_stays_known(
     assert hosts.faults.nodes_with("pause") == NODES
 
 
-def test_what_the_deadman_undid_is_put_down_to_it(recorder: Recorder) -> None:
+def test_an_undo_by_the_deadman_is_attributed_to_it(recorder: Recorder) -> None:
     hosts = Hosts(recorder, undo_n3="before")
     assert hosts.faults.inject(plan())
     hosts.faults.undo("pause", NODES)
     assert [event.by for event in events_of(recorder, ev.FaultUndone)] == ["deadman"]
 
 
-def test_what_a_host_lacks_is_named(recorder: Recorder) -> None:
+def test_a_missing_prerequisite_is_named(recorder: Recorder) -> None:
     hosts = Hosts(recorder, check_n2="missing nft")
     assert hosts.faults.missing_prerequisites(plan()) == "n2: its host lacks nft"
 
 
-def test_a_right_that_sudo_does_not_give_is_named_with_its_line(
+def test_a_missing_sudo_privilege_is_named_with_its_sudoers_line(
     recorder: Recorder, tmp_path: Path
 ) -> None:
     hosts = Hosts(recorder, check_n1="missing nft")
@@ -213,7 +215,7 @@ def state_of(pid: int) -> str:
         return stat.read().rpartition(")")[2].split()[0]
 
 
-def test_the_host_undoes_it_when_nobody_holds_the_lock(bench: Bench) -> None:
+def test_the_host_undoes_a_fault_when_no_run_holds_the_lock(bench: Bench) -> None:
     faults, fault, pid = active_fault(bench, functions_of("node_processes", "pause"))
     faults.inject(fault)  # before the deadman looks, or after that: then nothing is done any more
     until(lambda: not list((bench.records() / "armed").iterdir()), "the deadman's work")
@@ -222,7 +224,7 @@ def test_the_host_undoes_it_when_nobody_holds_the_lock(bench: Bench) -> None:
     assert {event.by for event in bench.all(ev.FaultUndone)} <= {"deadman"}
 
 
-def test_a_pause_that_silently_does_nothing_is_not_believed(bench: Bench) -> None:
+def test_a_pause_without_effect_is_detected(bench: Bench) -> None:
     faults, fault, pid = active_fault(
         bench, functions_of("node_processes", "pause") + "\nfault_inject() { :; }"
     )

@@ -54,20 +54,26 @@ def test_a_lost_connection_is_not_a_failure(fake: FakeTransport, shell: HostShel
     assert [call.command.resumable for call in fake.calls if call.command] == [True]
 
 
-def test_what_only_looks_is_asked_again(fake: FakeTransport, shell: HostShell) -> None:
+def test_a_read_only_script_is_retried_after_a_lost_connection(
+    fake: FakeTransport, shell: HostShell
+) -> None:
     fake.on("*", Exited(status=0, stdout=b"counter 1\n"))
     fake.lose("reset by peer")
     assert shell.ask("record.sh", timeout=1).last("counter") == "1"
     assert [call.command.resumable for call in fake.calls if call.command] == [False, False]
 
 
-def test_a_silent_host_is_not_a_failure(fake: FakeTransport, shell: HostShell) -> None:
+def test_an_unresponsive_host_is_not_a_script_failure(
+    fake: FakeTransport, shell: HostShell
+) -> None:
     fake.freeze()
     with pytest.raises(ConnectionBrokenError, match="no answer within 3 s"):
         shell.ask("record.sh", timeout=3)
 
 
-def test_a_host_that_cannot_be_had_was_never_asked(fake: FakeTransport, shell: HostShell) -> None:
+def test_a_script_for_an_unreachable_host_counts_as_not_sent(
+    fake: FakeTransport, shell: HostShell
+) -> None:
     fake.refuse(UnreachableError("n1 is away"))
     with pytest.raises(UnreachableError) as caught:
         shell.ask("record.sh", timeout=1)
@@ -81,7 +87,7 @@ def test_a_host_that_cannot_be_had_was_never_asked(fake: FakeTransport, shell: H
         (Signalled(signal="KILL"), "a signal: it printed nothing"),
     ],
 )
-def test_a_script_that_fails_says_its_last_line(
+def test_a_failed_script_is_reported_with_its_last_line(
     fake: FakeTransport, shell: HostShell, outcome: Exited | Signalled, message: str
 ) -> None:
     fake.on("*", outcome)
@@ -89,7 +95,7 @@ def test_a_script_that_fails_says_its_last_line(
         shell.ask("record.sh", timeout=1)
 
 
-def test_the_user_to_become_is_told_to_the_transport(fake: FakeTransport) -> None:
+def test_the_become_user_is_passed_to_the_transport(fake: FakeTransport) -> None:
     fake.on("*", Exited(status=0))
     shell = HostShell(toy_node("n1", 1, PurePosixPath("/opt/toy"), 1), "c", fake, become="broker")
     shell.ask("record.sh", timeout=1)
@@ -106,10 +112,10 @@ def test_the_user_to_become_is_told_to_the_transport(fake: FakeTransport) -> Non
         ("\x1b[?25l\x1b(Bplain", "plain"),
     ],
 )
-def test_nothing_a_terminal_would_obey_is_left(raw: str, shown: str) -> None:
+def test_terminal_control_sequences_are_removed(raw: str, shown: str) -> None:
     assert plain(raw) == shown
 
 
 @pytest.mark.parametrize(("text", "value"), [("1.5", 1.5), ("", 0), ("17.%N", 0)])
-def test_a_number_that_is_none_is_nought(text: str, value: float) -> None:
+def test_an_invalid_number_is_read_as_zero(text: str, value: float) -> None:
     assert number(text) == value

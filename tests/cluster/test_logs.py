@@ -79,7 +79,7 @@ def logged(bench: Bench) -> Logged:
     return Logged(bench)
 
 
-def test_only_what_is_new_is_collected(logged: Logged) -> None:
+def test_only_new_lines_are_collected(logged: Logged) -> None:
     logged.write("of another day", "toy node is ready")
     size = logged.log.stat().st_size
     logged.logs.remember()
@@ -159,7 +159,7 @@ def test_offsets_count_from_the_files_beginning(logged: Logged) -> None:
     assert b"terminating" in logged.log.read_bytes()[line.offset :].split(b"\n")[0]
 
 
-def test_a_marker_inside_a_colour_is_found_and_one_in_a_continuation_is_not(
+def test_markers_match_in_coloured_text_but_not_in_continuation_lines(
     logged: Logged,
 ) -> None:
     logged.logs.remember()
@@ -188,7 +188,7 @@ def test_secrets_are_kept_neither_in_the_copy_nor_in_the_journal(logged: Logged)
     assert (kept / "logs/n1").stat().st_mode & 0o777 == 0o700
 
 
-def test_the_console_is_kept_but_says_nothing_a_log_says(logged: Logged) -> None:
+def test_the_console_is_copied_but_its_markers_are_not_counted_twice(logged: Logged) -> None:
     logged.logs.remember()
     logged.write("terminating", path=logged.console)
     logged.write("terminating")
@@ -287,7 +287,7 @@ def test_a_log_that_was_removed_and_written_anew_is_a_gap(logged: Logged) -> Non
     assert logged.kept.endswith("new\n")
 
 
-def test_a_log_that_never_was_is_named_by_its_pattern(bench: Bench) -> None:
+def test_a_log_that_never_existed_is_named_by_its_pattern(bench: Bench) -> None:
     logged = Logged(bench)
     logged.logs.remember()
     logged.logs.collect()
@@ -301,7 +301,7 @@ def test_a_home_that_is_gone_is_named(logged: Logged) -> None:
     assert any(f"{logged.bench.folder}/n1: no such file" in reason for reason in logged.missing())
 
 
-def test_what_is_no_file_is_not_read(logged: Logged) -> None:
+def test_only_regular_files_are_read(logged: Logged) -> None:
     (logged.folder / "toy.log").mkdir()
     logged.logs.collect()
     assert any("not a readable file" in reason for reason in logged.missing())
@@ -315,7 +315,7 @@ class OddNames(FakeSystem):
         self.logs.files = lambda _: patterns  # type: ignore[method-assign]
 
 
-def test_a_name_that_leads_out_of_the_run_folder_is_refused(bench: Bench) -> None:
+def test_a_name_that_escapes_the_run_directory_is_refused(bench: Bench) -> None:
     logged = Logged(bench, OddNames("../outside/*.log"))
     (bench.folder / "outside").mkdir()
     logged.write("terminating", path=bench.folder / "outside/evil.log")
@@ -325,7 +325,7 @@ def test_a_name_that_leads_out_of_the_run_folder_is_refused(bench: Bench) -> Non
     assert bench.all(LogLine) == []
 
 
-def test_an_absolute_pattern_is_kept_below_the_nodes_folder(bench: Bench) -> None:
+def test_an_absolute_pattern_is_stored_below_the_nodes_directory(bench: Bench) -> None:
     (bench.folder / "var log").mkdir()
     logged = Logged(bench, OddNames(f"{bench.folder}/var log/*.log"))
     logged.write("terminating", path=bench.folder / "var log/a b.log")
@@ -341,7 +341,7 @@ def test_a_file_that_two_patterns_name_is_read_once(bench: Bench) -> None:
     assert len(bench.all(LogLine)) == 1
 
 
-def test_a_full_disk_of_the_controller_leaves_the_log_missing_by_its_cause(
+def test_a_full_controller_disk_is_given_as_the_reason_for_a_missing_log(
     logged: Logged, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def full(*_: object) -> str:
@@ -354,7 +354,7 @@ def test_a_full_disk_of_the_controller_leaves_the_log_missing_by_its_cause(
     assert f"{logged.log}: {reason}" in logged.missing()
 
 
-def test_a_link_in_the_run_folder_is_not_followed(logged: Logged) -> None:
+def test_a_link_in_the_run_directory_is_not_followed(logged: Logged) -> None:
     copies = logged.bench.folder / "run/logs/n1/logs"
     copies.mkdir(parents=True)
     (copies / "toy.log").symlink_to(logged.bench.folder / "precious")
@@ -375,7 +375,7 @@ def test_a_link_in_the_run_folder_is_not_followed(logged: Logged) -> None:
         ("logs/a\x1b.log", None),
     ],
 )
-def test_names_are_kept_below_or_refused(path: str, kept: str | None) -> None:
+def test_log_names_stay_inside_the_directory_or_are_refused(path: str, kept: str | None) -> None:
     found = _below(path)
     assert (None if found is None else str(found)) == kept
 
@@ -393,7 +393,7 @@ def test_a_host_that_does_not_answer_leaves_every_log_missing(bench: Bench) -> N
     assert len(reasons) == 4
 
 
-def test_logs_of_others_are_read_in_the_local_time_of_their_host(
+def test_externally_managed_logs_are_read_in_their_hosts_time_zone(
     bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("PATH", f"{bench.folder}:{os.environ['PATH']}")
@@ -425,7 +425,7 @@ def test_every_line_is_counted_by_its_rule_and_the_last_ones_time_is_kept(logged
     assert all(tally.spells[0].first > 0 for tally in counted.values())
 
 
-def test_the_age_of_a_log_says_nothing_where_idle_nodes_are_silent(bench: Bench) -> None:
+def test_log_age_is_not_recorded_if_idle_nodes_log_nothing(bench: Bench) -> None:
     system = FakeSystem()
     system.logs_when_idle = False
     logged = Logged(bench, system)
@@ -452,7 +452,7 @@ def open_folder() -> Iterator[Path]:
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="becomes another user")
-def test_a_log_that_the_login_may_not_read_is_not_called_missing(open_folder: Path) -> None:
+def test_an_unreadable_log_is_not_reported_as_missing(open_folder: Path) -> None:
     """A folder that it may not look into seems to be empty."""
     folder = open_folder / "logs"
     folder.mkdir(mode=0o750)
@@ -483,7 +483,7 @@ def test_a_log_that_the_login_may_not_read_is_not_called_missing(open_folder: Pa
     assert not [line for line in listed if line.startswith("no ") and "toy" in line]
 
 
-def test_what_helps_is_the_group_that_may_read_it() -> None:
+def test_the_hint_for_an_unreadable_log_names_its_unix_group() -> None:
     path, why, hint = logs.parse_unreadable_log("adm /var/log/my logs")
     assert (path, why) == ("/var/log/my logs", "only its group adm may read it")
     assert hint.startswith("usermod -aG adm ")

@@ -43,7 +43,7 @@ def killed(process: NodeProcess) -> None:
 # --- start -------------------------------------------------------------------------------------
 
 
-def test_a_start_is_written_as_intent_and_result(bench: Bench) -> None:
+def test_a_start_is_recorded_as_intent_and_result(bench: Bench) -> None:
     process = bench.process("exec sleep 60")
     assert process.start()
     intent, started = bench.only(NodeStartIntent), bench.only(NodeStarted)
@@ -69,7 +69,7 @@ def test_a_node_that_runs_is_not_started_again(bench: Bench) -> None:
     assert known.incarnation.counter == 1
 
 
-def test_a_node_that_somebody_else_started_is_found_by_its_start(bench: Bench) -> None:
+def test_an_externally_started_node_is_found_when_it_is_to_be_started(bench: Bench) -> None:
     bench.process("exec sleep 60").start()
     other = bench.process("exec sleep 60")
     bench.recorder.record(NodeFound(node="n1", incarnation=None))
@@ -77,7 +77,7 @@ def test_a_node_that_somebody_else_started_is_found_by_its_start(bench: Bench) -
     assert bench.recorder.cluster_state.node("n1").process is ProcessState.ALIVE
 
 
-def test_a_node_that_runs_another_program_than_deployed_is_refused(bench: Bench) -> None:
+def test_a_node_that_runs_another_binary_than_deployed_is_refused(bench: Bench) -> None:
     process = bench.process("exec ./own-sleep 60")
     copy = bench.folder / "n1/own-sleep"
     shutil.copy("/bin/sleep", copy)
@@ -89,7 +89,7 @@ def test_a_node_that_runs_another_program_than_deployed_is_refused(bench: Bench)
     assert bench.only(NodeStarted).executable != "0" * 64
 
 
-def test_a_node_that_runs_what_was_deployed_is_accepted(bench: Bench) -> None:
+def test_a_node_that_runs_the_deployed_binary_is_accepted(bench: Bench) -> None:
     process = bench.process("exec ./own-sleep 60")
     copy = bench.folder / "n1/own-sleep"
     shutil.copy("/bin/sleep", copy)
@@ -100,7 +100,7 @@ def test_a_node_that_runs_what_was_deployed_is_accepted(bench: Bench) -> None:
 # --- found and settled -------------------------------------------------------------------------
 
 
-def test_a_running_node_is_shown_each_time_it_is_looked_for(bench: Bench) -> None:
+def test_a_running_node_is_recorded_at_every_lookup(bench: Bench) -> None:
     process = bench.process("exec sleep 60")
     process.start()
     running = find(process.shell)
@@ -109,7 +109,7 @@ def test_a_running_node_is_shown_each_time_it_is_looked_for(bench: Bench) -> Non
     assert [event.incarnation for event in bench.all(NodeFound)] == [running] * 2
 
 
-def test_a_node_that_is_down_is_said_to_be_once(bench: Bench) -> None:
+def test_a_stopped_node_is_recorded_once(bench: Bench) -> None:
     process = bench.process("exec sleep 60")
     assert not process.found()
     assert not process.found()
@@ -117,7 +117,7 @@ def test_a_node_that_is_down_is_said_to_be_once(bench: Bench) -> None:
 
 
 @pytest.mark.parametrize("look", ["found", "reconcile"])
-def test_an_exit_nobody_asked_for_is_written_once(bench: Bench, look: str) -> None:
+def test_an_unexpected_exit_is_recorded_once(bench: Bench, look: str) -> None:
     process = bench.process("exec sleep 60")
     process.start()
     killed(process)
@@ -131,7 +131,7 @@ def test_an_exit_nobody_asked_for_is_written_once(bench: Bench, look: str) -> No
     assert exited.at.hi <= exited.t + 0.05
 
 
-def test_a_process_that_nobody_started_is_news(bench: Bench) -> None:
+def test_an_externally_started_process_is_recorded_once(bench: Bench) -> None:
     process = bench.process("exec sleep 60")
     process.start()
     killed(process)
@@ -154,7 +154,7 @@ def test_the_crash_of_a_process_that_was_never_seen_claims_no_exit(bench: Bench)
     assert bench.all(NodeExited) == []
 
 
-def test_a_host_that_does_not_answer_is_lost_once(bench: Bench) -> None:
+def test_an_unresponsive_host_is_recorded_as_lost_once(bench: Bench) -> None:
     process = bench.process("exec sleep 60")
     shell = process.shell
 
@@ -174,12 +174,12 @@ def test_a_host_that_does_not_answer_is_lost_once(bench: Bench) -> None:
 # --- stop --------------------------------------------------------------------------------------
 
 
-def test_stopping_what_does_not_run_signals_nobody(bench: Bench) -> None:
+def test_stopping_a_stopped_node_sends_no_signal(bench: Bench) -> None:
     stopped = bench.process("exec sleep 60").stop("INT", 5)
     assert stopped.ending is Ending.NOT_RUNNING
 
 
-def test_a_signal_that_is_none_is_refused_before_anything(bench: Bench) -> None:
+def test_an_invalid_signal_is_refused_before_any_action(bench: Bench) -> None:
     process = bench.process("exec sleep 60")
     process.start()
     with pytest.raises(UsageError):
@@ -200,7 +200,9 @@ def test_a_node_can_be_started_stopped_and_started_again(bench: Bench) -> None:
 # --- last words --------------------------------------------------------------------------------
 
 
-def test_the_last_words_are_those_of_this_life_without_secrets_or_colours(bench: Bench) -> None:
+def test_the_last_output_is_from_the_current_process_without_secrets_or_colours(
+    bench: Bench,
+) -> None:
     process = bench.process("echo of another life")
     process.start()
     until(lambda: (known := latest_process(process.shell)) and known.ended, "the record")
@@ -216,7 +218,7 @@ def test_the_last_words_are_those_of_this_life_without_secrets_or_colours(bench:
     assert len(output.splitlines()) == 15
 
 
-def test_the_words_of_an_earlier_life_are_not_those_of_this_one(bench: Bench) -> None:
+def test_the_last_output_excludes_earlier_processes(bench: Bench) -> None:
     for text in ("first life", "second life"):
         process = bench.process(f"echo {text}")
         process.start()
@@ -224,7 +226,7 @@ def test_the_words_of_an_earlier_life_are_not_those_of_this_one(bench: Bench) ->
     assert process.last_output(latest_process(process.shell)) == "    second life"
 
 
-def test_a_node_that_printed_nothing_is_said_to_have(bench: Bench) -> None:
+def test_empty_output_is_reported_as_such(bench: Bench) -> None:
     process = bench.process("exit 1")
     process.start()
     assert "printed nothing" in process.last_output(latest_process(process.shell))
@@ -251,14 +253,16 @@ def test_wiping_leaves_the_directory_and_its_marker(bench: Bench, data: Path) ->
     assert bench.only(NodeWiped).paths == (str(data),)
 
 
-def test_a_start_says_whether_there_was_any_data(bench: Bench, data: Path) -> None:
+def test_a_start_records_whether_the_node_had_data(bench: Bench, data: Path) -> None:
     bench.process("exec sleep 60").start()
     shutil.rmtree(data)
     bench.process("exec sleep 60", name="n2").start()
     assert [event.empty for event in bench.all(NodeStarted)] == [False, True]
 
 
-def test_a_directory_without_our_marker_is_refused_by_name(bench: Bench, data: Path) -> None:
+def test_a_directory_without_the_raftfleet_marker_is_refused_by_name(
+    bench: Bench, data: Path
+) -> None:
     (data / MARKER).unlink()
     with pytest.raises(NodeError, match=f"{data} on its host carries no {MARKER}") as caught:
         bench.process("true").wipe()

@@ -25,21 +25,21 @@ def pod(text: str) -> PodSetup:
     return PodSetup.of(text, ["db"], "n1: the static pod of /x")
 
 
-def test_the_container_with_the_nodes_program_counts() -> None:
+def test_the_container_that_runs_the_nodes_binary_is_used() -> None:
     setup = pod(MANIFEST.format(network="hostNetwork: true"))
     assert setup.arguments == ["/usr/bin/db", "--name=d1", "--port", "7000"]
     assert setup.environment == {"DB_X": "1"}
     assert setup.api_variables("n1", ()) == {}
 
 
-def test_a_network_of_its_own_needs_an_address() -> None:
+def test_a_pod_without_host_networking_needs_an_address() -> None:
     with pytest.raises(UsageError, match="n1: its pod does not use the host network") as asked:
         pod(MANIFEST.format(network="")).api_variables("n1", ())
     assert "api_address" in str(asked.value.hint)
 
 
 @pytest.mark.parametrize("text", ["", "- x", "spec: {containers: []}", "{", "kind: Config"])
-def test_another_file_is_refused(text: str) -> None:
+def test_a_file_that_is_not_the_nodes_manifest_is_refused(text: str) -> None:
     with pytest.raises(UsageError, match=r"n1: .* /x: .*does not describe"):
         pod(text)
 

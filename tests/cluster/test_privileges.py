@@ -41,7 +41,7 @@ def missing(output: str, system: System | None = None) -> dict[str, str]:
     return {privilege.use: str(privilege) for privilege in found}
 
 
-def test_root_may_do_everything() -> None:
+def test_root_has_every_privilege() -> None:
     assert missing("root yes\n") == {}
 
 
@@ -57,7 +57,9 @@ def test_root_may_do_everything() -> None:
         (["(ALL) ALL", "(root) NOPASSWD: /usr/bin/systemctl * db.service"], set()),
     ],
 )
-def test_a_command_that_wants_a_password_is_not_allowed(rules: list[str], uses: set[str]) -> None:
+def test_a_command_that_requires_a_password_is_not_allowed(
+    rules: list[str], uses: set[str]
+) -> None:
     """`sudo -n -l COMMAND` succeeds for it as soon as any other command needs none."""
     listed = "".join(f"rule {rule}\n" for rule in rules)
     assert (
@@ -66,7 +68,7 @@ def test_a_command_that_wants_a_password_is_not_allowed(rules: list[str], uses: 
     )
 
 
-def test_it_says_what_a_missing_right_costs() -> None:
+def test_a_missing_privilege_is_reported_with_its_consequence() -> None:
     problems = missing("login ops\nsudo asked\n")
     assert problems["stop"].startswith("n1: sudo ")
     assert f"`{STOP}`" in problems["stop"]
@@ -74,19 +76,19 @@ def test_it_says_what_a_missing_right_costs() -> None:
     assert problems["start"].endswith("the drill could not start n1 again")
 
 
-def test_a_host_without_python_cannot_ask_its_node() -> None:
+def test_a_host_without_python_cannot_query_its_node() -> None:
     problems = missing("pythonless yes\nroot yes\n", system_named("redis"))
     assert re.match(r"n1: .*no python3 .*3\.6", problems["ask"])
 
 
-def test_a_log_that_cannot_be_read_is_said_where_it_counts() -> None:
+def test_an_unreadable_log_is_reported_if_checks_need_it() -> None:
     problems = missing("blind yes\nroot yes\n", system_named("etcd"))
     assert list(problems) == ["read"]
     assert re.fullmatch(r"n1: .*db\.service cannot be read: .*its log", problems["read"])
     assert missing("blind yes\nroot yes\n") == {}
 
 
-def test_two_that_would_run_one_node_are_refused() -> None:
+def test_two_supervisors_for_one_node_are_refused() -> None:
     both = replace(node("db"), variables={"raft_service": "db", "raft_static_pod": "/a/b/c"})
     with pytest.raises(UsageError, match="n1: raft_service and raft_static_pod are set"):
         supervisors.external_supervisor(LineSystem(":"), both, "raft")
@@ -102,7 +104,7 @@ def commands_of(*processes: str, **variables: str) -> dict[str, str]:
     return dict(found.root_commands)
 
 
-def test_a_crash_and_a_pause_are_of_all_processes_of_a_node_or_of_the_one_that_is_named() -> None:
+def test_kill_and_pause_target_all_processes_unless_one_is_named() -> None:
     both = commands_of("keeper", "database")
     assert both["kill"] == "systemctl kill --kill-who all --signal KILL db.service"
     assert both["pause"] == "systemctl kill --signal STOP db.service"
@@ -120,7 +122,7 @@ def test_a_crash_and_a_pause_are_of_all_processes_of_a_node_or_of_the_one_that_i
         (("keeper", "database"), "database", "n1: database does not stay down without keeper"),
     ],
 )
-def test_only_the_process_that_the_unit_starts_can_be_struck_alone(
+def test_only_the_units_main_process_can_be_targeted_alone(
     processes: tuple[str, ...], wanted: str, message: str
 ) -> None:
     with pytest.raises(UsageError) as refused:
@@ -128,7 +130,7 @@ def test_only_the_process_that_the_unit_starts_can_be_struck_alone(
     assert refused.value.message.startswith(message)
 
 
-def test_without_become_only_root_may() -> None:
+def test_without_become_only_root_has_privileges() -> None:
     assert missing("login ops\n")["kill"].startswith(f"n1: ops may not run `{KILL}`")
 
 
@@ -155,7 +157,7 @@ def refuse_all(command: Command, _: bytes) -> Exited:
     ],
     ids=["unit", "container"],
 )
-def test_the_page_lists_what_is_asked_for(runs_it: dict[str, str]) -> None:
+def test_the_documentation_lists_the_required_privileges(runs_it: dict[str, str]) -> None:
     page = (REPOSITORY / "docs/attach.md").read_text()
     page = page.replace("/var/lib/etcd/default", str(runs_it["etcd_data_dir"]))
     documented = re.findall(r"^ops ALL=\(root\) NOPASSWD: .*$", page, re.MULTILINE)
@@ -224,7 +226,7 @@ def test_a_wildcard_is_always_the_last_word_as_sudo_rs_requires() -> None:
     assert [line for line in lines if "*" in line.removesuffix(" *")] == []
 
 
-def test_what_runs_as_root_is_asked_for() -> None:
+def test_every_command_that_runs_as_root_is_declared() -> None:
     """It is in `root_commands` and `fault_commands`; beside it only files are read."""
     folder = Path(supervisors.__file__).parent
     scripts = "".join((folder / f"{name}.sh").read_text() for name in ("external", "external_unit"))

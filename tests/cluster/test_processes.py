@@ -35,7 +35,7 @@ def program(process: NodeProcess) -> Program:
     return found
 
 
-def test_a_node_nobody_started_is_not_found(bench: Bench) -> None:
+def test_a_node_that_was_never_started_is_not_found(bench: Bench) -> None:
     assert find(bench.shell()) is None
     assert latest_process(bench.shell()) is None
 
@@ -97,7 +97,7 @@ def test_a_programs_digest_is_that_of_its_file(bench: Bench) -> None:
     assert found.digest == hashlib.sha256(copy.read_bytes()).hexdigest()
 
 
-def test_a_program_replaced_on_disk_still_shows_what_runs(bench: Bench) -> None:
+def test_a_binary_replaced_on_disk_keeps_the_digest_of_the_running_version(bench: Bench) -> None:
     process = bench.process("exec ./own-sleep 60")
     copy = bench.folder / "n1/own-sleep"
     shutil.copy("/bin/sleep", copy)
@@ -110,7 +110,7 @@ def test_a_program_replaced_on_disk_still_shows_what_runs(bench: Bench) -> None:
     assert program(process).path == str(copy)
 
 
-def test_of_a_script_its_own_file_counts_and_not_its_interpreter(bench: Bench) -> None:
+def test_the_digest_of_a_script_is_of_its_file_and_not_its_interpreter(bench: Bench) -> None:
     process = bench.process("exec ./node --conf x")
     script = bench.folder / "n1/node"
     script.write_text("#!/usr/bin/env -S python3 -S -E\nimport time; time.sleep(60)\n")
@@ -136,7 +136,7 @@ def test_a_changed_script_of_equal_length_shows_its_new_digest(bench: Bench) -> 
     assert program(process).digest == hashlib.sha256(script.read_bytes()).hexdigest() != first
 
 
-def test_nothing_is_said_of_a_process_that_is_gone(bench: Bench) -> None:
+def test_nothing_is_reported_for_an_exited_process(bench: Bench) -> None:
     process = bench.process("exec sleep 60")
     process.start()
     running = find(process.shell)

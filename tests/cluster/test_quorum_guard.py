@@ -110,7 +110,7 @@ def clusters() -> Iterator[tuple[dict[str, str], Sets]]:
             yield known, (old, new)
 
 
-def test_it_refuses_exactly_what_costs_a_quorum() -> None:
+def test_the_guard_refuses_exactly_the_stops_that_break_a_quorum() -> None:
     counted = {True: 0, False: 0}
     for number, (states, sets) in enumerate(clusters()):
         if number % 7:  # every seventh is plenty, and the pattern of seven meets all kinds
@@ -128,17 +128,17 @@ TRIO = (("n1", "n2", "n3"),)
 ALL_UP = dict.fromkeys(("n1", "n2", "n3"), LIVE)
 
 
-def test_one_of_three_may_go() -> None:
+def test_one_of_three_voters_can_be_stopped() -> None:
     assert may_stop(cluster_state(ALL_UP, {"main": TRIO}), "n1") is None
 
 
 @pytest.mark.parametrize("state", [DOWN, SILENT, STOPPING])
-def test_a_second_one_may_not(state: str) -> None:
+def test_a_second_of_three_voters_cannot_be_stopped(state: str) -> None:
     refusal = may_stop(cluster_state({**ALL_UP, "n3": state}, {"main": TRIO}), "n2")
     assert re.fullmatch(r"main .*keep 1 \(n1\) .*voters n1, n2, n3, and 2 .*quorum", str(refusal))
 
 
-def test_every_group_counts() -> None:
+def test_every_raft_group_must_keep_its_quorum() -> None:
     shown = cluster_state(ALL_UP, {"main": TRIO, "other": (("n1", "n2"),)})
     assert may_stop(shown, "n3") is None
     refusal = may_stop(shown, "n2")
@@ -152,7 +152,7 @@ def test_both_sets_of_a_joint_change_count() -> None:
     assert may_stop(shown, "n2") is not None
 
 
-def test_the_last_voter_keeps_none() -> None:
+def test_the_last_voter_cannot_be_stopped() -> None:
     refusal = may_stop(cluster_state({"n1": LIVE}, {"main": (("n1",),)}), "n1")
     assert re.fullmatch(r"main .*keep none .*voters n1, and 1 .*quorum", str(refusal))
 
@@ -169,7 +169,7 @@ LOGS = st.sampled_from([None, 0, 5000 - LAG - 1, 5000 - LAG, 4990, 5000])
     victim=st.sampled_from(NODES),
 )
 @settings(max_examples=400, deadline=None)
-def test_it_agrees_with_trying_every_subset_of_those_that_stay(
+def test_the_guard_agrees_with_a_search_of_all_subsets_of_remaining_nodes(
     states: tuple[str, ...], sets: Sets, logs: tuple[int | None, ...], victim: str
 ) -> None:
     known, lengths = dict(zip(NODES, states, strict=True)), dict(zip(NODES, logs, strict=True))
@@ -205,7 +205,7 @@ def some_quorum_stays(
     return False
 
 
-def test_one_that_lags_does_not_count_and_is_named() -> None:
+def test_a_lagging_voter_does_not_count_and_is_named() -> None:
     logs: dict[str, int | None] = {"n1": 5000, "n2": 5000, "n3": 3000}
     refusal = may_stop(cluster_state(ALL_UP, {"main": TRIO}, logs), "n2")
     assert refusal == (
@@ -218,12 +218,12 @@ def test_one_that_lags_does_not_count_and_is_named() -> None:
     assert unknown.endswith("(n3 is an unknown number of entries behind)")
 
 
-def test_what_is_down_may_be_stopped_again() -> None:
+def test_a_stopped_node_can_be_stopped_again() -> None:
     states = {"n1": LIVE, "n2": DOWN, "n3": DOWN}
     assert may_stop(cluster_state(states, {"main": TRIO}), "n2") is None
 
 
-def test_a_voter_may_be_removed_if_the_others_are_a_quorum_of_themselves() -> None:
+def test_a_voter_can_be_removed_if_the_remaining_voters_have_a_quorum() -> None:
     assert may_remove(cluster_state(ALL_UP, {"main": TRIO}), "n3") is None
     assert may_remove(cluster_state({**ALL_UP, "n3": DOWN}, {"main": TRIO}), "n3") is None
     four = {**ALL_UP, "n4": DOWN}
@@ -240,21 +240,23 @@ def test_the_last_voter_is_never_removed() -> None:
     assert may_remove(cluster_state({"n1": LIVE}, {"main": (("n1",),)}), "n1") is not None
 
 
-def test_unknown_voters_and_groups_are_reasons() -> None:
+def test_unknown_voters_or_groups_cause_a_refusal() -> None:
     assert (
         may_stop(cluster_state(ALL_UP, {"main": None}), "n1") == "the voters of main are not known"
     )
     assert may_stop(ClusterState(), "n1") == "no node has reported a Raft group yet"
 
 
-def test_a_picture_that_has_grown_old_counts_as_unknown() -> None:
+def test_a_stale_cluster_state_counts_as_unknown() -> None:
     shown = cluster_state(ALL_UP, {"main": TRIO})
     assert may_stop(shown, "n1", now=2.0) is None
     assert may_stop(shown, "n1", now=60.0) is not None
 
 
 @pytest.mark.parametrize("chooser", [Chooser.STORE, Chooser.WATCHERS])
-def test_one_of_two_may_go_where_others_choose_the_leader(chooser: Chooser) -> None:
+def test_one_of_two_nodes_can_be_stopped_if_a_coordinator_elects_the_leader(
+    chooser: Chooser,
+) -> None:
     duo = {"n1": LIVE, "n2": LIVE}
     alone = cluster_state(duo, {"main": (("n1", "n2"),)}, votes=Votes(chooser, replicas=0))
     assert may_stop(alone, "n1") is None
@@ -265,7 +267,7 @@ def test_one_of_two_may_go_where_others_choose_the_leader(chooser: Chooser) -> N
     assert re.match(r"main .*keep 1 \(n2\) .*nodes n1, n2, .*a leader and 1\b", str(refusal))
 
 
-def test_nodes_that_are_taken_away_together_are_counted_together() -> None:
+def test_nodes_that_are_stopped_together_are_counted_together() -> None:
     five = cluster_state(
         {f"n{i}": LIVE for i in range(1, 6)}, {"main": (("n1", "n2", "n3", "n4", "n5"),)}
     )
@@ -273,7 +275,7 @@ def test_nodes_that_are_taken_away_together_are_counted_together() -> None:
     assert may_stop(five, "n1", "n2", "n3") is not None
 
 
-def test_nodes_that_are_all_silent_are_not_called_down() -> None:
+def test_unresponsive_nodes_are_not_reported_as_down() -> None:
     """A host that is busy answers late: nothing needs to be started then."""
     voters = {"g": (("n1", "n2", "n3"),)}
     with pytest.raises(TaskError, match="no node answers") as raised:

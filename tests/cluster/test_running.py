@@ -41,7 +41,7 @@ def found(*lines: str, login: str = "login ops") -> dict[str, dict[str, object]]
         ),
     ],
 )
-def test_its_unit_or_container_is_found(group: str, variables: dict[str, object]) -> None:
+def test_the_unit_or_container_of_a_node_is_found(group: str, variables: dict[str, object]) -> None:
     lines = ("process 7 db", f"cgroup 7 {group}", "main 7 7", f"container sudo {ID} store")
     (own,) = found(*lines).values()
     assert own == variables
@@ -62,7 +62,7 @@ def test_a_static_pod_is_known_by_its_manifest() -> None:
     assert found(*lines, login="root yes") == {"db": {"raft_static_pod": manifest}}
 
 
-def test_several_nodes_of_a_host_are_told_apart_and_several_processes_of_one_are_not() -> None:
+def test_processes_on_one_host_are_grouped_by_node() -> None:
     lines = [
         f"{kind} {pid} {value}"
         for pid, unit in ((7, "a"), (8, "a"), (9, "b"))
@@ -72,6 +72,6 @@ def test_several_nodes_of_a_host_are_told_apart_and_several_processes_of_one_are
     assert found() == {}
 
 
-def test_what_somebody_started_in_the_unit_of_sshd_is_not_run_by_it() -> None:
+def test_a_process_started_over_ssh_is_not_attributed_to_the_sshd_unit() -> None:
     lines = ("process 7 db", "cgroup 7 0::/system.slice/ssh.service", "main 7 1")
     assert found(*lines) == {"7": {}}

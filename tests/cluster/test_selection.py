@@ -29,7 +29,9 @@ VIEW = RaftView(
         ("down", ()),
     ],
 )
-def test_a_selector_picks_from_the_picture(wanted: str | list[str], nodes: tuple[str, ...]) -> None:
+def test_a_selector_picks_from_the_cluster_state(
+    wanted: str | list[str], nodes: tuple[str, ...]
+) -> None:
     assert select(VIEW, wanted) == nodes
 
 
@@ -37,19 +39,19 @@ def test_a_selector_picks_from_the_picture(wanted: str | list[str], nodes: tuple
     ("wanted", "words"),
     [("n33", "n3"), ("leeder", "leader"), ("leader of ofset_0", "offset_0"), ("zzz", "known")],
 )
-def test_a_wrong_word_names_the_nearest(wanted: str, words: str) -> None:
+def test_an_unknown_selector_gets_a_suggestion(wanted: str, words: str) -> None:
     with pytest.raises(TaskError, match=words) as caught:
         select(VIEW, wanted)
     assert caught.value.hint
 
 
-def test_nobody_leads_is_said() -> None:
+def test_a_missing_leader_is_reported() -> None:
     leaderless = RaftView(VIEW.nodes, VIEW.groups, {"metadata_0": None}, ())
     with pytest.raises(TaskError, match="metadata_0 has no leader"):
         select(leaderless, "leader")
 
 
-def test_any_is_any_of_those_that_are_up() -> None:
+def test_the_selector_any_picks_a_running_node() -> None:
     view = RaftView(VIEW.nodes, VIEW.groups, VIEW.leaders, down=("n1",))
     assert {select(view, "any") for _ in range(99)} == {("n2",), ("n3",)}
 

@@ -71,7 +71,7 @@ def test_a_node_is_started_as_it_was_deployed(bench: Bench) -> None:
     assert b"TOY=with 'quotes' and spaces\0" in Path(f"/proc/{running.pid}/environ").read_bytes()
 
 
-def test_who_runs_a_node_is_who_was_deployed_to(bench: Bench) -> None:
+def test_the_start_file_records_the_service_manager(bench: Bench) -> None:
     """Here systemd has no unit of this node: it is asked for all the same, and for no other."""
     process = bench.process("exec sleep 60")
     node = replace(process.shell.node, variables={MANAGER: "systemd"})
@@ -80,7 +80,7 @@ def test_who_runs_a_node_is_who_was_deployed_to(bench: Bench) -> None:
     assert f"{MANAGER}=none\n" in start_file(LineSystem("exec sleep 61"), process.shell.node)
 
 
-def test_each_difference_is_told_once_and_no_secret(bench: Bench) -> None:
+def test_each_difference_is_reported_once_without_secrets(bench: Bench) -> None:
     system = Configured()
     had: dict[str, object] = {
         "env": {"COLOUR": "light blue", "API_TOKEN": "old-canary", "GONE": "1"},
@@ -110,7 +110,7 @@ def test_each_difference_is_told_once_and_no_secret(bench: Bench) -> None:
     assert {event.nodes for event in bench.all(SettingsDiffer)} == {("n1", "n2")}
 
 
-def test_what_is_promised_follows_from_how_nodes_are_started(bench: Bench) -> None:
+def test_the_expected_timing_follows_from_the_deployed_settings(bench: Bench) -> None:
     system = Configured()
     nodes = bench.nodes(1)
     cluster = bench.cluster(system, nodes)
@@ -122,7 +122,7 @@ def test_what_is_promised_follows_from_how_nodes_are_started(bench: Bench) -> No
     assert described.timing == cluster.settings.timing == system.timing.elections(slow)
 
 
-def test_a_host_deployed_by_an_earlier_version_says_nothing(bench: Bench) -> None:
+def test_a_host_deployed_by_an_earlier_version_reports_no_differences(bench: Bench) -> None:
     cluster = bench.cluster(Configured(), bench.nodes(2))
     assert cluster.settings.compare() == ()
 
@@ -144,7 +144,7 @@ class Telling(FakeSystem):
         return {"toy_env": {"SLOW": "7"}, "toy_mode": 2 / 2}
 
 
-def test_what_nodes_tell_counts_where_the_inventory_says_nothing(bench: Bench) -> None:
+def test_settings_reported_by_nodes_apply_where_the_inventory_has_none(bench: Bench) -> None:
     system = Telling()
     system.silent = ("n1",)
     nodes = bench.nodes(3)
@@ -174,7 +174,7 @@ class Unpromised(Telling):
         self.timing = NoElections(2.0)
 
 
-def test_how_to_say_how_long_elections_take_is_said_once_nodes_were_asked(bench: Bench) -> None:
+def test_the_hint_about_election_timing_appears_only_after_nodes_responded(bench: Bench) -> None:
     system = Unpromised()
     cluster = bench.cluster(system, bench.nodes(2))
     assert cluster.settings.compare() == ("say toy_speed",)
@@ -183,7 +183,7 @@ def test_how_to_say_how_long_elections_take_is_said_once_nodes_were_asked(bench:
     assert cluster.settings.compare() == (), "nothing runs yet that could tell it"
 
 
-def test_it_is_said_when_no_node_tells_its_settings(bench: Bench) -> None:
+def test_assumed_defaults_are_reported_when_no_node_returns_its_settings(bench: Bench) -> None:
     system = Telling()
     system.silent = ("n1", "n2")
     cluster = bench.cluster(system, bench.nodes(2))

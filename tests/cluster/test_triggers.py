@@ -28,7 +28,9 @@ def arm(looking: Looking, who: str, within: float | None = 10.0) -> Trigger:
 
 
 @pytest.mark.parametrize("who", ["leader", "any", "n2", "leader of main"])
-def test_it_ends_with_the_node_and_says_when_that_began(looking: Looking, who: str) -> None:
+def test_a_trigger_returns_the_node_and_records_when_its_condition_began(
+    looking: Looking, who: str
+) -> None:
     trigger = arm(looking, who)
     looking.scene.after(2, lambda: looking.scene.say("n2", 2))
     assert trigger.wait() == "n2"
@@ -38,7 +40,7 @@ def test_it_ends_with_the_node_and_says_when_that_began(looking: Looking, who: s
     assert awaits.t < due.at.hi <= due.t
 
 
-def test_another_node_does_not_end_it_and_is_named(looking: Looking) -> None:
+def test_another_node_does_not_fire_the_trigger_and_is_named(looking: Looking) -> None:
     trigger = arm(looking, "n3")
     looking.scene.after(2, lambda: looking.scene.say("n2", 2))
     assert trigger.wait() == ""
@@ -53,14 +55,14 @@ def test_an_unknown_name_is_refused_before_anything_is_waited_for(looking: Looki
     assert "did you mean n2?" in str(refused.value)
 
 
-def test_an_interruption_ends_it(looking: Looking) -> None:
+def test_an_interruption_ends_the_wait_for_a_trigger(looking: Looking) -> None:
     trigger = arm(looking, "any", None)
     looking.scene.after(2, looking.stop.set)
     with pytest.raises(InterruptedRun):
         trigger.wait()
 
 
-def test_what_still_waits_when_the_tasks_are_over_never_strikes(looking: Looking) -> None:
+def test_a_trigger_that_is_pending_after_the_last_task_injects_no_fault(looking: Looking) -> None:
     trigger = arm(looking, "any", 1e9)
     looking.control.triggers.beside(trigger.wait)
     looking.control.triggers.cancel()

@@ -113,7 +113,7 @@ def scene() -> Scene:
     return Scene()
 
 
-def test_agreement_that_is_there_is_met_at_once(scene: Scene) -> None:
+def test_existing_agreement_ends_the_wait_immediately(scene: Scene) -> None:
     assert scene.waits.agreement(timeout=5) is None
     assert scene.ended.met
     began = events_of(scene.recorder, WaitBegan)[-1]
@@ -128,7 +128,7 @@ def test_agreement_comes_when_the_last_node_agrees(scene: Scene) -> None:
     assert scene.clock.monotonic() - before == pytest.approx(3)
 
 
-def test_a_deadline_that_passes_says_what_was_seen_instead(scene: Scene) -> None:
+def test_a_timeout_reports_the_last_observed_state(scene: Scene) -> None:
     scene.say("n2", 2, names=("n2", "n3"))
     before = scene.clock.monotonic()
     assert scene.waits.agreement(timeout=5) is not None
@@ -147,7 +147,7 @@ def test_a_wait_that_is_stopped_ends_early_and_is_not_met(scene: Scene) -> None:
     assert not scene.ended.met
 
 
-def test_what_went_wrong_where_we_watch_ends_every_wait(scene: Scene) -> None:
+def test_an_observer_error_ends_every_wait(scene: Scene) -> None:
     def break_it() -> None:
         scene.defect = RuntimeError("the observer of n1")
 
@@ -185,14 +185,14 @@ def test_convergence_is_measured_at_one_instant(scene: Scene) -> None:
     assert scene.clock.monotonic() - before == pytest.approx(2)
 
 
-def test_who_is_behind_is_named(scene: Scene) -> None:
+def test_a_lagging_node_is_named(scene: Scene) -> None:
     scene.say("n1", 1, applied={"n1": 100, "n2": 100, "n3": 40})
     assert scene.waits.converged(timeout=5) is not None
     assert scene.ended.last_seen == "n3: main at 40 of 100"
     assert scene.waits.converged(5, ["n1", "n2"]) is None
 
 
-def test_without_a_leader_nobody_has_converged(scene: Scene) -> None:
+def test_there_is_no_convergence_without_a_leader(scene: Scene) -> None:
     scene.say(None, 1)
     assert scene.waits.converged(timeout=5) is not None
     assert "not every group has a leader" in scene.ended.last_seen
@@ -204,7 +204,7 @@ def test_a_node_that_is_down_need_not_converge(scene: Scene) -> None:
     assert scene.waits.converged(timeout=5) is None
 
 
-def test_a_leader_is_waited_for_until_a_majority_names_it(scene: Scene) -> None:
+def test_a_leader_is_awaited_until_a_majority_reports_it(scene: Scene) -> None:
     scene.say(None, 2)
     scene.after(4, lambda: scene.say("n3", 3, names=("n2", "n3")))
     before = scene.clock.monotonic()
@@ -218,7 +218,7 @@ def test_without_a_leader_the_group_is_named(scene: Scene) -> None:
     assert scene.ended.last_seen == "no leader for main"
 
 
-def test_an_answer_is_one_of_the_process_that_runs_now(scene: Scene) -> None:
+def test_only_a_status_from_the_current_process_counts(scene: Scene) -> None:
     scene.recorder.record(NodeFound(node="n2", incarnation=None))
     assert scene.waits.answers(["n1", "n2"], timeout=5) is not None
     assert scene.ended.last_seen == "no status from n2"
@@ -256,7 +256,7 @@ def told(*events: Event) -> ClusterState:
     return fold([*begin, *events])
 
 
-def test_survivors_that_name_the_dead_leader_have_not_moved() -> None:
+def test_a_failover_is_incomplete_while_survivors_report_the_dead_leader() -> None:
     state = failover(told(), "n1", LED)
     assert not state.moved
     assert not state.back
@@ -265,7 +265,7 @@ def test_survivors_that_name_the_dead_leader_have_not_moved() -> None:
     assert "n2 reports n1 as leader (term 1" in state.pending_reason
 
 
-def test_groups_move_one_by_one() -> None:
+def test_raft_groups_fail_over_independently() -> None:
     cluster_state = told(*(seen(n, 3.0, main=("n2", 2), other=("n1", 1)) for n in ("n2", "n3")))
     state = failover(cluster_state, "n1", LED)
     assert state.moved == {"main": Leader("n2", 2)}
@@ -273,14 +273,14 @@ def test_groups_move_one_by_one() -> None:
     assert "other has no leader after term 1" in str(state.pending_reason)
 
 
-def test_all_groups_moved_is_all() -> None:
+def test_a_failover_is_complete_when_all_raft_groups_have_moved() -> None:
     cluster_state = told(*(seen(n, 3.0, main=("n2", 2), other=("n3", 5)) for n in ("n2", "n3")))
     state = failover(cluster_state, "n1", LED)
     assert state.moved == {"main": Leader("n2", 2), "other": Leader("n3", 5)}
     assert state.pending_reason is None
 
 
-def test_a_claim_that_no_majority_shares_is_not_enough() -> None:
+def test_a_leader_without_a_majority_does_not_complete_a_failover() -> None:
     state = failover(told(seen("n2", 3.0, main=("n2", 2), other=("n1", 1))), "n1", LED)
     assert not state.moved
 
@@ -296,7 +296,7 @@ def test_a_leader_back_in_its_old_term_ends_the_wait_without_a_move() -> None:
     assert state.pending_reason is None
 
 
-def test_a_victim_that_is_elected_anew_has_moved() -> None:
+def test_a_reelected_target_counts_as_a_failover() -> None:
     back = [
         NodeFound(node="n1", incarnation=Incarnation(9, 9, 2), t=2.5),
         *(seen(n, 3.0, main=("n1", 2), other=("n1", 2)) for n in ("n1", "n2", "n3")),
@@ -306,5 +306,5 @@ def test_a_victim_that_is_elected_anew_has_moved() -> None:
     assert state.back == ()
 
 
-def test_a_victim_that_led_nothing_leaves_nothing_to_wait_for() -> None:
+def test_no_failover_is_awaited_if_the_target_was_not_a_leader() -> None:
     assert failover(told(), "n3", {}).pending_reason is None

@@ -38,13 +38,13 @@ def scene() -> Scene:
     return Scene()
 
 
-def test_the_leader_takes_it_at_once(scene: Scene) -> None:
+def test_a_write_to_the_leader_needs_no_redirect(scene: Scene) -> None:
     done = scene.write("n1")
     assert (done.outcome, done.legs) == ("ok", ())
     assert scene.system.stores["n1"] == {"k": "1"}
 
 
-def test_a_refusal_is_followed_to_whom_it_names_and_both_legs_are_kept(scene: Scene) -> None:
+def test_a_redirect_is_followed_and_both_legs_are_recorded(scene: Scene) -> None:
     done = scene.write("n3")
     assert done.outcome == "ok"
     assert [(leg.via, leg.outcome) for leg in done.legs] == [("n3", "refused"), ("n1", "ok")]
@@ -57,20 +57,20 @@ def test_a_leader_may_be_named_by_its_address(scene: Scene) -> None:
 
 
 @pytest.mark.parametrize("leader", ["", "9", "3", "10.0.0.9:1228"])
-def test_a_hint_that_leads_nowhere_ends_it(scene: Scene, leader: str) -> None:
+def test_a_redirect_to_an_unknown_node_ends_the_write(scene: Scene, leader: str) -> None:
     scene.system.on_write = lambda *_: Refused("no leader", leader)
     done = scene.write("n3")
     assert (done.outcome, done.reason, done.legs) == ("refused", "no leader", ())
 
 
-def test_nodes_that_name_each_other_are_each_asked_once(scene: Scene) -> None:
+def test_a_redirect_loop_tries_each_node_once(scene: Scene) -> None:
     scene.system.on_write = lambda node, *_: Refused(
         "not me", {"n1": "2", "n2": "3"}.get(node, "1")
     )
     assert [leg.via for leg in scene.write("n1").legs] == ["n1", "n2", "n3"]
 
 
-def test_what_may_have_been_written_is_never_sent_again(scene: Scene) -> None:
+def test_a_write_with_an_unknown_outcome_is_never_retried(scene: Scene) -> None:
     responses: dict[str, WriteOutcome] = {
         "n3": Refused("no", "1"),
         "n1": Unknown("the connection broke"),
@@ -81,7 +81,7 @@ def test_what_may_have_been_written_is_never_sent_again(scene: Scene) -> None:
     assert scene.system.stores == {}
 
 
-def test_nobody_else_is_asked_after_the_deadline(scene: Scene) -> None:
+def test_no_redirect_is_followed_after_the_deadline(scene: Scene) -> None:
     def slow(*_: str) -> WriteOutcome:
         scene.clock.advance(6.0)
         return Refused("no", "1")

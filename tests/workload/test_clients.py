@@ -98,7 +98,7 @@ def scene() -> Scene:
     return Scene()
 
 
-def test_they_work_at_the_same_moments_and_give_back_what_they_hold(
+def test_clients_run_concurrently_and_release_their_locks(
     scene: Scene, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("raftfleet.workload.clients._MAX_PERIOD", 0.5)
@@ -121,7 +121,7 @@ def test_they_work_at_the_same_moments_and_give_back_what_they_hold(
     assert {event.via for event in scene.used()} == {"n1", "n2", "n3"}
 
 
-def test_they_do_not_wait_for_their_next_turn_to_end(scene: Scene) -> None:
+def test_clients_stop_without_waiting_for_their_next_slot(scene: Scene) -> None:
     notified = []
     waiting = threading.Semaphore(0)
 
@@ -140,7 +140,7 @@ def test_they_do_not_wait_for_their_next_turn_to_end(scene: Scene) -> None:
     assert notified == [True] * 3
 
 
-def test_a_system_that_promises_nothing_has_no_clients(scene: Scene) -> None:
+def test_a_system_without_consistency_guarantees_has_no_clients(scene: Scene) -> None:
     scene.system.swaps = scene.system.locks = None
     clients = scene.clients()
     clients.begin()
@@ -149,7 +149,7 @@ def test_a_system_that_promises_nothing_has_no_clients(scene: Scene) -> None:
     assert not scene.used()
 
 
-def test_each_swap_expects_what_the_last_one_left(scene: Scene) -> None:
+def test_each_compare_and_swap_expects_the_previous_value(scene: Scene) -> None:
     key = scene.shared_key()
     for turn in range(3):
         key.act("n1", scene.accesses["n1"], turn)
@@ -161,7 +161,7 @@ def test_each_swap_expects_what_the_last_one_left(scene: Scene) -> None:
 
 
 @pytest.mark.parametrize("why", ["no answer", "nothing can be replaced"])
-def test_another_key_follows_when_one_is_spent(scene: Scene, why: str) -> None:
+def test_an_exhausted_key_is_replaced(scene: Scene, why: str) -> None:
     scene.system.swaps.answers = why != "no answer"
     scene.system.swaps.replaces = why == "no answer"
     key = scene.shared_key()
@@ -171,7 +171,7 @@ def test_another_key_follows_when_one_is_spent(scene: Scene, why: str) -> None:
     assert key.keys == [f"{PREFIX}shared-1", f"{PREFIX}shared-2"]
 
 
-def test_the_names_of_all_that_may_be_there_are_known() -> None:
+def test_the_names_of_all_possible_shared_keys_are_derived() -> None:
     used = [f"a-1-shared-{number}" for number in (2, 1)]
     assert SharedKey.names([*used, "a-2-shared-1"]) == {
         "a-1-": ["a-1-shared-1", "a-1-shared-2", "a-1-shared-3"],

@@ -25,7 +25,7 @@ def looked(budget: EntryBudget, told: Story) -> Pace:
     return budget.look(told.recorder.cluster_state)
 
 
-def test_nothing_is_used_while_all_are_up(story: Story) -> None:
+def test_no_budget_is_used_while_all_nodes_are_up(story: Story) -> None:
     budget = EntryBudget(100)
     looked(budget, story)
     append(story, 500)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from raftfleet.workload.keys import Creates, Registers
 
 
-def test_values_of_a_register_rise_and_one_write_at_most_is_under_way() -> None:
+def test_register_values_increase_with_at_most_one_write_in_flight() -> None:
     keys = Registers("p-", 2)
     assert [keys.take(), keys.take(), keys.take()] == [("p-1", "1"), ("p-2", "1"), None]
     keys.give_back("p-2", "ok")
@@ -13,7 +13,7 @@ def test_values_of_a_register_rise_and_one_write_at_most_is_under_way() -> None:
     assert [keys.take(), keys.take()] == [("p-2", "2"), ("p-1", "2")]
 
 
-def test_a_register_with_an_open_fate_is_replaced() -> None:
+def test_a_register_with_an_unknown_write_outcome_is_replaced() -> None:
     keys = Registers("p-", 1)
     keys.take()
     keys.give_back("p-1", "unknown")

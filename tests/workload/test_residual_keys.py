@@ -67,7 +67,7 @@ def dead(tmp_path: Path) -> Dead:
     return Dead(tmp_path)
 
 
-def test_it_is_known_from_a_compressed_journal_too(dead: Dead, tmp_path: Path) -> None:
+def test_residual_keys_are_found_in_a_compressed_journal(dead: Dead, tmp_path: Path) -> None:
     dead.recorder.close()
     before = list(find_residual_keys(tmp_path, IDENTITIES))
     pack(tmp_path / "dead")
@@ -75,7 +75,7 @@ def test_it_is_known_from_a_compressed_journal_too(dead: Dead, tmp_path: Path) -
     assert list(find_residual_keys(tmp_path, IDENTITIES)) == before
 
 
-def test_all_of_it_is_removed_and_nothing_else(dead: Dead, tmp_path: Path) -> None:
+def test_all_residual_keys_and_no_others_are_removed(dead: Dead, tmp_path: Path) -> None:
     dead.recorder.close()
     wrote = len(dead.ours)
     (residue,) = find_residual_keys(tmp_path, IDENTITIES)
@@ -88,7 +88,7 @@ def test_all_of_it_is_removed_and_nothing_else(dead: Dead, tmp_path: Path) -> No
 
 
 @pytest.mark.parametrize("outcome", [Ack(), Unknown("no answer")])
-def test_what_was_made_for_the_keys_goes_last(
+def test_objects_created_for_the_workload_are_removed_after_its_keys(
     dead: Dead, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, outcome: WriteOutcome
 ) -> None:
     stored: list[set[str]] = []
@@ -118,7 +118,7 @@ def test_keys_are_known_by_name_where_a_system_cannot_list_them(dead: Dead, tmp_
     assert dead.ours == set()
 
 
-def test_what_a_later_run_removed_is_not_sought_again(dead: Dead, tmp_path: Path) -> None:
+def test_keys_that_a_later_run_removed_are_not_reported_again(dead: Dead, tmp_path: Path) -> None:
     dead.recorder.close()
     for left in (MissingKeys(1, ("x",)), MissingKeys()):
         assert len(list(find_residual_keys(tmp_path, IDENTITIES))) == 1
@@ -128,7 +128,9 @@ def test_what_a_later_run_removed_is_not_sought_again(dead: Dead, tmp_path: Path
     assert list(find_residual_keys(tmp_path, IDENTITIES)) == []
 
 
-def test_what_replaced_a_register_of_unknown_fate_is_sought_too(dead: Dead, tmp_path: Path) -> None:
+def test_replacements_of_registers_with_unknown_outcomes_are_included(
+    dead: Dead, tmp_path: Path
+) -> None:
     writer = f"{PREFIX}r-n1-"
     last = Registers.COUNT + 2
     for number in (last - 1, last):
@@ -152,7 +154,7 @@ def test_a_killed_run_that_was_to_keep_its_data_keeps_them(tmp_path: Path) -> No
     assert list(find_residual_keys(tmp_path, IDENTITIES)) == []
 
 
-def test_what_a_journal_does_not_call_kept_or_not_is_named_and_marked(tmp_path: Path) -> None:
+def test_keys_are_marked_unclear_if_the_journal_has_no_keep_data_setting(tmp_path: Path) -> None:
     dead = Dead(tmp_path, keep=None)
     dead.recorder.close()
     (residue,) = find_residual_keys(tmp_path, IDENTITIES)
@@ -160,7 +162,7 @@ def test_what_a_journal_does_not_call_kept_or_not_is_named_and_marked(tmp_path: 
     assert residue.prefix.startswith(PREFIX)
 
 
-def test_each_drill_of_a_run_speaks_for_its_own_writers(dead: Dead, tmp_path: Path) -> None:
+def test_keep_data_applies_to_each_drills_own_writers(dead: Dead, tmp_path: Path) -> None:
     for number, keep in enumerate((True, False, None)):
         dead.recorder.record(ev.DrillStarted(drill=f"d{number}", expects=(), keep_data=keep))
         dead.recorder.record(
@@ -189,13 +191,13 @@ def test_data_that_a_run_kept_on_purpose_are_left_alone(dead: Dead, tmp_path: Pa
     assert list(find_residual_keys(tmp_path, IDENTITIES)) == []
 
 
-def test_a_run_that_removed_all_and_died_later_left_nothing(dead: Dead, tmp_path: Path) -> None:
+def test_a_run_killed_after_its_cleanup_left_no_keys(dead: Dead, tmp_path: Path) -> None:
     dead.recorder.record(ev.WritesRemoved(prefix=PREFIX, count=9))
     dead.recorder.close()
     assert list(find_residual_keys(tmp_path, IDENTITIES)) == []
 
 
-def test_a_run_that_could_not_remove_all_left_some(dead: Dead, tmp_path: Path) -> None:
+def test_an_incomplete_cleanup_leaves_residual_keys(dead: Dead, tmp_path: Path) -> None:
     dead.recorder.record(ev.WritesRemoved(prefix=PREFIX, count=9, left=MissingKeys(1, ("x",))))
     dead.recorder.record(ev.RunEnded(exit_code=ExitCode.PASSED))
     dead.recorder.close()
@@ -203,9 +205,7 @@ def test_a_run_that_could_not_remove_all_left_some(dead: Dead, tmp_path: Path) -
     assert len(residue.prefixes) == 6
 
 
-def test_runs_of_other_clusters_and_broken_journals_are_passed_over(
-    dead: Dead, tmp_path: Path
-) -> None:
+def test_runs_of_other_clusters_and_broken_journals_are_skipped(dead: Dead, tmp_path: Path) -> None:
     dead.recorder.close()
     assert list(find_residual_keys(tmp_path, IDENTITIES[:2])) == []
     journal = tmp_path / "dead" / "journal.jsonl"
@@ -215,7 +215,7 @@ def test_runs_of_other_clusters_and_broken_journals_are_passed_over(
     assert list(find_residual_keys(tmp_path, IDENTITIES)) == []
 
 
-def test_what_cannot_be_removed_is_counted(dead: Dead, tmp_path: Path) -> None:
+def test_keys_that_cannot_be_removed_are_counted(dead: Dead, tmp_path: Path) -> None:
     dead.recorder.close()
     (residue,) = find_residual_keys(tmp_path, IDENTITIES)
     dead.system.leader = "9"  # nobody leads: everybody refuses
@@ -223,7 +223,7 @@ def test_what_cannot_be_removed_is_counted(dead: Dead, tmp_path: Path) -> None:
     assert (done.count, done.left.count) == (0, len(dead.ours))
 
 
-def test_a_key_that_one_node_does_not_remove_is_given_to_every_other(
+def test_a_failed_removal_is_retried_through_every_other_node(
     dead: Dead, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     dead.recorder.close()
@@ -243,7 +243,7 @@ def test_a_key_that_one_node_does_not_remove_is_given_to_every_other(
     assert dead.ours == set()
 
 
-def test_when_no_node_answers_nobody_knows(dead: Dead, tmp_path: Path) -> None:
+def test_removal_fails_when_no_node_responds(dead: Dead, tmp_path: Path) -> None:
     dead.recorder.close()
     (residue,) = find_residual_keys(tmp_path, IDENTITIES)
     dead.system.unreachable = set(NAMES)

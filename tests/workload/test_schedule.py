@@ -5,14 +5,14 @@ from __future__ import annotations
 from raftfleet.workload.writer import Missed, Schedule
 
 
-def test_a_slot_keeps_the_time_it_was_due_at_however_late_it_is_sent() -> None:
+def test_a_late_slot_keeps_its_intended_time() -> None:
     schedule = Schedule(10.0, 0.5, most=4)
     assert schedule.take(10.0) == ([10.0], [])
     assert schedule.take(11.2) == ([10.5, 11.0], [])
     assert schedule.next == 11.5
 
 
-def test_answers_do_not_move_the_schedule() -> None:
+def test_responses_do_not_shift_the_schedule() -> None:
     schedule = Schedule(0.0, 1.0, most=2)
     assert schedule.take(0.0)[0] == [0.0]
     schedule.done()
@@ -20,7 +20,7 @@ def test_answers_do_not_move_the_schedule() -> None:
     assert schedule.take(1.0)[0] == [1.0]
 
 
-def test_no_more_than_so_many_are_under_way_and_the_rest_is_missed() -> None:
+def test_slots_beyond_the_in_flight_limit_are_missed() -> None:
     schedule = Schedule(0.0, 0.1, most=2)
     sent, missed = schedule.take(0.45)
     assert sent == [0.0, 0.1]
@@ -34,7 +34,7 @@ def test_no_more_than_so_many_are_under_way_and_the_rest_is_missed() -> None:
     assert told.reason == "2 writes were in flight"
 
 
-def test_what_stays_missed_is_told_every_second() -> None:
+def test_missed_slots_are_reported_every_second() -> None:
     schedule = Schedule(0.0, 0.5, most=1)
     schedule.take(0.0)
     assert schedule.take(1.0)[1] == []

@@ -85,7 +85,7 @@ def scene() -> Iterator[Scene]:
     assert left == []
 
 
-def test_every_write_is_told_and_every_writer_says_when_it_ended(scene: Scene) -> None:
+def test_every_write_and_the_end_of_every_writer_are_recorded(scene: Scene) -> None:
     scene.traffic.start()
     assert scene.traffic.await_acknowledged(5, SECONDS) is None
     scene.traffic.end()
@@ -116,7 +116,7 @@ def test_keys_are_short_however_long_a_nodes_name_is(scene: Scene) -> None:
     assert scene.traffic.remove() == 0
 
 
-def test_slots_keep_their_schedule_while_answers_hang(scene: Scene) -> None:
+def test_slots_keep_their_schedule_while_responses_hang(scene: Scene) -> None:
     hanging = threading.Event()
 
     def hang(node: str, kind: str, *_: str) -> WriteOutcome | None:
@@ -152,7 +152,7 @@ def test_slots_keep_their_schedule_while_answers_hang(scene: Scene) -> None:
         assert abs((slot - first) / period - round((slot - first) / period)) < 0.01
 
 
-def test_reading_back_finds_what_is_missing(scene: Scene) -> None:
+def test_reading_back_finds_missing_keys(scene: Scene) -> None:
     scene.traffic.start()
     assert scene.traffic.await_acknowledged(5, SECONDS) is None
     scene.traffic.end()
@@ -195,7 +195,7 @@ def test_created_keys_are_read_by_name_where_a_system_cannot_list_them(scene: Sc
     assert len({read.digest for read in reads.values()}) == 3
 
 
-def test_a_node_that_does_not_answer_is_a_read_that_was_missed(scene: Scene) -> None:
+def test_an_unresponsive_node_is_recorded_as_a_missed_read(scene: Scene) -> None:
     scene.system.unreachable = {"n2"}
     scene.traffic.read_back(NAMES)
     (missed,) = scene.all(ev.ReadMissed)
@@ -203,7 +203,7 @@ def test_a_node_that_does_not_answer_is_a_read_that_was_missed(scene: Scene) -> 
     assert {read.node for read in scene.all(ev.StoreRead)} == {"n1", "n3"}
 
 
-def test_an_open_write_is_looked_for_by_name(scene: Scene) -> None:
+def test_a_write_with_an_unknown_outcome_is_read_back_by_name(scene: Scene) -> None:
     scene.system.on_write = lambda *_: Unknown("the connection broke")
     assert scene.traffic.burst("create", 3, NAMES) == 0
     scene.traffic.read_back(("n1",))
@@ -212,7 +212,7 @@ def test_an_open_write_is_looked_for_by_name(scene: Scene) -> None:
     assert set(read.values.values()) == {None}
 
 
-def test_removing_leaves_nothing_and_says_so(scene: Scene) -> None:
+def test_cleanup_removes_every_key_and_records_it(scene: Scene) -> None:
     assert scene.traffic.burst("create", 20, NAMES) == 20
     assert scene.traffic.burst("register", 20, NAMES) == 20
     assert scene.traffic.remove() == 0
@@ -227,7 +227,7 @@ def _created(scene: Scene) -> set[str]:
     return {write.key for write in scene.all(ev.WriteEnded) if write.key == write.value}
 
 
-def test_what_cannot_be_removed_is_named(scene: Scene) -> None:
+def test_keys_that_cannot_be_removed_are_named(scene: Scene) -> None:
     scene.traffic.burst("create", 2, ("n1",))
     scene.system.leader = "9"
     assert scene.traffic.remove() == 2
@@ -266,7 +266,7 @@ def test_nothing_is_written_during_a_pause(scene: Scene) -> None:
     scene.until(lambda: len(scene.all(ev.WriteEnded)) > count, "writers go on")
 
 
-def test_a_node_through_which_nothing_is_acknowledged_is_named_with_its_answer(
+def test_a_node_without_acknowledged_writes_is_named_with_its_last_response(
     scene: Scene,
 ) -> None:
     scene.system.on_write = lambda node, *_: Unknown("broken") if node == "n2" else None
@@ -276,7 +276,7 @@ def test_a_node_through_which_nothing_is_acknowledged_is_named_with_its_answer(
     assert scene.traffic.await_acknowledged(2, SECONDS, node="n1") is None
 
 
-def test_writes_of_before_do_not_count_when_new_ones_are_awaited(scene: Scene) -> None:
+def test_earlier_writes_do_not_count_when_new_ones_are_awaited(scene: Scene) -> None:
     scene.traffic.start()
     assert scene.traffic.await_acknowledged(2, SECONDS) is None
     before = scene.traffic.acknowledged()
@@ -286,7 +286,7 @@ def test_writes_of_before_do_not_count_when_new_ones_are_awaited(scene: Scene) -
     assert all(after[name] >= before[name] + 2 for name in NAMES)
 
 
-def test_a_defect_in_the_adapter_comes_out_at_the_end(scene: Scene) -> None:
+def test_an_adapter_error_is_raised_at_the_end(scene: Scene) -> None:
     def broken(*_: str) -> WriteOutcome:
         raise ZeroDivisionError
 
@@ -296,7 +296,7 @@ def test_a_defect_in_the_adapter_comes_out_at_the_end(scene: Scene) -> None:
         scene.traffic.end()
 
 
-def test_what_was_acknowledged_is_read_through_every_node(scene: Scene) -> None:
+def test_acknowledged_writes_are_read_through_every_node(scene: Scene) -> None:
     scene.traffic.start()
     scene.until(lambda: {read.via for read in scene.all(ev.ReadEnded)} == set(NAMES), "reads")
     scene.traffic.end()

@@ -108,7 +108,7 @@ def answering(peer: Peer, connection: socket.socket) -> None:
         connection.sendall(OK)
 
 
-def test_a_connection_is_kept(serve: Serve) -> None:
+def test_a_connection_is_reused(serve: Serve) -> None:
     peer, access = serve(answering)
     answers = [access.request("status", "GET", "/x", timeout=TIMEOUT) for _ in range(5)]
     assert {answer.body for answer in answers} == {b"ok"}
@@ -118,7 +118,7 @@ def test_a_connection_is_kept(serve: Serve) -> None:
     assert len(peer.requests) == 5
 
 
-def test_what_was_said_before_does_not_stand_in_for_what_is_said_now(serve: Serve) -> None:
+def test_a_cached_response_is_reused_only_for_identical_bytes(serve: Serve) -> None:
     def echo(peer: Peer, connection: socket.socket) -> None:
         while request := peer.read(connection):
             connection.sendall(OK.removesuffix(b"ok") + request.split()[1])
@@ -131,7 +131,7 @@ def test_what_was_said_before_does_not_stand_in_for_what_is_said_now(serve: Serv
 
 
 @pytest.mark.parametrize("at", [1, len(OK) - 2])
-def test_an_answer_in_parts_is_read_to_its_end_though_it_begins_as_the_one_before(at: int) -> None:
+def test_a_fragmented_response_that_begins_like_the_previous_one_is_read_in_full(at: int) -> None:
     head = OK.removesuffix(b"ok")
     begins, rest = head[:at], head[at:]
     parts = iter([begins, rest + b"o", head[:1], begins, rest + b"no"])
@@ -175,7 +175,7 @@ def test_a_body_and_headers_are_sent(serve: Serve) -> None:
     assert peer.requests[1].endswith(b"\r\n\r\nhello")
 
 
-def test_nobody_listening_is_refused() -> None:
+def test_a_closed_port_reports_connection_refused() -> None:
     (port,) = free_ports(1)
     with pytest.raises(AccessError, match=r"^connection refused$"):
         get(access_to(port))
@@ -222,7 +222,7 @@ def test_the_deadline_holds_for_the_whole_exchange(
     assert 0.4 <= time.monotonic() - began < TIMEOUT / 2
 
 
-def test_a_peer_that_never_accepts_is_given_up() -> None:
+def test_a_peer_that_never_accepts_times_out() -> None:
     """Its queue is full: the kernel neither accepts nor refuses."""
     with socket.socket() as server, contextlib.ExitStack() as stack:
         server.bind(("127.0.0.1", 0))
@@ -236,7 +236,7 @@ def test_a_peer_that_never_accepts_is_given_up() -> None:
             get(access_to(address[1]), timeout=0.4)
 
 
-def test_a_peer_that_does_not_read_is_given_up(serve: Serve) -> None:
+def test_a_peer_that_does_not_read_times_out(serve: Serve) -> None:
     _, access = serve(lambda _peer, _connection: time.sleep(TIMEOUT))
     with pytest.raises(AccessError, match="no answer within"):
         access.request("status", "POST", "/", timeout=0.5, body=b"x" * 50_000_000)
@@ -263,7 +263,7 @@ def test_a_connection_closed_meanwhile_is_replaced(serve: Serve) -> None:
     assert len(peer.requests) == 3, "nothing was sent twice"
 
 
-def test_an_answer_that_says_close_is_read_to_its_end(serve: Serve) -> None:
+def test_a_response_with_connection_close_is_read_in_full(serve: Serve) -> None:
     def talk(peer: Peer, connection: socket.socket) -> None:
         peer.read(connection)
         connection.sendall(b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\npart one, ")
@@ -276,7 +276,7 @@ def test_an_answer_that_says_close_is_read_to_its_end(serve: Serve) -> None:
     assert peer.accepted == 2
 
 
-def test_a_chunked_answer_is_read(serve: Serve) -> None:
+def test_a_chunked_response_is_read(serve: Serve) -> None:
     def talk(peer: Peer, connection: socket.socket) -> None:
         while peer.read(connection):
             connection.sendall(
@@ -305,7 +305,9 @@ def test_a_chunked_answer_is_read(serve: Serve) -> None:
         ),
     ],
 )
-def test_an_answer_that_is_none_says_why(serve: Serve, response: bytes, reason: str) -> None:
+def test_an_invalid_response_is_reported_with_the_reason(
+    serve: Serve, response: bytes, reason: str
+) -> None:
     def talk(peer: Peer, connection: socket.socket) -> None:
         peer.read(connection)
         connection.sendall(response)
@@ -317,7 +319,7 @@ def test_an_answer_that_is_none_says_why(serve: Serve, response: bytes, reason: 
 
 
 @pytest.mark.parametrize("length", [b"Content-Length: 99\r\n", b""])
-def test_an_answer_without_end_is_cut_off(
+def test_an_endless_response_is_aborted(
     serve: Serve, monkeypatch: pytest.MonkeyPatch, length: bytes
 ) -> None:
     monkeypatch.setattr("raftfleet.cluster.api.exchange._MAX_RESPONSE_SIZE", 10)
@@ -332,7 +334,7 @@ def test_an_answer_without_end_is_cut_off(
         get(access)
 
 
-def test_a_reset_is_called_one(serve: Serve) -> None:
+def test_a_connection_reset_is_reported_as_such(serve: Serve) -> None:
     def talk(peer: Peer, connection: socket.socket) -> None:
         peer.read(connection)
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, b"\1\0\0\0\0\0\0\0")
@@ -380,7 +382,7 @@ def test_closing_wakes_a_request_under_way(serve: Serve) -> None:
     assert failed
 
 
-def test_a_port_may_be_reached_somewhere_else(serve: Serve) -> None:
+def test_a_port_can_be_reached_at_another_address(serve: Serve) -> None:
     peer, _ = serve(answering)
     node = toy_node("n1", 1, PurePosixPath("/opt/toy"), 7, address="192.0.2.1")
     access = NodeAccess(
@@ -397,7 +399,7 @@ def test_a_port_may_be_reached_somewhere_else(serve: Serve) -> None:
         ("/x", "t\r\nX-Other: 1", "several lines: X-Token"),
     ],
 )
-def test_words_of_users_never_make_another_request(
+def test_user_input_cannot_inject_a_second_request(
     serve: Serve, path: str, token: str, reason: str
 ) -> None:
     peer, access = serve(answering)

@@ -161,7 +161,7 @@ def runs(pid: int) -> bool:
 # --- one question ------------------------------------------------------------------------------
 
 
-def test_a_node_is_asked_over_http(node: HostQueries, http_port: int) -> None:
+def test_a_node_is_queried_over_http(node: HostQueries, http_port: int) -> None:
     question = HttpQuery(http_port, "/a?b", "POST", "é", (("X-Word", "w"),))
     before = time.monotonic()
     answer = node.ask(question, timeout=TIMEOUT)
@@ -170,20 +170,20 @@ def test_a_node_is_asked_over_http(node: HostQueries, http_port: int) -> None:
     assert node.ask(HttpQuery(http_port, "/error"), timeout=TIMEOUT).status == 503
 
 
-def test_a_node_is_asked_over_tcp(node: HostQueries, tcp_port: int) -> None:
+def test_a_node_is_queried_over_tcp(node: HostQueries, tcp_port: int) -> None:
     for word in ("one", "two"):
         answer = node.ask(TcpQuery(tcp_port, f"{word}\n", r"\n"), timeout=TIMEOUT)
         assert answer.text == f"you said {word}\n"
     assert node.ask(TcpQuery(tcp_port, "bye\n"), timeout=TIMEOUT).text == "you said bye\n"
 
 
-def test_who_has_to_log_in_does_so_on_every_connection(node: HostQueries) -> None:
+def test_the_login_is_repeated_on_every_connection(node: HostQueries) -> None:
     with serving(socketserver.ThreadingTCPServer(("127.0.0.1", 0), Words)) as port:
         question = TcpQuery(port, "one\n", r"\n", login="login me\n")
         assert {node.ask(question, timeout=TIMEOUT).text for _ in "ab"} == {"me said one\n"}
 
 
-def test_a_node_is_asked_through_a_program_that_is_started_once(node: HostQueries) -> None:
+def test_a_node_is_queried_through_a_client_that_is_started_once(node: HostQueries) -> None:
     first = pid_of(node)
     for text in ("one", "'two' \"$HOME\" `id`", "é\\n"):
         assert node.ask(program_query(f"say {text}"), timeout=TIMEOUT).text == f"{text}\n"
@@ -192,12 +192,12 @@ def test_a_node_is_asked_through_a_program_that_is_started_once(node: HostQuerie
     assert pid_of(node) == first
 
 
-def test_a_program_is_told_first_who_we_are(node: HostQueries) -> None:
+def test_a_client_program_receives_the_login_first(node: HostQueries) -> None:
     question = ProgramQuery(("sh",), "echo I am $me", f"echo {MARK}", login="me=ops; echo hello")
     assert {node.ask(question, timeout=TIMEOUT).text for _ in "ab"} == {"I am ops\n"}
 
 
-def test_a_program_may_complain_on_its_standard_output(node: HostQueries) -> None:
+def test_a_client_program_can_report_errors_on_stdout(node: HostQueries) -> None:
     shell = ("sh", "-c", "exec sh 2>&1")
     pids = set()
     for _ in range(2):
@@ -224,7 +224,7 @@ def test_a_program_may_complain_on_its_standard_output(node: HostQueries) -> Non
         ),
     ],
 )
-def test_answers_of_any_http_server_are_read_to_their_end(
+def test_responses_of_any_http_server_are_read_in_full(
     node: HostQueries, answer: str, text: str, stays: bool
 ) -> None:
     """They come in small pieces, as over a slow network."""
@@ -246,7 +246,9 @@ def test_answers_of_any_http_server_are_read_to_their_end(
     assert len(peers) == (1 if stays else 2)
 
 
-def test_what_would_be_another_request_is_not_sent(node: HostQueries, http_port: int) -> None:
+def test_a_query_that_would_inject_a_second_request_is_not_sent(
+    node: HostQueries, http_port: int
+) -> None:
     for question in (
         HttpQuery(http_port, "/a b"),
         HttpQuery(http_port, "/", headers=(("X-Word", "1\r\nX-Other: 2"),)),
@@ -263,7 +265,7 @@ def test_connections_stay_open(node: HostQueries, http_port: int) -> None:
     assert Server.connections == before
 
 
-def test_a_slow_answer_holds_up_nobody(node: HostQueries, http_port: int) -> None:
+def test_a_slow_response_does_not_block_other_queries(node: HostQueries, http_port: int) -> None:
     slow: list[float] = []
     thread = threading.Thread(
         target=lambda: slow.append(
@@ -279,7 +281,7 @@ def test_a_slow_answer_holds_up_nobody(node: HostQueries, http_port: int) -> Non
 # --- no answer ---------------------------------------------------------------------------------
 
 
-def test_where_nobody_listens_nothing_was_sent(node: HostQueries) -> None:
+def test_a_query_to_a_closed_port_counts_as_unsent(node: HostQueries) -> None:
     (port,) = free_ports(1)
     with pytest.raises(UnsentError, match="connection refused"):
         node.ask(HttpQuery(port, "/"), timeout=TIMEOUT)
@@ -297,7 +299,9 @@ def test_a_program_that_cannot_reach_the_node_has_sent_nothing(node: HostQueries
             node.ask(ProgramQuery(program, "write", MARK), timeout=TIMEOUT)
 
 
-def test_a_program_that_is_given_up_is_interrupted_first(node: HostQueries, tmp_path: Path) -> None:
+def test_a_client_program_that_times_out_is_interrupted_first(
+    node: HostQueries, tmp_path: Path
+) -> None:
     """`psql` cancels on its server what it waits for then."""
     told = tmp_path / "told"
     reads = f"trap 'touch {told}; exit' INT; while read -r line; do eval \"$line\"; done"
@@ -308,7 +312,7 @@ def test_a_program_that_is_given_up_is_interrupted_first(node: HostQueries, tmp_
 
 
 @pytest.mark.parametrize("way", ["http", "program"])
-def test_an_answer_that_does_not_come_is_unknown(
+def test_a_query_without_a_response_has_an_unknown_outcome(
     node: HostQueries, http_port: int, way: str
 ) -> None:
     question = HttpQuery(http_port, "/hang") if way == "http" else program_query("hang")
@@ -318,7 +322,7 @@ def test_an_answer_that_does_not_come_is_unknown(
     assert node.ask(program_query("say again"), timeout=TIMEOUT).text == "again\n"
 
 
-def test_what_a_program_says_without_an_end_is_quoted(node: HostQueries) -> None:
+def test_unterminated_output_of_a_client_program_is_quoted_in_the_error(node: HostQueries) -> None:
     """It prints the first mark, and from then on only this."""
     program = (
         "/bin/sh",
@@ -352,7 +356,7 @@ def test_a_program_is_started_again_with_the_nodes_process(node: HostQueries) ->
 # --- all the time ------------------------------------------------------------------------------
 
 
-def test_a_change_lies_between_two_rounds(node: HostQueries, http_port: int) -> None:
+def test_a_change_is_timed_between_two_polls(node: HostQueries, http_port: int) -> None:
     questions = [HttpQuery(http_port, "/role"), program_query("say up")]
     old = node.latest(questions, timeout=TIMEOUT)
     assert [response.text for response in old] == ["follower", "up\n"]
@@ -368,7 +372,7 @@ def test_a_change_lies_between_two_rounds(node: HostQueries, http_port: int) -> 
     assert before <= new[0].answered
 
 
-def test_what_does_not_change_is_told_now_and_then(node: HostQueries, http_port: int) -> None:
+def test_an_unchanged_status_is_reported_periodically(node: HostQueries, http_port: int) -> None:
     questions = [HttpQuery(http_port, "/same")]
     node.latest(questions, timeout=TIMEOUT)
     before = Server.requests
@@ -377,14 +381,14 @@ def test_what_does_not_change_is_told_now_and_then(node: HostQueries, http_port:
     assert Server.requests - before > 4
 
 
-def test_only_the_first_question_must_have_an_answer(node: HostQueries, http_port: int) -> None:
+def test_only_the_first_query_has_to_succeed(node: HostQueries, http_port: int) -> None:
     questions = [HttpQuery(http_port, "/role"), HttpQuery(free_ports(1)[0], "/")]
     role, other = node.latest(questions, timeout=TIMEOUT)
     assert (role.text, role.error) == ("follower", "")
     assert (other.text, other.error) == ("", "connection refused")
 
 
-def test_a_node_that_hangs_is_told_from_a_host_that_is_silent(
+def test_a_hanging_node_is_distinguished_from_an_unresponsive_host(
     node: HostQueries, http_port: int
 ) -> None:
     def told() -> bool:
@@ -395,7 +399,7 @@ def test_a_node_that_hangs_is_told_from_a_host_that_is_silent(
     until(told, "the host's own answer")
 
 
-def test_a_way_that_is_slow_in_turns_in_each_direction_widens_no_time() -> None:
+def test_asymmetric_network_delay_does_not_widen_intervals() -> None:
     """The host's clock is 500 s ahead. Each exchange alone leaves 0.3 s open, both together 2 ms."""
     clock = dialogue._Clock()
     for sent, there, received in ((10.0, 10.3, 10.301), (11.0, 11.001, 11.301)):
@@ -406,7 +410,7 @@ def test_a_way_that_is_slow_in_turns_in_each_direction_widens_no_time() -> None:
     assert answered - asked < 0.01 + 0.004
 
 
-def test_a_node_that_does_not_answer_is_missed_until_it_does(node: HostQueries) -> None:
+def test_polls_are_missed_until_the_node_responds_again(node: HostQueries) -> None:
     (port,) = free_ports(1)
     questions = [HttpQuery(port, "/role")]
     with pytest.raises(AccessError, match="connection refused"):
@@ -425,7 +429,9 @@ def answers(node: HostQueries, questions: list[HttpQuery]) -> bool:
 # --- its end -----------------------------------------------------------------------------------
 
 
-def test_closing_ends_the_programs_and_the_next_question_starts_anew(transport: Transport) -> None:
+def test_closing_ends_client_programs_and_the_next_query_restarts_them(
+    transport: Transport,
+) -> None:
     node = asking(transport)
     pid = pid_of(node)
     node.latest([program_query("say up")], timeout=TIMEOUT)
@@ -444,7 +450,7 @@ node.ask(said("hang"), timeout={TIMEOUT})
 """
 
 
-def test_all_is_gone_when_the_controller_is_killed() -> None:
+def test_helper_processes_exit_when_the_controller_is_killed() -> None:
     with subprocess.Popen(
         [sys.executable, "-c", CONTROLLER], stdout=subprocess.PIPE, text=True
     ) as controller:
@@ -455,7 +461,7 @@ def test_all_is_gone_when_the_controller_is_killed() -> None:
     until(lambda: not runs(program) and not runs(asker), "their end")
 
 
-def test_all_is_gone_when_nothing_is_heard_of_the_controller() -> None:
+def test_helper_processes_exit_when_the_controller_stops_sending() -> None:
     """A link that is cut does not end the input."""
     source = dialogue.program_for_hosts("ask_node.py").replace("SILENCE = 6", "SILENCE = 1")
     with subprocess.Popen(
@@ -478,7 +484,7 @@ def test_a_host_without_python_is_named(monkeypatch: pytest.MonkeyPatch) -> None
     assert "apt install python3" in str(caught.value.hint)
 
 
-def test_an_old_python_can_run_it() -> None:
+def test_the_host_script_runs_on_an_old_python() -> None:
     ast.parse(dialogue.program_for_hosts("ask_node.py"), feature_version=(3, 6))
 
 

@@ -139,7 +139,7 @@ def test_a_port_is_reached_through_ssh_and_again_after_the_connection_died(tmp_p
 
 
 @pytest.mark.needs("ssh", "sshd")
-def test_a_port_that_nobody_listens_on_is_a_miss(tmp_path: Path) -> None:
+def test_a_closed_port_counts_as_a_missed_poll(tmp_path: Path) -> None:
     with Sshd(tmp_path) as sshd:
         transport = make_transport("n1", sshd.options())
         with pytest.raises(AccessError, match="connection refused"):
@@ -159,7 +159,7 @@ def test_an_sshd_that_does_not_forward_is_named(tmp_path: Path, rule: str) -> No
 
 
 @pytest.mark.parametrize("via", ["direct", "ssh"])
-def test_a_certificate_that_is_good_is_accepted(tmp_path: Path, via: str) -> None:
+def test_a_valid_certificate_is_accepted(tmp_path: Path, via: str) -> None:
     with server(certificate(tmp_path, DNS("meta.example"))) as port:
         node_access = access(
             port,
@@ -172,7 +172,7 @@ def test_a_certificate_that_is_good_is_accepted(tmp_path: Path, via: str) -> Non
         node_access.close()
 
 
-def test_the_ca_that_a_node_names_itself_is_trusted_beside_the_systems(tmp_path: Path) -> None:
+def test_the_nodes_own_ca_is_trusted_in_addition_to_the_system_cas(tmp_path: Path) -> None:
     with server(certificate(tmp_path, HERE)) as port:
         node_access = access(port, api_scheme="https", api_ca=(tmp_path / "ca.pem").read_text())
         assert get(node_access) == b"ok"
@@ -199,7 +199,7 @@ def test_tls_may_begin_after_a_greeting(tmp_path: Path) -> None:
 
 
 @pytest.mark.needs("ssh", "sshd")
-def test_tls_over_a_real_ssh_channel_says_whom_it_is_for(tmp_path: Path) -> None:
+def test_tls_over_a_real_ssh_channel_sends_the_server_name(tmp_path: Path) -> None:
     heard: list[bytes] = []
     context = certificate(tmp_path, DNS("meta.example"))
     with Sshd(tmp_path) as sshd, server(context, heard) as port:
@@ -218,7 +218,7 @@ def test_tls_over_a_real_ssh_channel_says_whom_it_is_for(tmp_path: Path) -> None
         transport.close()
 
 
-def test_the_host_speaks_tls_as_we_do(tmp_path: Path) -> None:
+def test_queries_from_the_host_use_the_same_tls_settings(tmp_path: Path) -> None:
     heard: list[bytes] = []
     context = certificate(tmp_path, DNS("meta.example"))
     context.verify_mode = ssl.CERT_REQUIRED
@@ -241,7 +241,7 @@ def test_the_host_speaks_tls_as_we_do(tmp_path: Path) -> None:
         (HERE, -1, True, "expired"),
     ],
 )
-def test_a_certificate_that_is_not_good_is_refused_by_name(
+def test_an_invalid_certificate_is_refused_with_the_reason(
     tmp_path: Path, name: x509.GeneralName, days: int, known: bool, says: str
 ) -> None:
     with server(certificate(tmp_path, name, days)) as port:
@@ -269,7 +269,9 @@ def secured(folder: Path, **more: str) -> dict[str, object]:
     return {"api_scheme": "https", "api_ca_file": str(folder / "ca.pem"), **files}
 
 
-def test_a_node_that_wants_a_certificate_gets_ours(wants_certificate: int, tmp_path: Path) -> None:
+def test_the_client_certificate_is_sent_when_a_node_requires_it(
+    wants_certificate: int, tmp_path: Path
+) -> None:
     both = tmp_path / "both.pem"
     both.write_text((tmp_path / "ca.pem").read_text() + (tmp_path / "key.pem").read_text())
     for files in (
@@ -281,7 +283,7 @@ def test_a_node_that_wants_a_certificate_gets_ours(wants_certificate: int, tmp_p
         node_access.close()
 
 
-def test_a_node_that_does_not_accept_our_certificate_is_named(
+def test_a_node_that_rejects_the_client_certificate_is_named(
     wants_certificate: int, tmp_path: Path
 ) -> None:
     """The node closes the connection while the request is on its way, and says why before."""
@@ -309,7 +311,7 @@ def test_a_node_that_does_not_accept_our_certificate_is_named(
         ({"api_cert_file": "ca.pem", "api_key_file": "locked.pem"}, "the key has a passphrase"),
     ],
 )
-def test_a_certificate_that_cannot_be_shown_is_refused(
+def test_an_unusable_client_certificate_is_refused(
     tmp_path: Path, files: dict[str, str], says: str
 ) -> None:
     (tmp_path / "other").mkdir()
@@ -338,13 +340,13 @@ def test_a_certificate_that_cannot_be_shown_is_refused(
         ({"api_scheme": "https", "api_ca_file": "/no/such"}, "does not exist on this machine"),
     ],
 )
-def test_wrong_words_are_refused(variables: dict[str, object], says: str) -> None:
+def test_invalid_api_variables_are_refused(variables: dict[str, object], says: str) -> None:
     with pytest.raises(UsageError) as caught:
         access(1, **variables)
     assert says in str(caught.value)
 
 
-def test_the_ports_of_a_host_that_was_given_up_are_not_waited_for() -> None:
+def test_the_ports_of_an_abandoned_host_are_not_waited_for() -> None:
     gone = UnreachableTransport(FakeTransport("n1"), UnreachableError("n1: nobody is there"))
     with server() as port, pytest.raises(AccessError, match="nobody is there"):
         get(access(port, gone))

@@ -69,7 +69,9 @@ def process(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> NodeProcess:
     return NodeProcess(shell, LineSystem("exec sleep 60"), bench.recorder, clocks)
 
 
-def test_it_is_started_watched_and_ended_like_any_other(bench: Bench, process: NodeProcess) -> None:
+def test_a_custom_supervisor_starts_observes_and_stops_a_node(
+    bench: Bench, process: NodeProcess
+) -> None:
     (bench.folder / "n1/allowed").touch()
     assert process.start()
     assert process.found()
@@ -87,6 +89,6 @@ def test_it_is_started_watched_and_ended_like_any_other(bench: Bench, process: N
     assert not process.found()
 
 
-def test_what_it_refuses_is_not_started(process: NodeProcess) -> None:
+def test_a_node_is_not_started_if_its_supervisor_refuses(process: NodeProcess) -> None:
     with pytest.raises(Exception, match="n1 was not started: its owner does not allow it"):
         process.start()

@@ -83,7 +83,7 @@ def node(bench: Bench, name: str = "etcd-1") -> NodeProcess:
 
 
 @pytest.mark.needs("ps")
-def test_it_is_stopped_by_podman_and_its_exit_is_what_podman_says(bench: Bench, pid: int) -> None:
+def test_podman_stops_the_container_and_reports_its_exit(bench: Bench, pid: int) -> None:
     process = node(bench)
     assert process.found()
     stopped = process.stop("INT", 10.0)
@@ -102,7 +102,7 @@ def test_it_is_stopped_by_podman_and_its_exit_is_what_podman_says(bench: Bench, 
     ],
 )
 @pytest.mark.needs("ps")
-def test_what_could_not_be_started_again_is_not_stopped(
+def test_a_container_that_could_not_be_restarted_is_not_stopped(
     bench: Bench, pid: int, inspection: dict[str, str], reason: str
 ) -> None:
     says(bench.folder, **inspection)
@@ -116,7 +116,7 @@ def test_what_could_not_be_started_again_is_not_stopped(
 
 
 @pytest.mark.root
-def test_an_unknown_name_gets_the_nearest_one(bench: Bench, pid: int) -> None:
+def test_an_unknown_container_name_gets_a_suggestion(bench: Bench, pid: int) -> None:
     del pid
     shell, variables = bench.shell(), {"raft_container": "etcd1"}
     with pytest.raises(UsageError, match="there is no container etcd1 owned by root") as wrong:
@@ -140,13 +140,15 @@ def test_the_node_is_found_behind_an_init(bench: Bench, pid: int) -> None:
 
 
 @pytest.mark.needs("ps")
-def test_the_last_lines_that_it_printed_are_shown(bench: Bench, pid: int) -> None:
+def test_the_last_lines_of_container_output_are_shown(bench: Bench, pid: int) -> None:
     del pid
     assert node(bench).last_output(None) == "    first\n    second"
 
 
 @pytest.mark.needs("ps")
-def test_the_end_of_its_log_is_shown_where_it_printed_nothing(bench: Bench, pid: int) -> None:
+def test_the_end_of_the_log_is_shown_if_the_container_printed_nothing(
+    bench: Bench, pid: int
+) -> None:
     del pid
     (bench.folder / "bin/silent").touch()
     process = node(bench)
@@ -156,6 +158,6 @@ def test_the_end_of_its_log_is_shown_where_it_printed_nothing(bench: Bench, pid:
     assert process.last_output(None) == "    its data are of a newer version"
 
 
-def test_a_name_that_no_container_can_have_is_refused(bench: Bench) -> None:
+def test_an_invalid_container_name_is_refused(bench: Bench) -> None:
     with pytest.raises(UsageError, match="raft_container must be the name of a container"):
         node(bench, "etcd; reboot")

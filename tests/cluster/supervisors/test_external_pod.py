@@ -26,17 +26,17 @@ def pod(folder: Path, manifest: str = MANIFEST) -> ExternalPod:
     return found
 
 
-def test_a_manifest_goes_aside_out_of_the_folder_that_the_kubelet_reads(tmp_path: Path) -> None:
+def test_a_manifest_is_moved_out_of_the_kubelets_directory(tmp_path: Path) -> None:
     assert pod(tmp_path).variables["aside"] == "/etc/kubernetes/raftfleet-etcd.yaml"
 
 
 @pytest.mark.parametrize("path", ["etcd", "/etcd.yaml", "/a/b/c'd", "/a/b/$(x)", "/a/../b/c"])
-def test_what_is_no_path_of_a_manifest_is_refused(tmp_path: Path, path: str) -> None:
+def test_an_invalid_manifest_path_is_refused(tmp_path: Path, path: str) -> None:
     with pytest.raises(UsageError, match="raft_static_pod must be the path of a manifest"):
         pod(tmp_path, path)
 
 
-def test_lines_are_put_together_and_told_once(tmp_path: Path) -> None:
+def test_partial_log_lines_are_joined_and_duplicates_are_dropped(tmp_path: Path) -> None:
     printed = """\
 2026-01-01T10:00:02.5+01:00 stderr F last
 2026-01-01T10:00:01.123456789+01:00 stderr P fi

@@ -44,7 +44,7 @@ def unit(system: FakeSystem | None = None) -> SystemdUnit:
     return SystemdUnit(system or FakeSystem(), toy_node("n1", 1, HOME, 1), "c")
 
 
-def test_only_where_the_inventory_says_so() -> None:
+def test_systemd_is_used_only_if_the_inventory_selects_it() -> None:
     system = FakeSystem()
     assert isinstance(supervisor_of(system, toy_node("n1", 1, HOME, 1), "c"), Waiter)
     assert isinstance(supervisor_of(system, managed("none"), "c"), Waiter)
@@ -53,25 +53,25 @@ def test_only_where_the_inventory_says_so() -> None:
     assert made.name == f"{system.name}-n1.service"
 
 
-def test_another_manager_is_refused_with_the_nearest() -> None:
+def test_an_unknown_service_manager_is_refused_with_a_suggestion() -> None:
     with pytest.raises(UsageError, match="must be none or systemd, not 'sytemd'") as caught:
         supervisor_of(FakeSystem(), managed("sytemd"), "c")
     assert caught.value.hint == "did you mean systemd?"
 
 
-def test_the_environment_lies_apart_because_anybody_may_read_a_unit() -> None:
+def test_the_environment_is_kept_out_of_the_world_readable_unit() -> None:
     made = unit(Odd())
     assert "SECRET" not in made.text(CONSOLE)
     assert 'SECRET="a\\"b\\$c\\`d\\\\e%n"\n' in made.environment()
 
 
-def test_nothing_in_it_is_a_specifier_or_a_variable_of_systemds() -> None:
+def test_systemd_specifiers_and_variables_are_escaped() -> None:
     line = next(entry for entry in unit(Odd()).text(CONSOLE).splitlines() if "ExecStart=" in entry)
     assert line == 'ExecStart=/bin/sh -c "exec ./run \\"$$HOME\\" 100%% \'\\\\n\'"'
 
 
 @pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="run: apt-get install systemd")
-def test_systemd_finds_nothing_wrong_with_it(tmp_path: Path) -> None:
+def test_systemd_accepts_the_unit(tmp_path: Path) -> None:
     made = unit(Odd())
     file = tmp_path / made.name
     file.write_text(made.text(CONSOLE).replace(str(made.environment_path), "/dev/null"))

@@ -53,7 +53,7 @@ def watched(lists: Lists, enough: Callable[[], bool]) -> Recorder:
     return recorder
 
 
-def test_only_what_changed_is_written() -> None:
+def test_only_changed_lists_are_recorded() -> None:
     lists = Lists(["1", "2"], ["2", "1"], ["1"], ["1", "9"])
     recorder = watched(lists, lambda: lists.asked > 5)
     read = events_of(recorder, PeersRead)
@@ -61,7 +61,7 @@ def test_only_what_changed_is_written() -> None:
     assert all(event.since <= event.t for event in read)
 
 
-def test_a_row_of_misses_is_written_once_and_the_list_anew_after_it() -> None:
+def test_consecutive_misses_are_recorded_once_and_the_list_again_afterwards() -> None:
     broken = AccessError("connection refused")
     lists = Lists(["1"], broken, broken, broken, ["1"])
     recorder = watched(lists, lambda: lists.asked > 6)
@@ -69,7 +69,7 @@ def test_a_row_of_misses_is_written_once_and_the_list_anew_after_it() -> None:
     assert [event.peers for event in events_of(recorder, PeersRead)] == [("n1",), ("n1",)]
 
 
-def test_a_defect_comes_out_at_the_end() -> None:
+def test_an_internal_error_is_raised_at_the_end() -> None:
     lists = Lists(ZeroDivisionError())
     with pytest.raises(ZeroDivisionError):
         watched(lists, lambda: lists.asked > 0)

@@ -94,7 +94,7 @@ def watched() -> Watched:
 # --- names -------------------------------------------------------------------------------------
 
 
-def test_ids_become_names_and_an_unknown_one_shows() -> None:
+def test_ids_are_mapped_to_names_and_unknown_ids_are_shown() -> None:
     shown = with_node_names(
         GroupStatus(leader="9", voters=(("3", "1"), ("1", "10")), learners=("2",)), NAMES
     )
@@ -103,7 +103,7 @@ def test_ids_become_names_and_an_unknown_one_shows() -> None:
     assert shown.learners == ("n2",)
 
 
-def test_what_is_unknown_stays_unknown() -> None:
+def test_unknown_status_fields_stay_unknown() -> None:
     assert with_node_names(GroupStatus(term=3), NAMES) == GroupStatus(term=3)
     assert with_node_names(GroupStatus(voters=(), learners=()), NAMES) == GroupStatus(
         voters=(), learners=()
@@ -128,7 +128,7 @@ def test_a_change_lies_in_its_interval(watched: Watched, offset: float, lasting:
     assert first.since == 0.0, "of the time before the first answer nothing is known"
 
 
-def test_what_the_host_tells_lies_between_the_hosts_own_questions(watched: Watched) -> None:
+def test_a_change_reported_by_the_host_is_timed_by_the_hosts_polls(watched: Watched) -> None:
     """However late it reaches us; and it is waited for at once, not on our schedule."""
     late, rounds = 0.4, [(10.00, 10.01, 1), (10.05, 10.06, 1), (10.10, 10.11, 2)]
 
@@ -149,7 +149,7 @@ def test_what_the_host_tells_lies_between_the_hosts_own_questions(watched: Watch
     assert watched.asked == []
 
 
-def test_a_change_during_missed_polls_lies_in_the_whole_silence(watched: Watched) -> None:
+def test_a_change_during_missed_polls_spans_the_whole_gap(watched: Watched) -> None:
     watched.polls(5)
     last = watched.asked[-1]
     watched.error = AccessError("no answer within 1 s")
@@ -164,7 +164,9 @@ def test_a_change_during_missed_polls_lies_in_the_whole_silence(watched: Watched
     assert seen.since < change <= seen.t
 
 
-def test_a_new_process_has_no_past_before_the_end_of_the_old_one(watched: Watched) -> None:
+def test_the_first_status_of_a_new_process_is_timed_after_the_old_ones_exit(
+    watched: Watched,
+) -> None:
     """Else its first answer would count as one that was on its way when the old process ended."""
     old, new = Incarnation(1, 1, 1), Incarnation(2, 2, 2)
     watched.record(NodeFound(node="n1", incarnation=old))
@@ -185,7 +187,9 @@ def test_a_new_process_has_no_past_before_the_end_of_the_old_one(watched: Watche
     assert status.term == 2
 
 
-def test_an_answer_to_an_old_question_is_not_the_new_processes(watched: Watched) -> None:
+def test_a_response_to_an_old_request_is_not_attributed_to_the_new_process(
+    watched: Watched,
+) -> None:
     """The process ends while its answer is on its way."""
     old = Incarnation(1, 1, 1)
     watched.record(NodeFound(node="n1", incarnation=old))
@@ -206,7 +210,7 @@ def test_an_answer_to_an_old_question_is_not_the_new_processes(watched: Watched)
     assert watched.recorder.cluster_state.process_state("n1") is ProcessState.DOWN
 
 
-def test_silence_is_written_once_from_the_last_answer(watched: Watched) -> None:
+def test_an_observation_gap_is_recorded_once_from_the_last_response(watched: Watched) -> None:
     watched.polls(5)
     heard = watched.asked[-1] + watched.lasting
     watched.error = AccessError("connection refused")
@@ -221,7 +225,7 @@ def test_silence_is_written_once_from_the_last_answer(watched: Watched) -> None:
     assert [event.reason for event in watched.all(StatusMissed)][1:] == ["no answer within 1 s"]
 
 
-def test_a_defect_of_the_adapter_is_a_miss_and_is_kept(watched: Watched) -> None:
+def test_an_adapter_error_counts_as_a_miss_and_is_stored(watched: Watched) -> None:
     watched.polls(1)
     watched.error = KeyError("no such field")
     watched.polls(2)
@@ -236,7 +240,7 @@ def test_a_defect_of_the_adapter_is_a_miss_and_is_kept(watched: Watched) -> None
 # --- schedule ----------------------------------------------------------------------------------
 
 
-def test_a_node_that_refused_our_password_is_not_asked_at_once_again(watched: Watched) -> None:
+def test_polling_backs_off_after_a_rejected_password(watched: Watched) -> None:
     watched.error = AuthenticationError("n1: wrong password")
     watched.polls(4)
     gaps = [b - a for a, b in zip(watched.asked, watched.asked[1:], strict=False)]
@@ -266,7 +270,7 @@ def test_slots_that_have_passed_are_left_out(watched: Watched) -> None:
     assert watched.asked[-1] - watched.asked[-2] == pytest.approx(PERIOD, abs=1e-6)
 
 
-def test_a_slow_node_is_asked_less_often(watched: Watched) -> None:
+def test_a_slow_node_is_polled_less_often(watched: Watched) -> None:
     watched.lasting = 0.08
     watched.polls(40)
     gaps = [b - a for a, b in zip(watched.asked[-10:], watched.asked[-9:], strict=False)]
@@ -276,7 +280,7 @@ def test_a_slow_node_is_asked_less_often(watched: Watched) -> None:
     assert watched.asked[-1] - watched.asked[-2] == pytest.approx(PERIOD, abs=1e-6)
 
 
-def test_a_node_that_refuses_is_asked_less_often_and_at_once_again_when_back(
+def test_polling_backs_off_while_a_node_refuses_and_recovers_immediately(
     watched: Watched,
 ) -> None:
     watched.lasting = 0.001
@@ -294,7 +298,7 @@ def test_a_node_that_refuses_is_asked_less_often_and_at_once_again_when_back(
 # --- what fits together ------------------------------------------------------------------------
 
 
-def test_silence_of_a_process_that_should_run_is_suspicious(watched: Watched) -> None:
+def test_no_response_from_a_running_process_is_suspicious(watched: Watched) -> None:
     running = Incarnation(1, 1, 1)
     watched.record(NodeFound(node="n1", incarnation=running))
     watched.polls(1)
@@ -307,7 +311,7 @@ def test_silence_of_a_process_that_should_run_is_suspicious(watched: Watched) ->
     assert not watched.poller.suspicious
 
 
-def test_an_answer_of_a_process_that_should_not_run_is_suspicious(watched: Watched) -> None:
+def test_a_response_from_a_stopped_process_is_suspicious(watched: Watched) -> None:
     watched.record(NodeFound(node="n1", incarnation=None))
     watched.clock.advance(1)
     watched.polls(1)
@@ -340,7 +344,7 @@ def test_silence_at_the_end_of_a_sample_counts() -> None:
     assert tally.sample(101.0)[2] == pytest.approx(0.9)
 
 
-def test_clients_on_the_host_start_anew_with_a_new_process_until_it_answers(
+def test_clients_on_the_host_are_restarted_until_a_new_process_responds(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Some answer for ever that their server has gone away."""
