@@ -11,8 +11,11 @@ import re
 import tempfile
 from pathlib import Path
 
+from msgspec.structs import replace
+
 from raftfleet.checks import judge
-from raftfleet.journal import read_journal
+from raftfleet.journal import Journal, read_journal
+from raftfleet.journal.events import ClusterDescribed, Event
 from raftfleet.report.page import run_page
 from raftfleet.report.terminal import Terminal
 from raftfleet.report.verdict_screen import show_verdict_screen
@@ -47,10 +50,17 @@ def screen(text: str) -> str:
     return SCREEN % re.sub(r"((?:\x1b\[[1-9]\d*m)+)(.*?)\x1b\[0m", styled, shown)
 
 
+def marked_as_simulated(event: Event) -> Event:
+    """The run used the simulator, which the release that stored it did not record."""
+    if isinstance(event, ClusterDescribed):
+        return replace(event, simulated=tuple(node.name for node in event.nodes))
+    return event
+
+
 def main() -> None:
     """Write a picture of the same run: on the terminal, and its page for light and dark screens."""
     IMAGES.mkdir(exist_ok=True)
-    journal = read_journal(RUN)
+    journal = Journal(tuple(map(marked_as_simulated, read_journal(RUN).events)))
     glance = summarize_verdict(judge(journal), journal)
     shown = io.StringIO()
     show_verdict_screen(
