@@ -131,11 +131,12 @@ class Finding(TypedDict):
 
 
 class Failover(TypedDict):
-    """The failover of one Raft group. It is ``censored`` if no election was observed in time.
+    """The failover of one Raft group, from the loss of its leader to the election of the next.
 
-    ``place`` says whether the measured time is below, inside or above the ``predicted`` range. If
-    ``unobserved`` is true, missed status polls made the measurement less precise, and ``place`` is
-    null if that leaves it undecided.
+    ``predicted`` is the range of durations expected from the cluster's election timeouts. ``place``
+    is "below", "inside" or "above" that range, or null if the comparison is not possible.
+    ``censored`` is true if no new leader was seen, so the duration is only a lower bound.
+    ``unobserved`` is true if missed status polls made the measurement less precise.
     """
 
     drill: str

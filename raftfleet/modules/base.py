@@ -81,5 +81,7 @@ def exactly_one(given: Mapping[str, Any], *names: str) -> str:
     """
     present = [name for name in names if given.get(name) is not None]
     if len(present) != 1:
-        raise TaskError(f"exactly one of {', '.join(names)} is required, not {len(present)}")
+        raise TaskError(
+            f"exactly one of {', '.join(names)} is required, but {len(present)} were given"
+        )
     return present[0]

@@ -291,7 +291,7 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
                     else "a certificate signed by a CA"
                 )
                 raise HostKeyError(
-                    f"{self._host} presented {what} that {entry.file}, line {entry.line}, revokes: {shown}",
+                    f"{self._host} presented {what} that is revoked in {entry.file}, line {entry.line}. Host key: {shown}",
                     hint=_REVOKED_HINT,
                 )
         if self._rules.revoked is None:
@@ -299,7 +299,7 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
         text = certificate.text if certificate else f"{key.get_name()} {key.get_base64()}"
         if place := revoked_by(self._rules.revoked, text, {key.asbytes(), signer or b""}):
             raise HostKeyError(
-                f"{self._host} presented a host key that {place} (RevokedHostKeys) revokes: {shown}",
+                f"{self._host} presented a host key that is revoked in {place} (RevokedHostKeys). Host key: {shown}",
                 hint=_REVOKED_HINT,
             )
 

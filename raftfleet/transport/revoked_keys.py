@@ -46,7 +46,7 @@ def revoked_by(path: Path, shown: str, blobs: set[bytes]) -> str | None:
                 hint="RevokedHostKeys expects one key per line: ssh-ed25519 AAAA...",
             )
         if key.blob in blobs:
-            return f"{path}, line {number},"
+            return f"{path}, line {number}"
     return None
 
 

@@ -139,7 +139,7 @@ def test_a_revoked_key_is_refused(vouched: Vouched, enter: Callable[..., bool]) 
     vouched.knows("", f"[127.0.0.1]:{vouched.server.port}", vouched.server.host_key)
     assert enter()
     vouched.knows("@revoked", "*", vouched.server.host_key)
-    with pytest.raises(HostKeyError, match=r"that .*known_hosts, line 2, revokes"):
+    with pytest.raises(HostKeyError, match=r"is revoked in .*known_hosts, line 2"):
         enter()
 
 
@@ -149,7 +149,7 @@ def test_a_certificate_from_a_revoked_ca_is_refused(
     vouched.certify("-n", "127.0.0.1")
     vouched.knows("@cert-authority", "*", vouched.authority)
     vouched.knows("@revoked", "*", vouched.authority)
-    with pytest.raises(HostKeyError, match=r"a CA that .* line 2, revokes"):
+    with pytest.raises(HostKeyError, match=r"a CA that is revoked in .*line 2"):
         enter()
 
 

@@ -164,7 +164,7 @@ def _destination(host: OnHost, dest: str) -> RemoteFile | None:
     if existing is None or not existing.is_directory:
         raise TaskError(
             f"{dest} is not a directory",
-            hint=f"create it first: file: {{path: {dest}, state: directory}}",
+            hint=f"create it first, for example with the task `file: {{path: {dest}, state: directory}}`",
         )
     return existing
 

@@ -1,4 +1,4 @@
-"""`raft_lose_store`: partition nodes from the external service that elects their leader."""
+"""`raft_lose_store`: partition nodes from their coordinator (Patroni's DCS or Redis Sentinel)."""
 
 from __future__ import annotations
 

@@ -22,7 +22,7 @@ __all__ = ["Scope", "run_lookup", "undefined"]
 
 
 def _nowhere(kind: str, name: str) -> Path:
-    raise UsageError(f"{kind}/{name} cannot be looked up here: file lookups work only in tasks")
+    raise UsageError(f"the file {kind}/{name} cannot be looked up outside a task")
 
 
 class Scope(TemplateVariables):

@@ -55,7 +55,7 @@ def call(at: Access, path: str, body: Mapping[str, object], kind: type[T], *, ti
     if response.status == _NOT_FOUND and response.body.startswith(b"404 page"):
         raise UsageError(
             f"{at.node.name}: etcd's JSON gateway is turned off, but raftfleet needs it",
-            hint="set enable-grpc-gateway: true in etcd's configuration file (in 3.4 the file defaults to false)",
+            hint="set enable-grpc-gateway: true in etcd's configuration file (etcd 3.4 turns the gateway off by default when it reads such a file)",
         )
     try:
         if response.status == _OK:
