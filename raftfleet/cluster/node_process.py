@@ -128,13 +128,14 @@ class NodeProcess:
             self._recorder.record(ev.NodeFound(node=self.name, incarnation=process.incarnation))
             return True
 
-    def reconcile(self) -> bool:
+    def reconcile(self, *, blocking: bool = False) -> bool:
         """Return whether the node's process is running, and record any change in the journal.
 
-        This is called when a node stops responding, to detect a crash. While raftfleet is starting
-        or stopping the node or rebooting its host, it returns True without checking.
+        This is called when a node stops responding, to detect a crash. It returns True without
+        checking while the host reboots. It also does so while another thread starts, stops or
+        checks the node, unless ``blocking`` is true.
         """
-        if self.host_resets or not self._lock.acquire(blocking=False):
+        if self.host_resets or not self._lock.acquire(blocking=blocking):
             return True
         try:
             process = self._look(wait=0.2)

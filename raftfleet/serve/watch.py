@@ -201,7 +201,7 @@ class Watch:
 
     def _check_host(self, name: str) -> None:
         try:
-            self.cluster.process(name).reconcile()
+            self.cluster.process(name).reconcile(blocking=True)
         except UnreachableError as error:
             self._note_trouble(name, reason_of(error), error)
         except RaftfleetError as error:

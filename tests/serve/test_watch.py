@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+from concurrent.futures import ThreadPoolExecutor, wait
 from typing import TYPE_CHECKING, cast
 
 import pytest
@@ -105,6 +106,18 @@ def test_a_whole_cluster_is_steady_and_watched(watch: Watch) -> None:
     assert live.value("raftfleet_node_standing", "bench", "n3", "alive") == 1
     assert watch.alive
     assert watch.locked() is None
+
+
+def test_a_host_check_waits_for_a_concurrent_check_of_the_same_node(
+    watch: Watch, gates: dict[str, Gate]
+) -> None:
+    """A skipped check made the watch ready too early, and reported a lost host as recovered."""
+    gates["n3"].shut = UnreachableError("n3: no route to host")
+    until(lambda: "n3" in watch.trouble, "the failed check")
+    with ThreadPoolExecutor(1) as pool, watch.cluster.process("n3")._lock:
+        check = pool.submit(watch._check_host, "n3")
+        assert not wait([check], timeout=0.2).done
+    assert "n3" in watch.trouble
 
 
 def test_a_node_that_dies_and_comes_back(watch: Watch, trio: Cluster, lines: io.StringIO) -> None:
