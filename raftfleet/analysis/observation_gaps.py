@@ -253,10 +253,9 @@ class ObservationGaps:
 
     @cached_property
     def _failed(self) -> Mapping[tuple[str, str], list[TimeSpan]]:
-        """The start and end time of each request that belonged to a failed write.
+        """The time spans of the requests of failed writes, keyed by (first node, receiving node).
 
-        The key is (node to which the write was first sent, node that received this request). The
-        two differ after a redirect.
+        A write that is redirected consists of several requests, so the two nodes can differ.
         """
         requests: dict[tuple[str, str], list[TimeSpan]] = {}
         for write in self._window.of(ev.WriteEnded):

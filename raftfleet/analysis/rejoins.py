@@ -86,8 +86,8 @@ class _Pending(Record):
     def reached(self, cluster_state: ClusterState, leaders: dict[str, int]) -> bool:
         """Return whether the restarted process has applied its target index in every Raft group.
 
-        ``leaders`` holds the current applied index of each Raft group's leader. The first value
-        that is passed for a Raft group becomes its target.
+        ``leaders`` holds the current applied index of each Raft group's leader. The first call
+        that includes a Raft group stores that index as the target; later calls do not move it.
         """
         for group, mark in leaders.items():
             self.marks.setdefault(group, mark)

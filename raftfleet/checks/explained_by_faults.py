@@ -48,7 +48,7 @@ _UNITS: Final = (
 
 
 class _State(NamedTuple):
-    """Words that describe a fault in a message, such as "the clock of n1" and "an hour ahead"."""
+    """The subject and condition of a fault in a finding: "the clock of n1" was "an hour ahead"."""
 
     subject: str
     state: str

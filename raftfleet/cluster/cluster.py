@@ -259,7 +259,7 @@ class Cluster:
         return self._processes[name]
 
     def access(self, name: str) -> NodeAccess:
-        """Return the connections to a node's API."""
+        """Return the client that sends requests to a node's API."""
         self.process(name)
         return self._accesses[name]
 

@@ -55,9 +55,9 @@ class Control:
     event ``stop`` interrupts the run, so that waits raise `InterruptedRun`. Neither prevents faults
     from being undone.
 
-    The three callbacks serve a Patroni cluster and its DCS (configuration store), which is a second
-    cluster. ``stop_store`` stops DCS members. ``watch_store`` records the DCS leader. ``neighbour``
-    returns the `Control` of the other one of the two clusters.
+    Patroni depends on a second cluster, its DCS (configuration store). The callback ``stop_store``
+    stops DCS members, and ``watch_store`` records the DCS leader. ``neighbour`` returns the
+    `Control` of the DCS, or that of the Patroni cluster if this cluster is the DCS.
 
     If a task declares the current drill inconclusive, the attribute ``given_up`` holds the reason.
     """

@@ -1,7 +1,7 @@
 """Restarts the systemd units that stopped because they depend on a stopped node's unit.
 
-The host queues their start by itself when the node starts (`on_host/unit.sh`). This module confirms
-that they are active again.
+The host script that starts the node (`on_host/unit.sh`) already requests their start. This module
+starts any that are still inactive, waits for all of them and records the result.
 """
 
 from __future__ import annotations

@@ -266,7 +266,9 @@ class HostShell(Record, frozen=True):
         how = f"exit status {outcome.status}" if isinstance(outcome, Exited) else "a signal"
         lines = plain(outcome.err or outcome.out).strip().splitlines()
         last = lines[-1] if lines else "it printed nothing"
-        raise TaskError(f"{self.host}: {script} of {self.node.name} ended with {how}: {last}")
+        raise TaskError(
+            f"{self.host}: raftfleet's script {script} failed for {self.node.name} with {how}: {last}"
+        )
 
     def _lock_lost(self, outcome: Outcome) -> LockLostError:
         lines = plain(outcome.err).strip().splitlines()

@@ -170,8 +170,10 @@ def resolved(
 ) -> Declaration:
     """Return the drill's settings, completed with values from the play's variables.
 
-    The minimum counts under `evidence:` can be templates. They are evaluated with ``template``, and
-    a count of 0 is dropped. The write workload is configured from the variables ``write_rate``,
+    `evidence:` states how many events, such as failovers or acknowledged writes, a pass requires.
+    These numbers are evaluated with ``template``, and 0 removes the requirement.
+
+    The write workload is configured from the variables ``write_rate``,
     ``create_rate``, ``write_budget`` and ``keep_data``.
 
     Raises `SourceError` for an invalid count and `UsageError` for an invalid variable.

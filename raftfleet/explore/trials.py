@@ -139,7 +139,7 @@ class Runs:
 def _nodes_missing(run: SeriesRun) -> str:
     """Return a message that names the nodes which never responded during a run, or "" if all did.
 
-    A drill still runs when nodes are missing, but its result is then useless for the search.
+    A drill still runs when nodes are missing, but `explore` cannot use its result.
     """
     nodes = len(run.cluster.nodes) if run.cluster else 0
     seen = min((drill.evidence["nodes_seen"] for drill in run.judgement.drills), default=nodes)

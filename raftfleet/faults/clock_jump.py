@@ -94,7 +94,7 @@ class ClockJump(HostFault):
 
 
 def _ahead(control: Control, node: str) -> float | None:
-    """Return how many seconds a node's clock is ahead of its host's, or None if that is unknown."""
+    """Return by how many seconds this fault has advanced the node's clock, or None if unknown."""
     cluster = control.cluster
     shell, dated = cluster.process(node).shell, _DateRecorder(cluster.access(node))
     cluster.clocks.fresh(shell)

@@ -1,7 +1,7 @@
 """Runs HTTP, TCP and command-line queries against a node from its host (see `dialogue.py`).
 
-HTTP and TCP queries go to the node's API address, which is the host's loopback address with
-``api_via: ssh``. Client programs run where the node runs: on the host or in its container.
+HTTP and TCP queries go to the node's API address. If ``api_via: ssh`` is set, they go to the host's
+loopback address. Client programs run where the node runs: on the host or in its container.
 """
 
 from __future__ import annotations

@@ -99,7 +99,7 @@ def _targets_main_process(system: System, node: Node) -> bool:
     if not system.processes:
         hint = f"leave {PROCESS} out"
         raise UsageError(
-            f"{node.name}: a node of {system.name} has only one process, so {PROCESS} cannot select one",
+            f"{node.name}: a node of {system.name} has only one process, so the variable {PROCESS} does not apply to it",
             hint=hint,
         )
     first = system.processes[0]

@@ -48,7 +48,7 @@ class RaftKillProcess(FaultModule):
         if process == main_process:
             hint = f"to kill only {main_process}, use raft_kill and set raft_process: {main_process} in the inventory"
             raise TaskError(
-                f"{self.name}: {main_process} is the main process, so no supervisor would restart it",
+                f"{self.name}: {main_process} is the main process, so no supervisor would restart it within the node, and this task kills only its child processes",
                 hint=hint,
             )
         if close := nearest(process, supervised):

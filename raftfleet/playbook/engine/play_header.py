@@ -71,8 +71,8 @@ def header_of(
 def _files(play: Play, scope: Scope, loader: Loader) -> Iterator[Mapping[str, Any]]:
     """Yield the variables of `vars_files`, highest precedence first.
 
-    Files that cannot be read without a host are skipped. They are read again for each host, and any
-    errors are reported then.
+    Files that cannot be read yet, for example because their path uses host variables, are skipped
+    here. They are loaded later for each host, and any errors are reported then.
     """
     for entry in reversed(play.vars_files):
         with suppress(RaftfleetError):

@@ -128,7 +128,7 @@ def number_of(value: Any) -> int | None:
         return int(text, 16 if text.lower().startswith("0x") else 10)
     except ValueError:
         raise ValueError(
-            f"{value!r} is neither a term nor a position in a log: expected an integer such as 42, 0x2a or 0/3000148"
+            f"{value!r} cannot be parsed as a Raft term or log position: expected a number such as 42 or 0x2a, or a PostgreSQL LSN such as 0/3000148"
         ) from None
 
 
@@ -253,5 +253,9 @@ def _quoted(values: Values, quote: Callable[[str], str]) -> Values:
 
 
 def response_variables(ask: Ask, response: Response) -> ResponseVariables:
-    """Return a node's response as the Jinja variables `answer`, `json`, `status` and `fields`."""
+    """Return a node's response as the Jinja variables `answer`, `json`, `status` and `fields`.
+
+    `answer` is the raw text, and `json` is that text parsed as JSON. `fields` maps the names in its
+    `name: value` lines to their values. `status` is the HTTP status.
+    """
     return ResponseVariables(response, exact=ask.way.kind == "http")

@@ -279,7 +279,11 @@ class StorePart(Record, frozen=True):
 class VotesPart(Record, frozen=True):
     """The quorum rules for elections and writes: `votes` in a YAML system description.
 
-    ``replicas``, ``max_lag`` and ``failsafe`` are Jinja expressions, or "" if omitted. ``hosts``
+    ``replicas`` is how many other nodes must store a write before it is acknowledged. ``max_lag`` is
+    how far a node can lag and still be promoted. ``failsafe`` is whether the leader must stay
+    writable while its coordinator is down. All three are Jinja expressions, or "" if omitted.
+
+    ``hosts``
     names the inventory variable that lists the addresses of external voters, such as Redis
     Sentinels.
     """

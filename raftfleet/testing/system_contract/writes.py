@@ -233,7 +233,7 @@ def _highest(cluster: RunningCluster) -> dict[str, int]:
 
 
 class StoreContract(ContractBase):
-    """Tests the optional read methods: key listings, client reads, digests and peer lists."""
+    """Tests an adapter's optional methods that read a node's keys, data hash and list of peers."""
 
     entries = WriteContract.entries
 

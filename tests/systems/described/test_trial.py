@@ -87,7 +87,7 @@ def test_clean_up_is_tested(acknowledged: str) -> None:
     [
         ("== 'master'", "== 'boss'", 10, "one leader, but found none"),
         ("fields.role", "fields.rolle", 10, "n1 does not report whether it is leader"),
-        ("fields.offset", "answer", 12, "is neither a term nor a position"),
+        ("fields.offset", "answer", 12, "cannot be parsed as a Raft term"),
         ("fields.master\n", "fields.epoch\n", 13, "not a node of the inventory"),
         ("answer == 'OK'", "answer == 'ok'", 15, "no node acknowledges a write"),
         ("writes:", "writes:\n  prepare: {cli: MAKE}", 15, "n1: writes.prepare: no such question"),

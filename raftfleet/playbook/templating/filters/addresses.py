@@ -120,7 +120,9 @@ def _peer(parsed: ParsedAddress) -> str:
     if parsed.size not in {2, 4}:
         raise ValueError(f"{parsed.cidr} is not a point-to-point network")
     if not first <= int(parsed.ip) <= last:
-        raise ValueError(f"{parsed.cidr} is not a usable host address, so it has no peer")
+        raise ValueError(
+            f"{parsed.cidr} is a network or broadcast address, so `peer` cannot return the other end of its point-to-point link"
+        )
     return parsed.at(first + last - int(parsed.ip))
 
 
