@@ -18,7 +18,7 @@ __all__ = [
     "silence_hint",
 ]
 
-HINT_CONTROLLER: Final = "raftfleet itself did not run: repeat the drill from a machine that is not overloaded or suspended"
+HINT_CONTROLLER: Final = "raftfleet itself was stalled: repeat the drill from a machine that is not overloaded or suspended"
 HINT_GAP: Final = "fix the cause of the observation gap and run the drill again"
 HINT_VERSION: Final = "judge the run with the version of raftfleet that recorded it, or a newer one"
 _ALSO_SILENT: Final = 1.0

@@ -6,6 +6,7 @@ from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import UsageError
+from raftfleet.inventory.booleans import as_boolean
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.systems.protocol import Node
 
@@ -66,7 +67,7 @@ def identity_of(name: str, variables: Mapping[str, object], node_id: str = "") -
 def user_to_become(variables: Mapping[str, object]) -> str | None:
     """Return the user for `become` on a host, or None if `ansible_become` is not enabled."""
     wanted = variables.get("ansible_become")
-    if wanted is True or str(wanted).lower() in {"yes", "true", "1", "on"}:
+    if as_boolean(wanted):
         return _text(variables, "ansible_become_user") or "root"
     return None
 

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 import yaml
 
 from raftfleet.errors import TaskError
+from raftfleet.inventory.booleans import as_boolean
 from raftfleet.inventory.hash_behaviour import merged
 from raftfleet.record import Record
 
@@ -91,7 +92,7 @@ class Watchdogs:
             evidence = f"holds the watchdog device {plain(reply.last('holds'))}"
         elif system.uses_watchdog:
             evidence = _configured(system, shell, _configuration(reply))
-        allowed = str(node.variables.get(ALLOW_HOST_RESET)).lower() in {"true", "yes", "on", "1"}
+        allowed = bool(as_boolean(node.variables.get(ALLOW_HOST_RESET)))
         self._by_node[node.name] = Watchdog(node.name, evidence, allowed) if evidence else None
         return self._by_node[node.name]
 

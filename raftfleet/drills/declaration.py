@@ -12,6 +12,7 @@ from raftfleet.checks import ALIASES, CHECKS, EVIDENCE, canonical_names
 from raftfleet.clock import seconds_in
 from raftfleet.errors import SourceError, UsageError, nearest
 from raftfleet.inventory import mark_of
+from raftfleet.inventory.booleans import as_boolean
 from raftfleet.playbook import has_template
 from raftfleet.record import Record
 from raftfleet.workload.traffic import Rates
@@ -195,12 +196,11 @@ def resolved(
         creates=_number(variables, "create_rate", Rates().creates),
         entries=_entries(variables),
     )
-    keep = str(variables.get("keep_data", False)).lower() in {"true", "yes", "on", "1"}
     return replace(
         declaration,
         evidence=counts,
         rates=rates,
-        keep_data=keep,
+        keep_data=bool(as_boolean(variables.get("keep_data"))),
         verification=Verification.from_variables(variables),
     )
 

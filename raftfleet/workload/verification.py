@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.clock import seconds_in
 from raftfleet.errors import UsageError
+from raftfleet.inventory.booleans import as_boolean
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -22,10 +23,6 @@ REQUEST_TIMEOUT: Final = 20.0
 _SECONDS_PER_KEY: Final = 0.5
 _MB: Final = 10**6
 _SIZE: Final = re.compile(r"(\d+(?:\.\d+)?) *(?:([KMGT])(I)?)?B?")
-_BOOLEANS: Final = {
-    **dict.fromkeys(("true", "yes", "on", "1"), True),
-    **dict.fromkeys(("false", "no", "off", "0"), False),
-}
 
 
 class Verification(Record, frozen=True):
@@ -89,7 +86,7 @@ def _timeout(given: object) -> float | None:
 
 
 def _enabled(given: object) -> bool:
-    enabled = _BOOLEANS.get(str(given).lower())
+    enabled = as_boolean(given)
     if enabled is None:
         raise UsageError(f"compare_data must be true or false, not {given!r}")
     return enabled

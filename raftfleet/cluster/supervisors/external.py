@@ -8,6 +8,7 @@ from shlex import quote
 from types import MappingProxyType
 from typing import TYPE_CHECKING, ClassVar
 
+from raftfleet.inventory.booleans import as_boolean
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -46,7 +47,7 @@ class OutputLine(Record, frozen=True):
 def by_sudo(variables: Mapping[str, object]) -> bool:
     """Return whether commands that need root run through sudo (`ansible_become`)."""
     become = variables.get("ansible_become")
-    return become is True or str(become).lower() in {"yes", "true", "1", "on"}
+    return bool(as_boolean(become))
 
 
 class ExternalSupervisor:
