@@ -95,5 +95,5 @@ def test_a_refused_upgrade_prints_only_the_reason(cluster: Fleet) -> None:
     assert output.code == 2, output.text
     verdict, *rest = output.text[output.text.index("verdict: ") :].splitlines()
     assert verdict.startswith("verdict: INCONCLUSIVE")
-    assert [line.split()[0] for line in rest if not line.startswith(" ")] == ["reason"]
+    assert [line.split()[0] for line in rest if not line.startswith(" ")] == ["reason", "next"]
     assert "no node is called 'n4'" in " ".join(" ".join(rest).split())

@@ -201,7 +201,7 @@ def test_positions_are_numbers_in_several_spellings(given: object, number: int |
 
 
 def test_an_invalid_position_is_an_error() -> None:
-    with pytest.raises(ValueError, match="'x' is neither"):
+    with pytest.raises(ValueError, match="'x' cannot be parsed"):
         number_of("x")
 
 
