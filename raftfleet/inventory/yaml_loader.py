@@ -29,6 +29,7 @@ from .marked import (
     plain,
 )
 from .positions import mark_at
+from .size_limit import MAX_INPUT_BYTES, read_input
 from .yaml_errors import LOOKALIKE_SPACES, explain, tag_error, template_error
 
 if TYPE_CHECKING:
@@ -94,6 +95,7 @@ _SCALARS: Final[dict[str, Any]] = {
 
 _DEEPEST: Final = 100
 _MOST: Final = 1_000_000
+_MOST_CHARACTERS: Final = 10 * MAX_INPUT_BYTES
 _PREFIX: Final = "tag:yaml.org,2002:"
 _UNSAFE: Final = "!unsafe"
 _PAIR: Final = re.compile(
@@ -145,17 +147,17 @@ def _character(pair: re.Match[str]) -> str:
     return pair[1] + json.loads(f'"{pair[2]}"')  # type: ignore[no-any-return]
 
 
-def read_text(path: Path, name: str, *, exact: bool = False) -> str:
+def read_text(path: Path, name: str, *, exact: bool = False, any_size: bool = False) -> str:
     """Read and decode a text file. ``name`` is the file name to show in errors.
 
     The encoding is UTF-8 unless a byte order mark (BOM) indicates otherwise. The BOM is stripped.
     If ``exact`` is true, the file is always decoded as UTF-8 and a BOM is kept, so that the text
-    matches the file byte for byte. Raises `UsageError` if the file is unreadable and `SourceError`
-    if it cannot be decoded.
+    matches the file byte for byte. Raises `SourceError` if the file cannot be decoded. Raises
+    `UsageError` if it is unreadable, or larger than `MAX_INPUT_BYTES` unless ``any_size`` is true.
     """
     encoding = "utf-8"
     try:
-        content = path.read_bytes()
+        content = path.read_bytes() if any_size else read_input(path, name)
         if not exact:
             encoding = marked_encoding(content) or "utf-8"
         return content.decode(encoding)
@@ -173,11 +175,12 @@ def read_text(path: Path, name: str, *, exact: bool = False) -> str:
 
 
 class _Anchored(Record, frozen=True):
-    """The value of a YAML anchor, with its nesting depth and the number of values in it."""
+    """The value of a YAML anchor, with its nesting depth and its size in values and characters."""
 
     value: Any
     height: int
     size: int
+    characters: int
 
 
 class _Reader:
@@ -196,6 +199,7 @@ class _Reader:
         self._depth = 0
         self._deepest = 0
         self._count = 0
+        self._characters = 0
         self._parser: Any = None
         self._next: Callable[[], Any]
 
@@ -234,7 +238,7 @@ class _Reader:
             self._count += 1
             self._deepest = max(self._deepest, self._depth)
             return self._scalar(event, mark)
-        outer, before = self._deepest, self._count
+        outer, before, characters = self._deepest, self._count, self._characters
         self._deepest = self._depth
         self._count += 1
         if isinstance(event, yaml.ScalarEvent):
@@ -249,7 +253,7 @@ class _Reader:
             value = _never_templated(value)
         if anchor:
             height, size = self._deepest - self._depth, self._count - before
-            self._anchors[anchor] = _Anchored(value, height, size)
+            self._anchors[anchor] = _Anchored(value, height, size, self._characters - characters)
         self._deepest = max(self._deepest, outer)
         return value
 
@@ -283,9 +287,11 @@ class _Reader:
         mark = self._mark(event.start_mark)
         self._check_depth(self._depth + anchored.height, mark)
         self._count += anchored.size
-        if self._count > _MOST:
+        self._characters += anchored.characters
+        if self._count > _MOST or self._characters > _MOST_CHARACTERS:
+            limit = f"{_MOST} values" if self._count > _MOST else f"{_MOST_CHARACTERS} characters"
             raise SourceError(
-                f"aliases expand this file to more than {_MOST} values",
+                f"aliases expand this file to more than {limit}",
                 mark,
                 hint="use fewer nested YAML aliases (*name), or split the file",
             )
@@ -351,6 +357,7 @@ class _Reader:
 
     def _scalar(self, event: Any, mark: Mark) -> Any:
         value: str = event.value
+        self._characters += len(value)
         if not event.style and not value.isascii():
             value = _ODD_ENDS.sub("", value) or value
         tag = event.tag

@@ -101,7 +101,10 @@ def encode(
 def stored_cluster(path: Path) -> str | None:
     """Return the name of the cluster that a state file belongs to, or None if it is unreadable."""
     try:
-        return msgspec.json.decode(read_text(path, str(path)), type=_Head).cluster or None
+        return (
+            msgspec.json.decode(read_text(path, str(path), any_size=True), type=_Head).cluster
+            or None
+        )
     except (UsageError, msgspec.MsgspecError):
         return None
 
@@ -112,7 +115,7 @@ def load(path: Path) -> StateFile:
     Raises `UsageError` if the file is unreadable, is damaged or is not a metrics state file.
     """
     try:
-        content = read_text(path, str(path))
+        content = read_text(path, str(path), any_size=True)
     except SourceError as error:
         raise _unusable(path, f"is damaged: {error.message}") from None
     if not content.strip():

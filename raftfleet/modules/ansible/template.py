@@ -128,7 +128,7 @@ def _errors(encoding: str) -> str:
 
 def _rendered(source: Path, arguments: Mapping[str, Any], context: ModuleContext) -> str:
     """Render a template file with the Jinja options of the task and of its header line."""
-    whole = read_text(source, short_path(source))
+    whole = read_text(source, short_path(source), any_size=True)
     try:
         variables = _template_variables(source, arguments, context)
     except OSError as error:

@@ -67,7 +67,7 @@ class _TemplateLoader(BaseLoader):
         """Return a template's source and path. Raise `TemplateNotFound` if it does not exist."""
         del environment
         for path in filter(Path.is_file, _places(template)):
-            return read_text(path, str(path)), str(path), lambda: False
+            return read_text(path, str(path), any_size=True), str(path), lambda: False
         raise TemplateNotFound(template)
 
 

@@ -283,7 +283,7 @@ def _data_text(scope: TemplateVariables, name: str, encoding: str) -> str:
     """Read a data file on the controller. A UTF-8 byte order mark is stripped."""
     path = scope.find("files", str(name))
     if encoding.lower() in {"utf-8", "utf8"}:
-        return read_text(path, str(path))
+        return read_text(path, str(path), any_size=True)
     try:
         return path.read_bytes().decode(encoding)
     except (OSError, LookupError, UnicodeDecodeError) as error:
@@ -331,7 +331,7 @@ def _template(scope: TemplateVariables, terms: list[Any], options: dict[str, Any
     rendered = []
     for term in terms:
         path = scope.find("templates", str(term))
-        text = read_text(path, str(path))
+        text = read_text(path, str(path), any_size=True)
         mark = Mark(str(path), 1, 1, text)
         body = text.removesuffix("\n")
         file = TemplateFile(body, tuple(syntax.items()), folders=(str(path.parent),), mark=mark)
@@ -532,7 +532,7 @@ def _flat(terms: list[Any]) -> list[Any]:
 
 def _text(scope: TemplateVariables, name: str) -> str:
     path = scope.find("files", name)
-    return read_text(path, str(path), exact=True)
+    return read_text(path, str(path), exact=True, any_size=True)
 
 
 def _stripped(text: str, options: dict[str, Any]) -> str:

@@ -143,7 +143,9 @@ def _error_mark(error: Exception, text: str) -> Mark | None:
     """Return the source position of an error in a template or in a template that it includes."""
     at = _line(error)
     if at is not None and at.file is not None:
-        return Mark(at.file, at.line, 1, read_text(Path(at.file), at.file, exact=True))
+        return Mark(
+            at.file, at.line, 1, read_text(Path(at.file), at.file, exact=True, any_size=True)
+        )
     if isinstance(text, TemplateFile) and text.mark is not None:
         return replace(text.mark, line=text.mark.line + at.line - 1) if at else text.mark
     return mark_of_line(text, mark_of(text), at.line if at else None)
