@@ -40,6 +40,7 @@ def drill(
     name: str | Path,
     *,
     inventory: str | Path | Sequence[str | Path] = (),
+    cluster: str | None = None,
     runs: str | Path = "runs",
     max_failover: float | str | None = None,
     max_outage: float | str | None = None,
@@ -50,7 +51,7 @@ def drill(
     ``name`` is the name of a built-in drill or the path of a playbook. Additional keyword arguments
     are extra variables as with `-e`, such as ``victim="leader"``. The drill fails if a failover
     takes longer than ``max_failover`` or an outage lasts longer than ``max_outage``. Both are
-    seconds or strings such as "40s".
+    seconds or strings such as "40s". ``cluster`` selects one of the inventory's clusters by name.
 
     Raises `RaftfleetError` if the drill cannot start. Failures during the drill are reported in the
     result.
@@ -60,6 +61,7 @@ def drill(
     options = RunOptions(
         name=Path(name).stem,
         inventories=[Path(path) for path in named],
+        cluster=cluster,
         runs=Path(runs),
         extra_vars=variables,
         limits={

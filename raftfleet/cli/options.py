@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from raftfleet.session import RunOptions
 
 __all__ = [
+    "CLUSTER",
     "EXTRA_VARS",
     "GRAFANA_URL",
     "INVENTORIES",
@@ -63,6 +64,9 @@ INVENTORIES = click.option(
     type=click.Path(path_type=Path),
     help="Inventory file, directory, or comma-separated host list such as `n1,n2,`. Repeatable.",
 )
+CLUSTER = click.option(
+    "--cluster", metavar="NAME", help="The cluster to use, if the inventory has several."
+)
 EXTRA_VARS = click.option(
     "-e",
     "--extra-vars",
@@ -79,6 +83,7 @@ VERBOSE = click.option(
 )
 _SHARED = (
     INVENTORIES,
+    CLUSTER,
     EXTRA_VARS,
     click.option(
         "-l",
@@ -131,6 +136,7 @@ class SharedOptions(Record, frozen=True, kw_only=True):
     """The values of the command-line options shared by all commands that connect to hosts."""
 
     inventories: tuple[Path, ...]
+    cluster: str | None
     extra_vars: tuple[str, ...]
     limit: str | None
     forks: int | None
@@ -166,6 +172,7 @@ class SharedOptions(Record, frozen=True, kw_only=True):
         return RunOptions(
             name=name,
             inventories=self.inventories,
+            cluster=self.cluster,
             runs=self.runs,
             extra_vars=extra_variables(self.extra_vars, merge=ansible.merge),
             limit=self.limit,

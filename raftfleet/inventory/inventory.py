@@ -10,7 +10,7 @@ from .host import LOCALHOST
 from .limit import apply_limit, check_limit, split_limit
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
     from pathlib import Path
 
     from .host import Group, Host
@@ -32,6 +32,7 @@ class Inventory:
     * ``implicit`` creates a host for a name that is not in the inventory.
     * ``reload`` returns a copy of the inventory with a playbook's `group_vars` and `host_vars`.
     * ``joined`` returns a copy of the inventory in which a host was added to groups.
+    * ``hide`` implements `Inventory.without_group_variables`.
     """
 
     hosts: Mapping[str, Host]
@@ -40,6 +41,9 @@ class Inventory:
     implicit: Callable[[str], Host] = field(repr=False, compare=False, kw_only=True)
     reload: Callable[[Path], Inventory] = field(repr=False, compare=False, kw_only=True)
     joined: Joined = field(repr=False, compare=False, kw_only=True)
+    hide: Callable[[Mapping[str, frozenset[str]]], Inventory] = field(
+        repr=False, compare=False, kw_only=True
+    )
 
     def host(self, name: str) -> Host | None:
         """Return a host by name, or None. The implicit localhost is always available.
@@ -74,6 +78,13 @@ class Inventory:
     def beside(self, playbook_dir: Path) -> Inventory:
         """Return this inventory extended with the `group_vars` and `host_vars` of a playbook."""
         return self.reload(playbook_dir)
+
+    def without_group_variables(self, hosts: Iterable[str], groups: Iterable[str]) -> Inventory:
+        """Return a copy in which ``hosts`` do not inherit the variables of ``groups``.
+
+        The hosts stay members of the groups, and still inherit their `ansible_*` variables.
+        """
+        return self.hide(dict.fromkeys(hosts, frozenset(groups)))
 
     def with_host(
         self, name: str, groups: Sequence[str], parents: Sequence[str], variables: Mapping[str, Any]

@@ -41,13 +41,15 @@ class InventorySources(Record, frozen=True):
     """The parsed inventory files and the `group_vars` and `host_vars` that make up an inventory.
 
     ``inventory_folders`` are the directories of the `-i` sources, in command-line order.
-    ``playbook_folders`` holds the playbook's directory, or is empty.
+    ``playbook_folders`` holds the playbook's directory, or is empty. ``hidden`` maps a host to the
+    inventory groups from which it inherits only `ansible_*` variables.
     """
 
     tree: Tree
     inventory_folders: tuple[VarsFolder, ...]
     playbook_folders: tuple[VarsFolder, ...] = ()
     warnings: tuple[str, ...] = ()
+    hidden: Mapping[str, frozenset[str]] = {}
 
     def inventory(self) -> Inventory:
         """Build the inventory, merging each host's variables by Ansible's precedence rules."""
@@ -58,7 +60,13 @@ class InventorySources(Record, frozen=True):
         folders = (VarsFolder(playbook_dir, self.tree.combine),)
         # Copy the tree, because tasks can add hosts to it during a run.
         return InventorySources(
-            self.tree.copy(), self.inventory_folders, folders, self.warnings
+            self.tree.copy(), self.inventory_folders, folders, self.warnings, self.hidden
+        ).inventory()
+
+    def hide(self, hidden: Mapping[str, frozenset[str]]) -> Inventory:
+        """Return the inventory in which each given host ignores the variables of some groups."""
+        return InventorySources(
+            self.tree.copy(), self.inventory_folders, self.playbook_folders, self.warnings, hidden
         ).inventory()
 
 
@@ -82,6 +90,7 @@ class _Assembly:
             implicit=self._implicit,
             reload=self._origin.beside,
             joined=self._joined,
+            hide=self._origin.hide,
         )
 
     def _joined(
@@ -131,11 +140,18 @@ class _Assembly:
         return Host(name, self._combine({**self._of_groups(()), **here}, self._of_host(name)))
 
     def _host(self, name: str, groups: tuple[str, ...]) -> Host:
+        inherited = self._inherited(groups)
+        if hidden := self._origin.hidden.get(name):
+            login = {key: value for key, value in inherited.items() if key.startswith("ansible_")}
+            inherited = login | self._inherited(tuple(g for g in groups if g not in hidden))
+        own_variables = self._combine(self._tree.hosts[name], self._of_host(name))
+        variables = self._combine(inherited, own_variables)
+        return Host(name, variables, groups, own_variables, self._tree.sources.get(name))
+
+    def _inherited(self, groups: tuple[str, ...]) -> dict[str, Any]:
         if groups not in self._merged:
             self._merged[groups] = self._of_groups(tuple(sorted(groups, key=self._nearness)))
-        own_variables = self._combine(self._tree.hosts[name], self._of_host(name))
-        variables = self._combine(self._merged[groups], own_variables)
-        return Host(name, variables, groups, own_variables, self._tree.sources.get(name))
+        return self._merged[groups]
 
     def _own_variables(self, group: str) -> dict[str, Any]:
         """Return the variables defined on an inventory group itself, without inherited variables.

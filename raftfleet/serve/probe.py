@@ -183,7 +183,7 @@ class Targets:
     def _other(self, group: str) -> Target:
         options = self._session.options
         extra_vars = {**options.extra_vars, "raft_group": group}
-        session = Session(replace(options, extra_vars=extra_vars, keep=False))
+        session = Session(replace(options, cluster=None, extra_vars=extra_vars, keep=False))
         transports = unconnected_transports(session, self._connections)
         accesses = {}
         for node in session.fleet.nodes:

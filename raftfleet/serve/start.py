@@ -21,7 +21,6 @@ from raftfleet.record import Record
 from raftfleet.session import Session
 from raftfleet.session.connections import Connections
 from raftfleet.session.disk_space import check_free_space
-from raftfleet.session.fleet import no_nodes
 from raftfleet.session.options import PROJECT
 from raftfleet.session.shipped_drills import steps_of
 
@@ -129,7 +128,7 @@ def _read_files(options: ServeOptions, web: WebConfig) -> _Files:
     session = Session(replace(options.run, keep=False))
     settings = _read_settings(options.config)
     if not session.fleet.nodes:
-        raise no_nodes(session.fleet.group)
+        raise session.fleet.no_cluster()
     for schedule in settings.schedules:
         _steps_of(session, schedule)
     return _Files(settings, session, web)

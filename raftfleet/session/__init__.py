@@ -14,8 +14,18 @@ This is equivalent to `raftfleet drill a-remove -i hosts.yml -e victim=leader`.
 
 from __future__ import annotations
 
+from .clusters import InventoryCluster
+from .fleet import list_clusters
 from .options import ExportOptions, RunOptions
 from .session import RunResult, Session
 from .shipped_drills import Step
 
-__all__ = ["ExportOptions", "RunOptions", "RunResult", "Session", "Step"]
+__all__ = [
+    "ExportOptions",
+    "InventoryCluster",
+    "RunOptions",
+    "RunResult",
+    "Session",
+    "Step",
+    "list_clusters",
+]

@@ -17,6 +17,13 @@ from raftfleet.playbook import Scope, has_template, trust_as_template
 from raftfleet.redaction import register_secrets
 from raftfleet.transport import CONNECTION_VARIABLES, add_defaults, options_from_variables
 
+from .clusters import (
+    DEFAULT_GROUP,
+    ClusterFinder,
+    cluster_named,
+    default_cluster,
+    several_clusters,
+)
 from .messages import warn
 from .options import PROJECT
 
@@ -26,12 +33,13 @@ if TYPE_CHECKING:
     from raftfleet.inventory import Host, Inventory
     from raftfleet.systems import Node, System
 
+    from .clusters import InventoryCluster
     from .options import RunOptions
 
 Variables: TypeAlias = "dict[str, dict[str, Any]]"
 """Templated variables by host."""
 
-__all__ = ["Fleet", "check_connection", "no_nodes", "variable_warnings"]
+__all__ = ["Fleet", "check_connection", "list_clusters", "no_nodes", "variable_warnings"]
 
 
 def no_nodes(group: str, known: Iterable[str] = ()) -> UsageError:
@@ -48,6 +56,11 @@ def no_nodes(group: str, known: Iterable[str] = ()) -> UsageError:
     )
 
 
+def list_clusters(options: RunOptions) -> tuple[InventoryCluster, ...]:
+    """Return the clusters of the inventory in ``options``, without contacting any host."""
+    return Fleet(options, lambda _fleet, variables: variables).clusters
+
+
 class Fleet:
     """The hosts and cluster nodes that the inventory and the `-e` variables define.
 
@@ -61,7 +74,7 @@ class Fleet:
     ) -> None:
         self._options = options
         self._find_setups = find_setups
-        self.inventory = self.read_inventory()
+        self.inventory = self._loaded = self._load()
         for warning in self.inventory.warnings:
             warn(warning)
         self._join_sandbox()
@@ -71,10 +84,32 @@ class Fleet:
         register_secrets(options.extra_vars)
         for host in self.inventory.hosts.values():
             register_secrets(host.variables)
+        self._finder = ClusterFinder(self._loaded, self._setting, self._has_coordinator)
+        self.inventory = self._for_selected(self._loaded)
         self._check_connections()
 
     def read_inventory(self) -> Inventory:
-        """Load the inventory from its files, without caching."""
+        """Load the inventory from its files again, as the selected cluster's playbooks see it."""
+        return self._for_selected(self._load())
+
+    def _for_selected(self, inventory: Inventory) -> Inventory:
+        """Adapt an inventory to the selected cluster.
+
+        The cluster's inventory group is created if it is missing. With `--cluster`, so is the group
+        `raft`, which lets playbooks with `hosts: raft` run on any cluster.
+        """
+        if self.cluster is None:
+            return inventory
+        wanted = {self.group, DEFAULT_GROUP} if self._options.cluster else {self.group}
+        if missing := sorted(wanted - inventory.groups.keys()):
+            inventory = inventory.without_group_variables((), ())  # a copy
+            for name in self.cluster.hosts:
+                inventory = inventory.with_host(name, missing, (), {})
+        if self._options.cluster or "raft_group" in self._options.extra_vars:
+            return self._finder.view_of(self.group, inventory)
+        return inventory
+
+    def _load(self) -> Inventory:
         return load_inventory(self._options.inventories, merge=self._options.ansible.merge)
 
     def _join_sandbox(self) -> None:
@@ -85,28 +120,81 @@ class Fleet:
 
             join(variables)
 
+    @cached_property
+    def clusters(self) -> tuple[InventoryCluster, ...]:
+        """All clusters that the inventory defines."""
+        return self._finder.clusters()
+
+    @cached_property
+    def cluster(self) -> InventoryCluster | None:
+        """The cluster that `--cluster` or `-e raft_group` selects, or else the default cluster.
+
+        It is None if no cluster is selected, or if `raft_group` names any other inventory group.
+        """
+        name, group = self._options.cluster, self._options.extra_vars.get("raft_group")
+        if name is not None:
+            cluster = cluster_named(self.clusters, name)
+            if group and group != cluster.group:
+                raise UsageError(
+                    f"`--cluster {name}` and `-e raft_group={group}` select different nodes",
+                    hint="pass only `--cluster`",
+                )
+            return cluster
+        if group is None:
+            return default_cluster(self.clusters)
+        wanted = group or DEFAULT_GROUP
+        return next((cluster for cluster in self.clusters if cluster.group == wanted), None)
+
     @property
     def group(self) -> str:
-        """The name of the inventory group that contains the cluster's nodes.
+        """The name of the inventory group that contains the selected cluster's nodes."""
+        given = self._options.extra_vars.get("raft_group")
+        return self.cluster.group if self.cluster else str(given or DEFAULT_GROUP)
 
-        It is set with `-e raft_group` and defaults to ``raft``. If the option is not given and no
-        group is named ``raft``, a group that contains exactly the hosts with a ``raft_system``
-        variable is used.
-        """
-        given, groups = self._options.extra_vars.get("raft_group"), self.inventory.groups
-        if given is not None or "raft" in groups:
-            return str(given or "raft")
-        nodes = {
-            name for name, host in self.inventory.hosts.items() if "raft_system" in host.variables
-        }
-        fitting = [name for name, group in groups.items() if nodes and nodes == set(group.hosts)]
-        return min(fitting, key=lambda name: name == "all", default="raft")
+    @property
+    def selection_variables(self) -> dict[str, str]:
+        """The extra variables from which playbooks and roles learn which cluster is selected."""
+        return {} if self.group == DEFAULT_GROUP else {"raft_group": self.group}
+
+    def no_cluster(self) -> UsageError:
+        """Return the error to raise when a command needs a cluster and none is selected."""
+        if len(self.clusters) > 1 and "raft_group" not in self._options.extra_vars:
+            return several_clusters(self.clusters)
+        if self._is_mixed():
+            systems = " and ".join(sorted(self._finder.systems_in(self.group)))
+            return UsageError(
+                f"the inventory group {self.group!r} is not one cluster: its hosts run {systems}",
+                hint=several_clusters(self.clusters).hint,
+            )
+        return no_nodes(self.group, self.inventory.groups)
+
+    def _is_mixed(self) -> bool:
+        return self.group in self._loaded.groups and len(self._finder.systems_in(self.group)) > 1
 
     @cached_property
     def hosts(self) -> dict[str, Host]:
-        """The inventory hosts of the cluster's nodes."""
-        known = self.group in self.inventory.groups
-        return {host.name: host for host in (self.inventory.select(self.group) if known else [])}
+        """The inventory hosts of the selected cluster's nodes. Empty if none is selected."""
+        if self.group not in self.inventory.groups or (not self.cluster and self._is_mixed()):
+            return {}
+        view = self._finder.view_of(self.group, self.inventory)
+        return {host.name: host for host in view.select(self.group)}
+
+    def _setting(self, host: Host, name: str) -> str:
+        """Return a host's variable as text. For `raft_system`, return the name of the product."""
+        value = self._extra_vars.get(name, host.variables.get(name))
+        if value is None and name == _SYSTEM:
+            from raftfleet.systems import DEFAULT  # noqa: PLC0415 - only for a cluster
+
+            return DEFAULT
+        if has_template(value):
+            with suppress(RaftfleetError):  # reported when the node is used
+                value = _value(self._scope(host), name)
+        return str(value.get("name", "described") if isinstance(value, dict) else value or "")
+
+    def _has_coordinator(self, host: Host) -> bool:
+        with suppress(RaftfleetError, KeyError):  # reported when the node is used
+            return bool(self.find_system(_value(self._scope(host), _SYSTEM)).choosers)
+        return False
 
     @cached_property
     def system(self) -> System:
@@ -114,7 +202,7 @@ class Fleet:
         from raftfleet.systems import DEFAULT  # noqa: PLC0415 - only for a cluster
 
         if not self.hosts:
-            raise no_nodes(self.group, self.inventory.groups)
+            raise self.no_cluster()
         first = next(iter(self.hosts.values()))
         return self.find_system(self.variables(first).get(_SYSTEM, DEFAULT))
 
@@ -147,6 +235,12 @@ class Fleet:
         from raftfleet.cluster import check_api_settings, is_externally_managed, make_nodes  # noqa: PLC0415 - only for a cluster
 
         variables = {name: self.variables(host) for name, host in self.hosts.items()}
+        if (
+            self.cluster and self._options.cluster
+        ):  # several clusters can inherit one `raft_cluster`
+            for values in variables.values():
+                if "raft_cluster" in values:
+                    values["raft_cluster"] = self.cluster.name
         if foreign := {
             name: values for name, values in variables.items() if is_externally_managed(values)
         }:

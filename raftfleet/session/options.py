@@ -46,6 +46,8 @@ class RunOptions:
     name: str = "session"
     """Becomes part of the run directory's name."""
     inventories: Sequence[Path] = ()
+    cluster: str | None = None
+    """The name of the cluster to use, like `--cluster`. Needed if the inventory has several."""
     runs: Path = Path("runs")
     extra_vars: Mapping[str, Any] = field(default_factory=dict)
     """The variables of `-e`."""

@@ -48,7 +48,7 @@ from .disk_space import check_free_space
 from .errors import all_errors, as_event
 from .event_log import log_event
 from .exports import Exports, write_index, write_junit, write_report
-from .fleet import Fleet, no_nodes
+from .fleet import Fleet
 from .messages import say, warn
 from .options import PROJECT
 from .playbooks import read_playbook, read_playbooks, read_stubbed_playbook
@@ -112,8 +112,8 @@ class Session:
         self.clock = SystemClock()
         self.exports = Exports(options.exports, PROJECT)
         self.fleet = Fleet(options, self._find_setups)
-        if self.fleet.group != "raft":
-            given = {"raft_group": self.fleet.group, **options.extra_vars}
+        if selection := self.fleet.selection_variables:
+            given = {**selection, **options.extra_vars}
             self.options = options = replace(options, extra_vars=given)
         self.inventory = self.fleet.inventory
         keep = bool(self.fleet.hosts) if options.keep is None else options.keep
@@ -216,7 +216,7 @@ class Session:
         raise_together([error for playbook in playbooks for error in playbook.blocking_errors])
         nodes = self.fleet.nodes if any(map(_acts_on_cluster, playbooks)) else ()
         if any(map(_is_shipped, playbooks)) and not self.fleet.hosts:  # or it would pass vacuously
-            raise no_nodes(self.fleet.group, self.inventory.groups)
+            raise self.fleet.no_cluster()
         installs = installs or any(
             step.path == shipped("playbooks", "upgrade.yml") for step in steps
         )
@@ -519,7 +519,7 @@ class Session:
         from raftfleet.cluster.watch.observer import PERIOD  # noqa: PLC0415
 
         if not fleet.nodes:
-            raise no_nodes(fleet.group, fleet.inventory.groups)
+            raise fleet.no_cluster()
         hosts = [replace(fleet.hosts[node.name], variables=node.variables) for node in fleet.nodes]
         transports = self.connections.connect_all(hosts, self.silent_host_timeout(hosts))
         return Cluster(
@@ -567,7 +567,7 @@ class Session:
         from raftfleet.cluster import Control  # noqa: PLC0415 - only for a cluster
 
         given = {**self.options.extra_vars, "raft_group": group}
-        fleet = Fleet(replace(self.options, extra_vars=given), self._find_setups)
+        fleet = Fleet(replace(self.options, cluster=None, extra_vars=given), self._find_setups)
         cluster = self._cluster_of(fleet, Recorder(None, self.clock), period=_STORE_PERIOD)
         return Control(
             cluster, self.signals.stop, limit=self.limited_nodes(), neighbour=lambda: self._control

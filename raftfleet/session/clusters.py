@@ -1,0 +1,258 @@
+"""Finds the clusters that an inventory defines, and selects one of them for a command."""
+
+from __future__ import annotations
+
+from collections import Counter
+from itertools import chain, combinations
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from raftfleet.errors import UsageError, nearest
+from raftfleet.record import Record
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Sequence
+
+    from raftfleet.inventory import Host, Inventory
+
+__all__ = [
+    "DEFAULT_GROUP",
+    "ClusterFinder",
+    "InventoryCluster",
+    "cluster_named",
+    "default_cluster",
+    "several_clusters",
+]
+
+DEFAULT_GROUP: Final = "raft"
+"""The inventory group that commands use if no cluster is selected."""
+_STORE: Final = "store"
+_DECLARING: Final = ("raft_system", "raft_cluster")
+_IDENTIFYING: Final = (*_DECLARING, "raft_service", "raft_container", "raft_static_pod")
+_SMALLEST_FAULT_TOLERANT: Final = 3
+
+
+class InventoryCluster(Record, frozen=True, kw_only=True):
+    """A cluster that an inventory defines.
+
+    Attributes:
+        name: The unique name that `--cluster` accepts.
+        group: The inventory group of the cluster's nodes. If the inventory has no group with
+            exactly these nodes, raftfleet creates this group when the cluster is selected.
+        system: The name of the product, from `raft_system`.
+        hosts: The inventory names of the nodes.
+        depends_on: The names of the clusters that elect this cluster's leader, such as the DCS of
+            a Patroni cluster or the Sentinels of a Redis cluster.
+    """
+
+    name: str
+    group: str
+    system: str
+    hosts: tuple[str, ...]
+    depends_on: tuple[str, ...] = ()
+
+
+class ClusterFinder:
+    """Divides the hosts of an inventory into clusters, without contacting them.
+
+    Args:
+        inventory: The inventory to search.
+        setting: Returns a host's variable as text with templates evaluated, or "" if it is unset.
+        has_coordinator: Returns whether an external service elects the leader of a host's product.
+    """
+
+    def __init__(
+        self,
+        inventory: Inventory,
+        setting: Callable[[Host, str], str],
+        has_coordinator: Callable[[Host], bool],
+    ) -> None:
+        self._inventory = inventory
+        self._setting = setting
+        self._has_coordinator = has_coordinator
+        self._declaring = [
+            name
+            for name, group in inventory.groups.items()
+            if name != "all" and any(key in group.own_variables for key in _DECLARING)
+        ]
+        self._overlapping = self._find_overlapping()
+
+    def clusters(self) -> tuple[InventoryCluster, ...]:
+        """Return the inventory's clusters, in the order of their inventory groups."""
+        members = self._members()
+        first = {
+            group: self.view_of(group, self._inventory).hosts[hosts[0]]
+            for group, hosts in members.items()
+        }
+        labels = {group: self._setting(first[group], "raft_cluster") for group in members}
+        uses = Counter(label or group for group, label in labels.items())
+        names = {
+            group: f"{label}-{group}"
+            if label and uses[label] > 1 and group not in {DEFAULT_GROUP, label}
+            else label or group
+            for group, label in labels.items()
+        }
+        clusters = []
+        for group, hosts in members.items():
+            system = self._setting(first[group], "raft_system")
+            cluster = InventoryCluster(name=names[group], group=group, system=system, hosts=hosts)
+            if (store := self._coordinator_group(group, first[group], members)) is not None:
+                cluster = replace(cluster, depends_on=(names[store],))
+            clusters.append(cluster)
+        return tuple(clusters)
+
+    def view_of(self, group: str, inventory: Inventory) -> Inventory:
+        """Return ``inventory`` with the host variables that apply to the cluster in ``group``.
+
+        A host can be listed in the inventory groups of several clusters. Ansible would merge the
+        variables of all those groups, so the groups of the other clusters are left out.
+        """
+        others = self._overlapping.get(group)
+        if not others:
+            return inventory
+        hidden = {name for other in others for name in self._family(other)} - self._family(group)
+        return inventory.without_group_variables(inventory.groups[group].hosts, hidden)
+
+    def systems_in(self, group: str) -> set[str]:
+        """Return the products that the hosts of an inventory group run."""
+        view = self.view_of(group, self._inventory)
+        names = set(view.groups[group].hosts)
+        hosts = [view.hosts[name] for name in names]
+        if group not in self._overlapping:
+            for other in self._overlapping:
+                other_view = self.view_of(other, self._inventory)
+                hosts += [other_view.hosts[n] for n in names & set(view.groups[other].hosts)]
+        return {self._setting(host, "raft_system") for host in hosts if _is_node(host)}
+
+    def _family(self, group: str) -> set[str]:
+        """Return an inventory group and its descendants."""
+        children = self._inventory.groups[group].children
+        return {group}.union(*map(self._family, children))
+
+    def _find_overlapping(self) -> dict[str, set[str]]:
+        """Map each inventory group to the groups that define another cluster on the same hosts."""
+        overlapping: dict[str, set[str]] = {}
+        for one, other in combinations([self._inventory.groups[n] for n in self._declaring], 2):
+            differ = any(
+                one.own_variables[key] != other.own_variables[key]
+                for key in _IDENTIFYING
+                if key in one.own_variables and key in other.own_variables
+            )
+            nested = one.name in self._family(other.name) or other.name in self._family(one.name)
+            if differ and not nested and not set(one.hosts).isdisjoint(other.hosts):
+                overlapping.setdefault(one.name, set()).add(other.name)
+                overlapping.setdefault(other.name, set()).add(one.name)
+        return overlapping
+
+    def _members(self) -> dict[str, tuple[str, ...]]:
+        """Map the inventory group of each cluster to its hosts."""
+        groups, hosts = self._inventory.groups, self._inventory.hosts
+        nodes = [host for host in hosts.values() if _is_node(host)]
+        members = {name: groups[name].hosts for name in self._overlapping}
+        if DEFAULT_GROUP in groups and len(self.systems_in(DEFAULT_GROUP)) <= 1:
+            members[DEFAULT_GROUP] = groups[DEFAULT_GROUP].hosts
+        for store in {_STORE, *(self._setting(host, "store_group") for host in nodes)}:
+            if store in groups and len(self.systems_in(store)) == 1:
+                members[store] = groups[store].hosts
+        taken = {name for names in members.values() for name in names}
+        alike: dict[tuple[str, ...], list[str]] = {}
+        for host in nodes:
+            if host.name not in taken:
+                key = tuple(self._setting(host, name) for name in (*_DECLARING, "store_group"))
+                alike.setdefault(key, []).append(host.name)
+        for (system, label, _), names in alike.items():
+            for part in self._split(names):
+                group = self._group_of(part, only_cluster=len(part) == len(nodes))
+                if group is None:
+                    members[_unused(label or system, {*groups, *members})] = tuple(part)
+                else:
+                    members[group] = groups[group].hosts
+        order = [*groups, *members]
+        return {name: members[name] for name in sorted(members, key=order.index) if members[name]}
+
+    def _split(self, names: Sequence[str]) -> Sequence[Sequence[str]]:
+        """Divide hosts of the same product by the inventory groups that set their `raft_system`.
+
+        Such groups can also be the sites of one cluster. They are taken as sites if they set the
+        same `raft_cluster`, if another group holds them all, or if one of them is too small to
+        survive the loss of a node.
+        """
+        parts: dict[tuple[str, ...], list[str]] = {}
+        for name in names:
+            groups = self._inventory.hosts[name].groups
+            parts.setdefault(tuple(g for g in groups if g in self._declaring), []).append(name)
+        named = any(
+            "raft_cluster" in self._inventory.groups[g].own_variables for g in chain(*parts)
+        )
+        enclosed = self._group_of(names, only_cluster=True) not in {None, "all"}
+        small = any(len(part) < _SMALLEST_FAULT_TOLERANT for part in parts.values())
+        return [names] if named or enclosed or small else list(parts.values())
+
+    def _group_of(self, names: Sequence[str], *, only_cluster: bool) -> str | None:
+        """Return an inventory group that has exactly these hosts, or None."""
+        fitting = [n for n, group in self._inventory.groups.items() if {*group.hosts} == {*names}]
+        if not only_cluster:
+            fitting = [name for name in fitting if name != "ungrouped"]
+            fitting.sort(key=lambda name: name not in self._declaring)
+        return min(fitting, key=lambda name: name == "all", default=None)
+
+    def _coordinator_group(self, group: str, host: Host, known: Iterable[str]) -> str | None:
+        """Return the inventory group of the cluster that elects this cluster's leader, or None."""
+        store = self._setting(host, "store_group") or _STORE
+        if store == group or store not in known:
+            return None
+        return store if group == DEFAULT_GROUP or self._has_coordinator(host) else None
+
+
+def _is_node(host: Host) -> bool:
+    return "raft_system" in host.variables
+
+
+def _unused(wanted: str, taken: set[str]) -> str:
+    names = (wanted, *(f"{wanted}{number}" for number in range(2, len(taken) + 2)))
+    return next(name for name in names if name not in taken)
+
+
+def default_cluster(clusters: Sequence[InventoryCluster]) -> InventoryCluster | None:
+    """Return the cluster that commands use without `--cluster`, or None if there is no clear one.
+
+    That is the cluster in the inventory group `raft`, or else the only cluster that is not the DCS
+    or the Sentinels of another cluster.
+    """
+    coordinators = {name for cluster in clusters for name in cluster.depends_on}
+    candidates = [cluster for cluster in clusters if cluster.group == DEFAULT_GROUP] or [
+        cluster for cluster in clusters if cluster.name not in coordinators
+    ]
+    return candidates[0] if len(candidates) == 1 else None
+
+
+def cluster_named(clusters: Sequence[InventoryCluster], name: str) -> InventoryCluster:
+    """Return the cluster with this name or inventory group. Raise `UsageError` if there is none."""
+    matching = [cluster for cluster in clusters if cluster.name == name] or [
+        cluster for cluster in clusters if cluster.group == name
+    ]
+    if matching:
+        return matching[0]
+    if not clusters:
+        hint = "it has no clusters. Set `raft_system` on the inventory group of the nodes"
+    elif close := nearest(name, [cluster.name for cluster in clusters]):
+        hint = f"did you mean {close}? Its clusters are {_listed(clusters)}"
+    else:
+        hint = f"its clusters are {_listed(clusters)}"
+    raise UsageError(f"the inventory has no cluster named {name!r}", hint=hint)
+
+
+def several_clusters(clusters: Sequence[InventoryCluster]) -> UsageError:
+    """Return the error for a command that needs one cluster, in an inventory that has several."""
+    return UsageError(
+        f"the inventory has {len(clusters)} clusters: {_listed(clusters)}",
+        hint=f"select one with `--cluster NAME`, for example `--cluster {clusters[0].name}`",
+    )
+
+
+def _listed(clusters: Sequence[InventoryCluster]) -> str:
+    return ", ".join(
+        cluster.name if cluster.name == cluster.system else f"{cluster.name} ({cluster.system})"
+        for cluster in clusters
+    )
