@@ -19,7 +19,7 @@ from .node_settings import missing_timing_hint, wait_timeout
 from .nodes import identity_of, make_nodes
 from .privileges import MissingPrivilege, missing_privileges
 from .quorum_guard import check_fault_allowed
-from .running import RunningNode, running_nodes
+from .running import RunningNode, listening_services, running_nodes
 from .selection import RaftView, in_words, possible, select
 from .stop import Ending, Stopped
 from .supervisors import (
@@ -60,6 +60,7 @@ __all__ = [
     "identity_of",
     "in_words",
     "is_externally_managed",
+    "listening_services",
     "make_nodes",
     "missing_privileges",
     "missing_timing_hint",

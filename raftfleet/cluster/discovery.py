@@ -22,6 +22,7 @@ from .container_setup import ContainerSetup
 from .host_shell import HostShell, plain
 from .nodes import identity_of
 from .pod_setup import PodSetup
+from .program_names import is_interpreter, matching_program, program_name
 from .supervisors import FOREIGN, external_supervisor
 
 if TYPE_CHECKING:
@@ -128,14 +129,6 @@ def _read(shell: HostShell, paths: Sequence[str]) -> dict[str, str]:
 def _process(
     reply: Reply, container: ContainerSetup | PodSetup | None, discovery: Discovery, source: str
 ) -> RunningProcess:
-    program = reply.last("program")
-    if program and program not in discovery.programs:
-        raise UsageError(
-            f"{source} runs {plain(program)}, not {discovery.programs[0]}, "
-            "so it does not appear to be the node",
-            hint="set raft_service, raft_container or raft_commands to the unit, container or commands of the node itself. "
-            "If a unit runs a container, set both raft_service and raft_container",
-        )
     if container and "environment" not in reply:
         environment = container.environment
     else:
@@ -146,7 +139,26 @@ def _process(
         arguments = container.arguments
     else:
         arguments = _planned_arguments(_text(reply.last("planned.command")), environment)
+    if program := plain(reply.last("program")):
+        _check_program(discovery.programs, program, arguments, source)
     return RunningProcess(arguments, environment, folder=plain(reply.last("folder", "")))
+
+
+def _check_program(
+    programs: Sequence[str], process_name: str, arguments: Sequence[str], source: str
+) -> None:
+    """Raise `UsageError` if the process of a node's unit or container is not the product."""
+    if not programs or matching_program(programs, process_name, arguments):
+        return
+    # A product that is named by its Java class is often started by a launcher or a script.
+    if "." in programs[0] and (is_interpreter(process_name) or process_name.endswith("sh")):
+        return
+    raise UsageError(
+        f"{source} runs {plain(program_name(process_name, arguments))}, not {programs[0]}, "
+        "so it does not appear to be the node",
+        hint="set raft_service, raft_container or raft_commands to the unit, container or commands of the node itself. "
+        "If a unit runs a container, set both raft_service and raft_container",
+    )
 
 
 def _no_such(node: Node, reply: Reply) -> UsageError:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from base64 import b64decode
 from pathlib import PurePosixPath
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
@@ -12,18 +13,20 @@ from raftfleet.record import Record
 from raftfleet.transport.protocol import Command, Exited
 
 from .host_shell import Reply, host_script, plain
-from .supervisors import ExternalContainer, ExternalPod, ExternalUnit
+from .program_names import INTERPRETERS, matching_program, program_name
+from .supervisors import ExternalCommands, ExternalContainer, ExternalPod, ExternalUnit
 from .supervisors.external_container import UNIT_OF_CONTAINER
 from .supervisors.external_pod import IN_MANIFEST
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Collection, Iterable, Mapping
 
     from raftfleet.transport.protocol import Transport
 
-__all__ = ["RunningNode", "running_nodes"]
+__all__ = ["RunningNode", "listening_services", "running_nodes"]
 
 _TIMEOUT: Final = 20.0
+_SSH_PORT: Final = 22
 _UNIT: Final = re.compile(r"/([\w@:.\\-]+\.service)(?:/|$)")
 _CONTAINER: Final = re.compile(r"(?:libpod-(?:payload-)?|docker[-/])([0-9a-f]{64})")
 
@@ -42,35 +45,70 @@ class RunningNode(Record, frozen=True):
     place: str
 
 
-def running_nodes(transport: Transport, programs: Iterable[str]) -> tuple[RunningNode, ...]:
-    """Find the nodes on a host by looking for processes of the binaries named in ``programs``.
+def running_nodes(transport: Transport, programs: Collection[str]) -> tuple[RunningNode, ...]:
+    """Find the nodes on a host by looking for processes that run one of ``programs``.
 
-    Processes in the same systemd unit or container count as one node. Raises `UnreachableError` if
-    the host does not respond.
+    Processes in the same systemd unit or container count as one node, and so do a process and its
+    forks. Raises `UnreachableError` if the host does not respond.
     """
-    names = f"set -- {' '.join(map(quote, programs))}"
-    script = "\n".join([names, IN_MANIFEST, UNIT_OF_CONTAINER, host_script("running.sh")])
-    outcome = transport.run(Command(script, label="running.sh"), timeout=_TIMEOUT)
-    if not isinstance(outcome, Exited):
-        raise UnreachableError(
-            f"{transport.host}: could not list the running processes: the command did not finish",
-            hint="check the SSH connection to the host, and try again",
-        )
-    reply = Reply.of(outcome)
+    names = dict.fromkeys(program.partition(" ")[0] for program in programs)
+    given = f"interpreters={quote(INTERPRETERS)}; set -- {' '.join(map(quote, names))}"
+    reply = _run(transport, "running.sh", given, IN_MANIFEST, UNIT_OF_CONTAINER)
+    processes = _processes(reply)
+    matches = {pid: matching_program(programs, *process) for pid, process in processes.items()}
+    parents = dict(line.partition(" ")[::2] for line in reply.all("parent"))
     nodes: dict[str, RunningNode] = {}
-    for line in reply.all("process"):
-        pid, _, program = line.partition(" ")
+    for pid, program in matches.items():
+        if not program or matches.get(parents.get(pid, "")) == program:
+            continue
         groups = [
             cgroup.partition(" ")[2]
             for cgroup in reply.all("cgroup")
             if cgroup.startswith(f"{pid} ")
         ]
-        node = _node(pid, plain(program), groups, reply)
+        node = _node(pid, program, processes[pid][0], groups, reply)
         nodes.setdefault(node.name, node)
     return tuple(nodes.values())
 
 
-def _node(pid: str, program: str, groups: Iterable[str], reply: Reply) -> RunningNode:
+def listening_services(transport: Transport) -> dict[str, list[int]]:
+    """Return the TCP ports that a host listens on, by program. The SSH server is omitted.
+
+    The program is "" for processes that the login user is not permitted to inspect. Raises
+    `UnreachableError` if the host does not respond.
+    """
+    reply = _run(transport, "listening.sh")
+    names = {pid: program_name(*process) for pid, process in _processes(reply).items()}
+    services: dict[str, set[int]] = {}
+    for port, _, pid in (line.partition(" ") for line in reply.all("port")):
+        name = names.get(pid, "")
+        if port.isdecimal() and name != "sshd" and int(port) != _SSH_PORT:
+            services.setdefault(name, set()).add(int(port))
+    return {name: sorted(ports) for name, ports in sorted(services.items())}
+
+
+def _run(transport: Transport, script: str, *preamble: str) -> Reply:
+    text = "\n".join([*preamble, host_script(script)])
+    outcome = transport.run(Command(text, label=script), timeout=_TIMEOUT)
+    if not isinstance(outcome, Exited):
+        raise UnreachableError(
+            f"{transport.host}: could not list the running processes: the command did not finish",
+            hint="check the SSH connection to the host, and try again",
+        )
+    return Reply.of(outcome)
+
+
+def _processes(reply: Reply) -> dict[str, tuple[str, list[str]]]:
+    """Parse the `process` lines of a script into each process's name and arguments, by PID."""
+    return {
+        pid: (plain(name), [*map(plain, b64decode(line).decode("utf-8", "replace").split("\0"))])
+        for pid, line, name in (text.split(" ", 2) for text in reply.all("process"))
+    }
+
+
+def _node(
+    pid: str, program: str, process_name: str, groups: Iterable[str], reply: Reply
+) -> RunningNode:
     names = {id_: (how, name) for how, id_, name in map(str.split, reply.all("container"))}
     runners = dict(line.split(" ", 1) for line in reply.all("runner"))
     become = {} if "root" in reply else {"ansible_become": True}
@@ -88,7 +126,25 @@ def _node(pid: str, program: str, groups: Iterable[str], reply: Reply) -> Runnin
             return RunningNode(program, name, {ExternalContainer.variable: name, **needed}, "")
         if container:
             return RunningNode(program, pid, {}, f"in the container {container[1][:12]}")
-        if unit and "/user.slice/" not in group and f"{pid} {pid}" in reply.all("main"):
-            name = unit[1].removesuffix(".service")
+        if not unit or "/user.slice/" in group:
+            continue
+        name = unit[1].removesuffix(".service")
+        if f"{pid} {pid}" in reply.all("main"):
             return RunningNode(program, name, {ExternalUnit.variable: unit[1], **become}, "")
-    return RunningNode(program, pid, {}, "outside any systemd unit or container")
+        if pid in reply.all("scripted"):
+            commands = _unit_commands(unit[1], process_name)
+            return RunningNode(program, name, {ExternalCommands.variable: commands, **become}, "")
+    return RunningNode(program, pid, {}, "without a systemd unit or container of its own")
+
+
+def _unit_commands(unit: str, process_name: str) -> dict[str, str]:
+    """Return `raft_commands` for a unit whose script starts the node, such as a SysV init script.
+
+    systemd does not track the node's process in such a unit, so it is looked up by its cgroup.
+    """
+    in_unit = f"grep -lsF {quote(f'/{unit}')} /proc/[0-9]*/cgroup | sed s/cgroup/comm/"
+    return {
+        "start": f"systemctl restart {quote(unit)}",  # after a crash, the unit can still be active
+        "stop": f"systemctl stop {quote(unit)}",
+        "pid": f"{in_unit} | xargs -r grep -lsxF {quote(process_name)} | cut -d/ -f3 | head -n 1",
+    }

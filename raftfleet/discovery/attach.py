@@ -33,7 +33,8 @@ if TYPE_CHECKING:
     from raftfleet.session.fleet import Variables
     from raftfleet.session.options import RunOptions
 
-    from .cluster import FoundCluster, FoundNode
+    from .cluster import FoundCluster
+    from .node import FoundNode
 
 __all__ = ["Attached", "attach"]
 

@@ -19,14 +19,16 @@ from raftfleet.systems import system_names
 from raftfleet.systems.protocol import AccessError
 from raftfleet.transport import CONNECTION_VARIABLES
 
-from .cluster import find_cluster, query_node
+from .cluster import find_cluster
+from .node import query_node
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from raftfleet.session.session import Session
 
-    from .cluster import FoundCluster, FoundNode
+    from .cluster import FoundCluster
+    from .node import FoundNode
 
 __all__ = ["STORE", "FoundCoordinator", "find_coordinator", "with_watchers"]
 

@@ -14,7 +14,8 @@ from raftfleet.transport import CONNECTION_VARIABLES
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from .cluster import FoundCluster, FoundNode
+    from .cluster import FoundCluster
+    from .node import FoundNode
 
 __all__ = ["inventory_text"]
 

@@ -42,22 +42,22 @@ def found(*lines: str, login: str = "login ops") -> dict[str, dict[str, object]]
     ],
 )
 def test_the_unit_or_container_of_a_node_is_found(group: str, variables: dict[str, object]) -> None:
-    lines = ("process 7 db", f"cgroup 7 {group}", "main 7 7", f"container sudo {ID} store")
+    lines = ("process 7 ZGI= db", f"cgroup 7 {group}", "main 7 7", f"container sudo {ID} store")
     (own,) = found(*lines).values()
     assert own == variables
 
 
 def test_root_and_the_owner_of_a_container_need_no_sudo() -> None:
-    unit = ("process 7 db", "cgroup 7 0::/system.slice/db.service", "main 7 7")
+    unit = ("process 7 ZGI= db", "cgroup 7 0::/system.slice/db.service", "main 7 7")
     assert found(*unit, login="root yes") == {"db": {"raft_service": "db.service"}}
-    contained = ("process 7 db", f"cgroup 7 0::/x/libpod-{ID}", f"container login {ID} store")
+    contained = ("process 7 ZGI= db", f"cgroup 7 0::/x/libpod-{ID}", f"container login {ID} store")
     assert found(*contained) == {"store": {"raft_container": "store"}}
 
 
 def test_a_static_pod_is_known_by_its_manifest() -> None:
     """Whatever its control group is called: that depends on the runtime and its settings."""
     manifest = "/etc/kubernetes/manifests/db.yaml"
-    lines = ("process 7 db", f"cgroup 7 0::/kubepods/pod1/{ID}", f"pod 7 {manifest}")
+    lines = ("process 7 ZGI= db", f"cgroup 7 0::/kubepods/pod1/{ID}", f"pod 7 {manifest}")
     assert found(*lines) == {"db": {"raft_static_pod": manifest, "ansible_become": True}}
     assert found(*lines, login="root yes") == {"db": {"raft_static_pod": manifest}}
 
@@ -66,12 +66,24 @@ def test_processes_on_one_host_are_grouped_by_node() -> None:
     lines = [
         f"{kind} {pid} {value}"
         for pid, unit in ((7, "a"), (8, "a"), (9, "b"))
-        for kind, value in (("process", "db"), ("cgroup", f"0::/x/{unit}.service"), ("main", pid))
+        for kind, value in (
+            ("process", "ZGI= db"),
+            ("cgroup", f"0::/x/{unit}.service"),
+            ("main", pid),
+        )
     ]
     assert found(*lines).keys() == {"a", "b"}
     assert found() == {}
 
 
 def test_a_process_started_over_ssh_is_not_attributed_to_the_sshd_unit() -> None:
-    lines = ("process 7 db", "cgroup 7 0::/system.slice/ssh.service", "main 7 1")
+    lines = ("process 7 ZGI= db", "cgroup 7 0::/system.slice/ssh.service", "main 7 1")
     assert found(*lines) == {"7": {}}
+
+
+def test_a_node_that_an_init_script_started_is_controlled_through_its_unit() -> None:
+    lines = ("process 7 ZGI= db", "cgroup 7 0::/system.slice/db.service", "main 7 0", "scripted 7")
+    commands = found(*lines)["db"]["raft_commands"]
+    assert isinstance(commands, dict)
+    assert commands["stop"] == "systemctl stop db.service"
+    assert "/db.service" in commands["pid"]

@@ -9,9 +9,10 @@ import yaml
 from msgspec.structs import replace
 
 from raftfleet.cluster import RunningNode, make_nodes
-from raftfleet.discovery import cluster as discovered
-from raftfleet.discovery.cluster import FoundCluster, FoundNode, check_one_cluster
+from raftfleet.discovery import node as discovered
+from raftfleet.discovery.cluster import FoundCluster, check_one_cluster
 from raftfleet.discovery.inventory_file import inventory_text
+from raftfleet.discovery.node import FoundNode
 from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.inventory import Host
 from raftfleet.systems import AccessError, system_named

@@ -1,16 +1,29 @@
-# Prints the processes on this host that run one of the binaries "$@", and their supervisors. It is read-only. Output:
-# `process PID BINARY` and `cgroup PID LINE` for each process.
-# `main PID MAIN` with the main process of its systemd unit.
+# Prints the processes on this host that may run one of the programs "$@", and their supervisors. It is read-only.
+# $interpreters matches the names of processes whose command line names their program. Output:
+# `process PID COMMAND_LINE NAME` (the command line is in base64), `parent PID PARENT` and `cgroup PID LINE` for each process.
+# `main PID MAIN` with the main process of its systemd unit, and `scripted PID` if that unit starts it with a script.
 # `container HOW ID NAME` for containers (HOW is `login` or `sudo`), and `runner ID UNIT` if a unit runs one.
 # `pod PID MANIFEST` for static pods.
 echo "login $(id -un)"
 [ "$(id -u)" != 0 ] || echo "root yes"
 contained= started=
+interpreted=" $(grep -lxE "$interpreters" /proc/[0-9]*/comm 2>/dev/null | tr '\n' ' ')"
+may_run() {
+  case $1 in "$name") return 0 ;; "$name"*) [ "${#name}" -lt 15 ] || return 0 ;; esac # Linux truncates names
+  case $interpreted in *" $folder/comm "*) grep -qaF -- "$1" "$folder/cmdline" 2>/dev/null ;; *) false ;; esac
+}
+is_scripted() {
+  case $(systemctl show --property=SourcePath --value -- "$1") in */init.d/*) return 0 ;; esac
+  [ "$main" = "$parent" ] && [ "$(head -c 2 -- "$(tr '\0' '\n' <"/proc/$main/cmdline" | sed -n 2p)")" = '#!' ] &&
+    case $(readlink "/proc/$main/exe") in */sh | */dash | */bash) ;; *) false ;; esac
+} 2>/dev/null
 for folder in /proc/[0-9]*; do
   { read -r name <"$folder/comm"; } 2>/dev/null || continue
   for program; do
-    [ "$name" = "$program" ] || continue
-    echo "process ${folder#/proc/} $name"
+    may_run "$program" || continue
+    echo "process ${folder#/proc/} $(base64 <"$folder/cmdline" | tr -d '\n') $name"
+    parent=$(sed -n 's/^PPid:[[:space:]]*//p' "$folder/status")
+    echo "parent ${folder#/proc/} $parent"
     started="$started ${folder#/proc/}"
     while read -r line; do
       echo "cgroup ${folder#/proc/} $line"
@@ -20,10 +33,13 @@ for folder in /proc/[0-9]*; do
         *docker[-/]*) contained="$contained docker sudo-docker" ;;
         */*.service*)
           unit=${line%%.service*}
-          echo "main ${folder#/proc/} $(systemctl show --property=MainPID --value -- "${unit##*/}.service")"
+          main=$(systemctl show --property=MainPID --value -- "${unit##*/}.service")
+          echo "main ${folder#/proc/} $main"
+          [ "$main" = "${folder#/proc/}" ] || ! is_scripted "${unit##*/}.service" || echo "scripted ${folder#/proc/}"
           ;;
       esac
     done <"$folder/cgroup"
+    break
   done
 done
 # Podman creates directories in the caller's home, so it is called only if a matching container exists.
