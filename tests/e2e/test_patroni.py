@@ -34,11 +34,16 @@ CHANGED_REPLICA = """
   tasks:
     - raft_write: {count: 1000, kind: create, node: leader}
     - raft_wait: {for: converged}
-    # Of a page that is changed later the leader sends the whole content; most are not.
-    - command: runuser -u postgres -- psql -c 'VACUUM raftfleet' -c CHECKPOINT
+    # The first change to a page after a checkpoint replicates the whole page, which would repair the
+    # damage. CLUSTER moves these 1000 rows to pages of their own, which nothing changes afterwards.
+    - command: >-
+        runuser -u postgres -- psql -v ON_ERROR_STOP=1
+        -c 'ALTER TABLE raftfleet SET (autovacuum_enabled = off)'
+        -c 'CLUSTER raftfleet USING raftfleet_pkey' -c 'SELECT count(*) FROM raftfleet' -c CHECKPOINT
       delegate_to: "{{ raft.leaders.patroni }}"
       run_once: true
     - command: runuser -u postgres -- psql -XAtc "SELECT pg_relation_filepath('raftfleet')"
+      delegate_to: "{{ raft.leaders.patroni }}"
       run_once: true
       register: file
     - raft_wait: {for: converged}
