@@ -6,8 +6,9 @@ BIN     := $(VENV)/bin
 PYTHON  ?= $(shell for p in python3 python3.11 python3.12 python3.13; do \
 	$$p -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && echo $$p && break; done)
 INSTALL := sh tests/install_packages.sh
-# Many tests wait for clusters, so three workers keep two cores busy. tests/conftest.py orders the files.
-PYTEST  := $(BIN)/python -m pytest -n 3 --dist loadfile --no-loadscope-reorder
+# Two workers run at most two clusters at a time: on an overloaded machine, drills are inconclusive.
+# tests/conftest.py orders the files.
+PYTEST  := $(BIN)/python -m pytest -n 2 --dist loadfile --no-loadscope-reorder
 # Compile ahead of time, as pip does, because PYTHONDONTWRITEBYTECODE would slow down every command.
 COMPILE := $(BIN)/python -m compileall -q raftfleet
 
