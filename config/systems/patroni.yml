@@ -200,7 +200,7 @@ logs:
   harmless:
     - cannot execute \w+ in a read-only transaction       # drills write through replicas too
     - the database system is (starting up|shutting down|not yet accepting connections)
-    - terminating connection due to administrator command
+    - terminating (connection|walreceiver process) due to administrator command    # a clean shutdown
     - canceling authentication due to timeout
     - connection to client lost|could not (send|receive) data (to|from) client    # a client disconnected
     - lock file "postmaster.pid" already exists
