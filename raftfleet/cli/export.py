@@ -77,7 +77,7 @@ def command(
         cluster = cluster_of(journal)
         click.echo(f"counted: {exports.state(cluster).path}")
         for push in (
-            *exports.pushes(metric_values, cluster),
+            *exports.pushes(metric_values, cluster, (judgement, journal)),
             *exports.annotations(judgement, journal),
         ):
             click.echo(push())

@@ -1,8 +1,8 @@
 """The definitions of all metrics: name, type, labels and help text.
 
 Metrics use base units, and labels have bounded cardinality. A run's name appears only in one
-info metric and in exemplars. The `node` label appears only on gauges, so that the series of a
-removed node disappear.
+info metric, in exemplars and in a Pushgateway's bounded list of counted runs. The `node` label
+appears only on gauges, so that the series of a removed node disappear.
 """
 
 from __future__ import annotations
@@ -12,7 +12,16 @@ from functools import cache
 
 from raftfleet.record import Record
 
-__all__ = ["BUCKETS", "LABELS", "LONG_BUCKETS", "METRICS", "TABLE", "Kind", "Metric"]
+__all__ = [
+    "BUCKETS",
+    "FIRST_OBSERVED",
+    "LABELS",
+    "LONG_BUCKETS",
+    "METRICS",
+    "TABLE",
+    "Kind",
+    "Metric",
+]
 
 
 _START = 0.05
@@ -62,6 +71,9 @@ class Metric(Record, frozen=True):
 
     A gauge normally disappears when a newer run of the same drill produces no value for it. If
     ``kept`` is true, the gauge keeps its old value instead.
+
+    ``first_of`` names a histogram if this gauge holds the time of that histogram's first
+    observation. Queries use such a gauge to recognize a new or reset series.
     """
 
     name: str
@@ -70,6 +82,7 @@ class Metric(Record, frozen=True):
     help: str
     kept: bool = False
     buckets: tuple[float, ...] = BUCKETS
+    first_of: str = ""
 
     @property
     def bounds(self) -> tuple[float, ...]:
@@ -104,7 +117,7 @@ LABELS = {
     "level": "error, warn, info, debug, trace, other",
     "role": "leader, follower, candidate, learner, stopped",
     "standing": "alive, stopping, down, unknown",
-    "run_id": "the name of a run directory; only in raftfleet_run_info and in exemplars",
+    "run_id": "the name of a run directory; only in raftfleet_run_info, in exemplars and on a Pushgateway",
     "version": "the version of raftfleet",
     "system": "the product under test",
     "build": "the product's build, if known; `simulator` if any node is simulated",
@@ -147,11 +160,16 @@ TABLE: dict[str, tuple[Metric, ...]] = {
                help="Unix time at which a run last ended, regardless of its result."),
         Metric("raftfleet_task_results", C, (*_CLUSTER, "status"),
                help="Number of playbook task results, counted per host, by status."),
-        Metric("raftfleet_node_left_down", G, _NODE,
+        Metric("raftfleet_node_left_down", G, _NODE, kept=True,
                help="1 if a drill stopped the node and left it down although it should be "
                     "running, else 0."),
     ),
     "Drills": (
+        Metric("raftfleet_drill", I, (*_DRILL, "system", "build"),
+               help="The product and build that the drill's latest run tested."),
+        Metric("raftfleet_drill_first_timestamp_seconds", G, _DRILL, kept=True,
+               first_of="raftfleet_drill_duration_seconds",
+               help="Unix time of the first run that the drill's counters include."),
         Metric("raftfleet_drills", C, (*_DRILL, "verdict"),
                help="Number of drills, by verdict."),
         Metric("raftfleet_drill_verdict", G, (*_DRILL, "verdict"),
@@ -194,6 +212,9 @@ TABLE: dict[str, tuple[Metric, ...]] = {
         Metric("raftfleet_failover_seconds", H, _FAILOVER,
                help="Time from the loss of a Raft group's leader to the election of the next "
                     "leader. Excludes failovers that did not complete or were not observed."),
+        Metric("raftfleet_failover_first_timestamp_seconds", G, _FAILOVER, kept=True,
+               first_of="raftfleet_failover_seconds",
+               help="Unix time of the first observation in raftfleet_failover_seconds."),
         Metric("raftfleet_failover_last_seconds", G, _FAILOVER,
                help="Duration of the Raft group's latest failover (midpoint of the measured "
                     "range)."),
@@ -232,6 +253,9 @@ TABLE: dict[str, tuple[Metric, ...]] = {
         Metric("raftfleet_outage_seconds", H, _DRILL,
                help="Duration of write outages, in which no node acknowledged a write. Excludes "
                     "outages that did not end or were not fully observed."),
+        Metric("raftfleet_outage_first_timestamp_seconds", G, _DRILL, kept=True,
+               first_of="raftfleet_outage_seconds",
+               help="Unix time of the first observation in raftfleet_outage_seconds."),
         Metric("raftfleet_outage_last_seconds", G, _DRILL,
                help="Duration of the drill's latest write outage."),
         Metric("raftfleet_outage_longest_seconds", G, _DRILL,
@@ -258,6 +282,9 @@ TABLE: dict[str, tuple[Metric, ...]] = {
     "Nodes": (
         Metric("raftfleet_exit_latency_seconds", H, _EXIT,
                help="Time from the signal to the exit of a node's process, by exit class."),
+        Metric("raftfleet_exit_latency_first_timestamp_seconds", G, _EXIT, kept=True,
+               first_of="raftfleet_exit_latency_seconds",
+               help="Unix time of the first observation in raftfleet_exit_latency_seconds."),
         Metric("raftfleet_exit_latency_last_seconds", G, _EXIT,
                help="Time from the signal to the latest process exit, by exit class (midpoint of "
                     "the measured range)."),
@@ -268,6 +295,9 @@ TABLE: dict[str, tuple[Metric, ...]] = {
                help="Maximum duration of a shutdown that counts as graceful."),
         Metric("raftfleet_rejoin_seconds", H, (*_DRILL, "cause"),
                help="Time from the start of a node until it was ready and had caught up."),
+        Metric("raftfleet_rejoin_first_timestamp_seconds", G, (*_DRILL, "cause"), kept=True,
+               first_of="raftfleet_rejoin_seconds",
+               help="Unix time of the first observation in raftfleet_rejoin_seconds."),
         Metric("raftfleet_rejoin_last_seconds", G, (*_DRILL, "cause"),
                help="Time until the most recently started node was ready and had caught up "
                     "(midpoint of the measured range)."),
@@ -277,6 +307,14 @@ TABLE: dict[str, tuple[Metric, ...]] = {
         Metric("raftfleet_log_lines", C, (*_DRILL, "level", "verdict"),
                help="Number of lines in the nodes' logs, by level and by the verdict of the "
                     "matching log rule."),
+    ),
+    "Pushgateway": (
+        Metric("raftfleet_pushed_run_start_timestamp_seconds", G, (*_CLUSTER, "run_id"), kept=True,
+               help="One series for each recent run that the pushed totals include. The value is "
+                    "the Unix time by which the run had started."),
+        Metric("raftfleet_pushed_cutoff_timestamp_seconds", G, _CLUSTER, kept=True,
+               help="Runs that started up to this Unix time are treated as included in the pushed "
+                    "totals, even if they are not listed by name."),
     ),
     "Live": (
         Metric("raftfleet_raft_role", G, (*_RAFT, "role"),
@@ -353,3 +391,6 @@ TABLE: dict[str, tuple[Metric, ...]] = {
 
 METRICS = {metric.name: metric for metrics in TABLE.values() for metric in metrics}
 """All metrics, by name."""
+
+FIRST_OBSERVED = {metric.first_of: name for name, metric in METRICS.items() if metric.first_of}
+"""The name of the gauge that holds the time of a histogram's first observation, by histogram."""

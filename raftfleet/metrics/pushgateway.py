@@ -1,25 +1,54 @@
-"""Push metrics to a Prometheus Pushgateway. Each push replaces one cluster's metrics group.
+"""Push metrics to a Prometheus Pushgateway, which holds one metrics group per cluster.
 
-A Pushgateway never expires metrics, so a group remains until the user deletes it.
+A push reads the cluster's totals, adds the new run and writes the totals back. A Pushgateway never
+expires metrics, so a group remains until the user deletes it.
 """
 
 from __future__ import annotations
 
+import base64
+import random
+import threading
+import uuid
+from contextlib import contextmanager, suppress
 from http.client import HTTPException
 from typing import TYPE_CHECKING, Any
+from urllib.error import HTTPError
 from urllib.parse import unquote, urlsplit, urlunsplit
+from urllib.request import Request, urlopen
 
+import msgspec
+
+from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import UsageError
 
-if TYPE_CHECKING:
-    from collections.abc import Callable
+from .pushed_group import merge
+from .pushgateway_api import parse_groups
+from .unpushed import UnpushedRuns
+from .values import MetricValues
 
-    from .values import MetricValues
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from .pushgateway_api import MetricsGroup
+    from .state import MetricsState
+    from .state_file import StateFile
 
 __all__ = ["Pushgateway"]
 
 _JOB = "raftfleet"
+_LOCK_JOB = "raftfleet_lock"
 _TIMEOUT = 10.0
+_CLAIM_EXPIRY = 60.0
+"""The age in seconds at which a claim on a cluster's push lock is treated as abandoned."""
+_LOCK_TIMEOUT = 90.0
+_REFUSALS = (400, 401, 403, 404, 405, 501)
+"""The HTTP statuses with which a proxy or a compatible server that only accepts pushes refuses reads."""
+_RETRY_HINT = "the run is not affected; to retry, run `raftfleet export RUN --push-gateway URL`"
+
+
+class _ReadRefusedError(UsageError):
+    """A Pushgateway does not allow its metrics to be read."""
 
 
 class Pushgateway:
@@ -28,7 +57,9 @@ class Pushgateway:
     Raises `UsageError` if the URL is not an HTTP(S) URL.
     """
 
-    def __init__(self, url: str, *, timeout: float = _TIMEOUT) -> None:
+    def __init__(
+        self, url: str, *, timeout: float = _TIMEOUT, lock_timeout: float = _LOCK_TIMEOUT
+    ) -> None:
         try:
             parts = urlsplit(url if "://" in url else f"http://{url}")
             host, port = parts.hostname, parts.port
@@ -46,44 +77,150 @@ class Pushgateway:
         self._user = unquote(parts.username or "")
         self._password = unquote(parts.password or "")
         self._timeout = timeout
+        self._lock_timeout = lock_timeout
+        self._clock = SystemClock()
+
+    def add_runs(
+        self, state: MetricsState, run: StateFile | None, warn: Callable[[str], None]
+    ) -> str:
+        """Add a run to its cluster's totals on the Pushgateway, and return a summary to print.
+
+        ``state`` holds the cluster's totals in the current directory. If ``run`` is None, only
+        missing counters are added. Raises `UsageError` if a request fails. The run is then stored,
+        and the next push from this directory adds it.
+        """
+        cluster, unpushed = state.read().cluster, UnpushedRuns(state.path)
+        if run is not None:
+            unpushed.add(run)
+        try:
+            self._groups()
+        except _ReadRefusedError as refusal:
+            with unpushed.taken():
+                self.push(state.metric_values(), cluster)
+            warn(
+                f"metrics: {refusal.message}, so the totals of this directory replaced the pushed"
+                " totals; allow that request, or keep .raftfleet/metrics between CI jobs"
+            )
+        else:
+            with self._locked(cluster) as pushed, unpushed.taken() as runs:
+                self.push(merge(pushed, state.read(), runs), cluster)
+        return self._summary(cluster)
 
     def push(self, metric_values: MetricValues, cluster: str) -> str:
         """Replace a cluster's metrics on the Pushgateway, and return a summary to print.
 
         Raises `UsageError` if the request fails.
         """
-        from prometheus_client import push_to_gateway  # noqa: PLC0415 - slow
-
-        from .collector import make_registry  # noqa: PLC0415
-
-        return self._send(push_to_gateway, cluster, registry=make_registry(lambda: metric_values))
+        self._put(_group_key(cluster), metric_values)
+        return self._summary(cluster)
 
     def delete(self, cluster: str) -> str:
         """Delete a cluster's metrics from the Pushgateway, and return a summary to print.
 
         Raises `UsageError` if the request fails.
         """
+        self._delete(_group_key(cluster))
+        return self._summary(cluster)
+
+    def _summary(self, cluster: str) -> str:
+        return f"{self.url} (job {_JOB}, cluster {cluster})"
+
+    @contextmanager
+    def _locked(self, cluster: str) -> Iterator[MetricValues]:
+        """Keep other processes from pushing a cluster's metrics, and yield the current metrics.
+
+        A Pushgateway has no compare-and-swap. Each process therefore pushes an empty group as its
+        claim, and continues only if it then reads no other claim. Otherwise it withdraws its claim
+        and retries after a random delay.
+        """
+        claim = {"job": _LOCK_JOB, "cluster": cluster, "holder": uuid.uuid4().hex}
+        deadline, condition = Deadline.after(self._lock_timeout, self._clock), threading.Condition()
+        while True:
+            try:
+                self._put(claim, MetricValues())
+                if (pushed := self._read_if_only_claim(claim)) is not None:
+                    yield pushed
+                    return
+            finally:
+                with suppress(UsageError):  # a claim that remains expires by itself
+                    self._delete(claim)
+            if deadline.passed:
+                raise UsageError(
+                    f"the metrics of {cluster} on the Pushgateway {self.url} are still locked by"
+                    f" another raftfleet process after {self._lock_timeout:g} s",
+                    hint=_RETRY_HINT,
+                )
+            with condition:
+                self._clock.wait(condition, random.SystemRandom().uniform(0.05, 1.0))
+
+    def _read_if_only_claim(self, claim: dict[str, str]) -> MetricValues | None:
+        """Return a cluster's pushed metrics, or None unless ``claim`` is the only claim on its lock.
+
+        Expired claims, which killed processes leave behind, are deleted.
+        """
+        groups = [group for group in self._groups() if group.key.get("cluster") == claim["cluster"]]
+        claims = [group for group in groups if group.key.get("job") == _LOCK_JOB]
+        with self._request_errors():
+            now = max((group.pushed_at for group in claims), default=0.0)
+            expired = [group for group in claims if now - group.pushed_at > _CLAIM_EXPIRY]
+            for group in expired:
+                self._delete(group.key)
+            if [group.key for group in claims if group not in expired] != [claim]:
+                return None
+            key = _group_key(claim["cluster"])
+            return next(
+                (group.metric_values() for group in groups if group.key == key), MetricValues()
+            )
+
+    def _groups(self) -> list[MetricsGroup]:
+        request = Request(f"{self.url}/api/v1/metrics")  # noqa: S310 - the scheme is HTTP(S)
+        if self._user:
+            login = base64.b64encode(f"{self._user}:{self._password}".encode()).decode()
+            request.add_unredirected_header("Authorization", f"Basic {login}")
+        with self._request_errors():
+            try:
+                with urlopen(request, timeout=self._timeout) as response:  # noqa: S310
+                    return parse_groups(response.read())
+            except HTTPError as error:
+                error.close()
+                if error.code not in _REFUSALS:
+                    raise
+                raise _ReadRefusedError(
+                    f"GET {request.full_url} was refused with HTTP status {error.code}"
+                ) from None
+
+    def _put(self, key: dict[str, str], metric_values: MetricValues) -> None:
+        from prometheus_client import push_to_gateway  # noqa: PLC0415 - slow
+
+        from .collector import make_registry  # noqa: PLC0415
+
+        self._send(push_to_gateway, key, registry=make_registry(lambda: metric_values))
+
+    def _delete(self, key: dict[str, str]) -> None:
         from prometheus_client import delete_from_gateway  # noqa: PLC0415 - slow
 
-        return self._send(delete_from_gateway, cluster)
+        self._send(delete_from_gateway, key)
 
-    def _send(self, act: Callable[..., None], cluster: str, **more: Any) -> str:
-        key = {"cluster": cluster} if cluster else {}
-        try:
+    def _send(self, act: Callable[..., None], key: dict[str, str], **more: Any) -> None:
+        with self._request_errors():
             act(
                 self.url,
-                _JOB,
-                grouping_key=key,
+                key["job"],
+                grouping_key={name: value for name, value in key.items() if name != "job"},
                 timeout=self._timeout,
                 handler=self._handler,
                 **more,
             )
-        except (OSError, HTTPException) as error:
+
+    @contextmanager
+    def _request_errors(self) -> Iterator[None]:
+        """Convert a failed request or a malformed response to `UsageError`."""
+        try:
+            yield
+        except (OSError, HTTPException, ValueError, msgspec.MsgspecError) as error:
             raise UsageError(
-                f"the request to the Pushgateway {self.url} failed: {error}",
-                hint="the run is not affected; to retry, run `raftfleet export RUN --push-gateway URL`",
+                f"the request to the Pushgateway {self.url} failed: {error}", hint=_RETRY_HINT
             ) from None
-        return f"{self.url} (job {_JOB}, cluster {cluster})"
 
     def _handler(
         self,
@@ -102,6 +239,10 @@ class Pushgateway:
             return default_handler(url, method, timeout, headers, data)
         login = (self._user, self._password)
         return basic_auth_handler(url, method, timeout, headers, data, *login)
+
+
+def _group_key(cluster: str) -> dict[str, str]:
+    return {"job": _JOB, "cluster": cluster} if cluster else {"job": _JOB}
 
 
 def _shown(url: str) -> str:

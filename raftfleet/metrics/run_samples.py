@@ -22,7 +22,7 @@ from raftfleet.journal.events import (
 )
 
 from .drill_samples import drill_samples
-from .names import METRICS
+from .names import FIRST_OBSERVED, METRICS
 from .values import MetricValues, Sample
 
 if TYPE_CHECKING:
@@ -30,6 +30,8 @@ if TYPE_CHECKING:
 
     from raftfleet.checks import Judgement
     from raftfleet.journal import Journal
+
+    from .values import Labels
 
 __all__ = ["cluster_name", "cluster_of", "cluster_samples", "run_metrics", "samples"]
 
@@ -48,9 +50,13 @@ def cluster_of(journal: Journal) -> str:
 def cluster_samples(described: ClusterDescribed) -> Iterator[Sample]:
     """Yield the samples that identify a cluster's product, and whether it is simulated."""
     cluster = cluster_name(described)
-    build = "simulator" if described.simulated else described.build
-    yield Sample("raftfleet_cluster", (cluster, described.system, build), 1)
+    yield Sample("raftfleet_cluster", (cluster, *_product(described)), 1)
     yield Sample("raftfleet_cluster_simulated", (cluster,), bool(described.simulated))
+
+
+def _product(described: ClusterDescribed) -> tuple[str, str]:
+    """Return the values of the labels `system` and `build` for a cluster."""
+    return described.system, "simulator" if described.simulated else described.build
 
 
 def run_metrics(judgement: Judgement, journal: Journal) -> MetricValues:
@@ -68,7 +74,24 @@ def samples(judgement: Judgement, journal: Journal) -> Iterator[Sample]:
         yield from cluster_samples(description)
         yield Sample("raftfleet_exit_bound_seconds", (cluster,), description.exit_bound)
         yield from _left_down(journal, cluster)
+    first_observed: dict[tuple[str, Labels], float] = {}
+    for sample in _drills(judgement, journal, cluster):
+        yield sample
+        if gauge := FIRST_OBSERVED.get(sample.metric):
+            series = (gauge, sample.labels)
+            first_observed[series] = min(sample.at, first_observed.get(series, sample.at))
+    for (gauge, labels), at in first_observed.items():
+        yield Sample(gauge, labels, at, at)
+
+
+def _drills(judgement: Judgement, journal: Journal, cluster: str) -> Iterator[Sample]:
+    """Yield the samples of a run's drills. If a drill ran twice, its last run sets the gauges."""
     newest = {drill.drill: drill for drill in judgement.drills}
+    for description in journal.of(ClusterDescribed)[-1:]:
+        for name, drill in newest.items():
+            yield Sample(
+                "raftfleet_drill", (cluster, name, *_product(description)), 1, drill.ended_at
+            )
     for drill, span in zip(judgement.drills, journal.spans, strict=True):
         for sample in drill_samples(drill, journal, span, (cluster, drill.drill)):
             if drill is newest[drill.drill] or not METRICS[sample.metric].expires:
@@ -105,8 +128,8 @@ def _status(event: TaskResult) -> str:
 def _left_down(journal: Journal, cluster: str) -> Iterator[Sample]:
     """Yield a gauge sample per node, which is 1 if a drill stopped it and did not restart it.
 
-    A node that was already down before this run gets no sample, because the run that stopped it has
-    already reported it.
+    A node that was already down before this run gets no sample, so it keeps the value from the run
+    that stopped it.
     """
     cluster_state, left = ClusterState(), set[str]()
     for event in journal.events:

@@ -17,7 +17,7 @@ from raftfleet.journal.events import ClusterDescribed
 from .cluster_files import file_name, file_of_cluster
 from .names import METRICS, Kind
 from .run_samples import cluster_name, cluster_of, run_metrics
-from .state_file import StateFile, encode, load, stored_cluster
+from .state_file import StateFile, encode, load, stored_cluster, to_state_file
 from .values import MetricValues, Sample
 from .zero_counters import zeros
 
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from .names import Metric
     from .values import Labels
 
-__all__ = ["MetricsState", "add_run", "state_path"]
+__all__ = ["MetricsState", "add_run", "single_run", "state_path"]
 
 
 REMEMBERED = 2000
@@ -46,6 +46,23 @@ def state_path(project: Path, cluster: str) -> Path:
     return file_of_cluster(
         project / "metrics" / f"{file_name(cluster)}.json", cluster, stored_cluster
     )
+
+
+def single_run(judgement: Judgement, journal: Journal) -> StateFile:
+    """Return the metrics that one run adds to its cluster's totals, including counters that are 0.
+
+    Raises `UsageError` if the journal does not record the run's name or its cluster.
+    """
+    described = journal.of(ClusterDescribed)
+    if not described or not judgement.run:
+        raise UsageError(
+            "cannot add this run to the metrics: its journal does not record the run's name or the cluster under test"
+        )
+    cluster, nodes = cluster_of(journal), tuple(node.name for node in described[-1].nodes)
+    run = run_metrics(judgement, journal)
+    run.values.pop("raftfleet_build", None)
+    run.add(zeros(cluster, described[-1].groups, {drill.drill for drill in judgement.drills}))
+    return to_state_file(run, cluster=cluster, nodes=nodes, runs=(judgement.run,))
 
 
 class MetricsState:
@@ -69,7 +86,7 @@ class MetricsState:
 
         Raises `UsageError` if the file is damaged or is not a metrics state file.
         """
-        metric_values = self._read().metric_values()
+        metric_values = self.read().metric_values()
         metric_values.add(MetricValues.of([Sample("raftfleet_build", (__version__,), 1)]))
         return metric_values
 
@@ -81,7 +98,7 @@ class MetricsState:
         """
         cluster, nodes = cluster_name(described), tuple(node.name for node in described.nodes)
         with self._locked():
-            kept = self._read()
+            kept = self.read()
             self._check(kept, cluster, nodes)
             before = kept.metric_values()
             after = zeros(cluster, described.groups, [drill])
@@ -100,27 +117,16 @@ class MetricsState:
         another process. Raises `JournalError` if it cannot be written. The file is unchanged in
         these cases.
         """
-        described = journal.of(ClusterDescribed)
-        if not described or not judgement.run:
-            raise UsageError(
-                "cannot add this run to the metrics: its journal does not record the run's name or the cluster under test"
-            )
-        cluster, nodes = cluster_of(journal), tuple(node.name for node in described[-1].nodes)
+        run = single_run(judgement, journal)
         with self._locked():
-            kept = self._read()
-            self._check(kept, cluster, nodes)
+            kept = self.read()
+            self._check(kept, run.cluster, run.nodes)
             if judgement.run not in kept.runs and not _is_older_than_remembered(
                 judgement.run, kept.runs
             ):
-                run = run_metrics(judgement, journal)
-                run.values.pop("raftfleet_build", None)
-                run.add(
-                    zeros(
-                        cluster, described[-1].groups, {drill.drill for drill in judgement.drills}
-                    )
-                )
                 runs = tuple(sorted({*kept.runs, judgement.run})[-REMEMBERED:])
-                self._write(add_run(kept.metric_values(), run, nodes), cluster, nodes, runs)
+                totals = add_run(kept.metric_values(), run.metric_values(), run.nodes)
+                self._write(totals, run.cluster, run.nodes, runs)
             return self.metric_values()
 
     def _write(
@@ -130,10 +136,11 @@ class MetricsState:
         nodes: tuple[str, ...],
         runs: tuple[str, ...],
     ) -> None:
-        content = encode(metric_values, cluster=cluster, nodes=nodes, runs=runs)
+        content = encode(to_state_file(metric_values, cluster=cluster, nodes=nodes, runs=runs))
         write_file(self.path, content, mode=0o644, durable=True)
 
-    def _read(self) -> StateFile:
+    def read(self) -> StateFile:
+        """Return the content of the state file, which is empty if the file does not exist."""
         try:
             stat = self.path.stat()
             mark = (stat.st_mtime_ns, stat.st_ino, stat.st_size)
@@ -256,11 +263,15 @@ def _values_to_add(
     """Return the values of one metric that a run contributes to the accumulated metrics.
 
     All counter values are returned. A gauge value is returned only if no newer run has set that
-    gauge. For a timestamp gauge, the later of the old and the new time is returned.
+    gauge. For a timestamp gauge, the later of the old and the new time is returned. The time of a
+    histogram's first observation is returned only if that histogram is new.
     """
     metric, series = METRICS[name], run.values[name]
     if metric.kind is Kind.COUNTER:
         return dict(series)
+    if metric.first_of:
+        existing = before.histograms.get(metric.first_of, {})
+        return {labels: value for labels, value in series.items() if labels not in existing}
     if metric.name.endswith("_timestamp_seconds"):
         known = before.values.get(name, {})
         return {labels: max(value, known.get(labels, value)) for labels, value in series.items()}

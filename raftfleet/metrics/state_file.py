@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from .names import Metric
 
-__all__ = ["FORMAT", "VERSION", "StateFile", "encode", "load", "stored_cluster"]
+__all__ = ["FORMAT", "VERSION", "StateFile", "encode", "load", "stored_cluster", "to_state_file"]
 
 FORMAT = "raftfleet metrics state"
 VERSION = 1
@@ -84,17 +84,21 @@ class _Head(msgspec.Struct):
     cluster: str = ""
 
 
-def encode(
+def to_state_file(
     metric_values: MetricValues, *, cluster: str, nodes: tuple[str, ...], runs: tuple[str, ...]
-) -> bytes:
-    """Return a cluster's accumulated metrics as the JSON content of its metrics state file."""
-    kept = StateFile(
+) -> StateFile:
+    """Convert the metrics of a cluster's runs to the structure of a metrics state file."""
+    return StateFile(
         cluster=cluster,
         nodes=nodes,
         runs=runs,
         values=tuple(_values(metric_values)),
         histograms=tuple(_buckets(metric_values)),
     )
+
+
+def encode(kept: StateFile) -> bytes:
+    """Return the JSON content of a metrics state file."""
     return msgspec.json.format(msgspec.json.encode(kept), indent=1) + b"\n"
 
 

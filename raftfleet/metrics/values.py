@@ -53,6 +53,11 @@ class Histogram(Record):
     total: float = 0.0
     exemplars: dict[float, Exemplar] = field(default_factory=dict)
 
+    @property
+    def count(self) -> int:
+        """The number of observations in all buckets."""
+        return sum(self.counts.values())
+
     def observe(self, bounds: tuple[float, ...], sample: Sample, run_id: str) -> None:
         """Put one observation into its bucket."""
         position = bisect_left(bounds, sample.value)

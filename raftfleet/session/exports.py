@@ -118,7 +118,8 @@ class Exports:
         file = folder / "raftfleet.prom"
         _attempt(lambda: write_textfile(metric_values or run_metrics(judgement, journal), file))
         _attempt(lambda: write_openmetrics(judgement, journal, folder / "metrics.om"))
-        for push in self.pushes(metric_values, cluster_of(journal)) if metric_values else ():
+        cluster, run = cluster_of(journal), (judgement, journal)
+        for push in self.pushes(metric_values, cluster, run) if metric_values else ():
             _attempt(push)
         for push in self.annotations(judgement, journal):
             _attempt(push)
@@ -138,11 +139,18 @@ class Exports:
 
         return MetricsState(state_path(self._project, cluster))
 
-    def pushes(self, metric_values: MetricValues, cluster: str) -> Iterator[Callable[[], str]]:
+    def pushes(
+        self,
+        metric_values: MetricValues,
+        cluster: str,
+        run: tuple[Judgement, Journal] | None = None,
+    ) -> Iterator[Callable[[], str]]:
         """Yield a function for each configured metrics destination, such as a Pushgateway.
 
         Calling a function sends the metrics and returns the path or URL that received them.
+        ``run`` is the run that has just been added to ``metric_values``, if any.
         """
+        from raftfleet.metrics.state import single_run  # noqa: PLC0415 - slow
         from raftfleet.metrics.textfile import write_shared  # noqa: PLC0415 - slow
 
         directory, gateway = self._directory, self._gateway
@@ -151,7 +159,9 @@ class Exports:
                 write_shared(metric_values, directory, cluster, self.state(cluster).path)
             )
         if gateway is not None:
-            yield lambda: gateway.push(metric_values, cluster)
+            yield lambda: gateway.add_runs(
+                self.state(cluster), single_run(*run) if run else None, warn
+            )
 
     def annotations(self, judgement: Judgement, journal: Journal) -> Iterator[Callable[[], str]]:
         """Yield a function that sends the run's annotations to Grafana, if it is configured."""

@@ -9,6 +9,7 @@ import pytest
 from raftfleet.metrics import LABELS, LONG_BUCKETS, METRICS, TABLE, Kind, Metric
 
 ALL = list(METRICS.values())
+PUSHED_RUNS = "raftfleet_pushed_run_start_timestamp_seconds"  # its series are limited in number
 UNBOUNDED = {"run", "run_id", "host", "item", "task", "path", "version", "build", "message"}
 
 
@@ -22,7 +23,11 @@ def wrong(metric: Metric) -> list[str]:
         found.append("suffix")
     if re.search(r"(milli|micro|minute|hour|percent|ms$)", metric.name):
         found.append("unit")
-    if metric.kind is not Kind.INFO and UNBOUNDED & set(metric.labels):
+    if (
+        metric.kind is not Kind.INFO
+        and metric.name != PUSHED_RUNS
+        and UNBOUNDED & set(metric.labels)
+    ):
         found.append("unbounded")
     if metric.kind in {Kind.COUNTER, Kind.HISTOGRAM} and "node" in metric.labels:
         found.append("node")
@@ -52,8 +57,11 @@ def test_a_planted_rule_violation_is_detected(metric: Metric, what: str) -> None
     assert wrong(metric) == [what]
 
 
-def test_only_one_metric_names_the_run() -> None:
-    assert [metric.name for metric in ALL if "run_id" in metric.labels] == ["raftfleet_run"]
+def test_only_two_metrics_name_runs() -> None:
+    assert [metric.name for metric in ALL if "run_id" in metric.labels] == [
+        "raftfleet_run",
+        PUSHED_RUNS,
+    ]
 
 
 def test_metric_names_are_unique() -> None:

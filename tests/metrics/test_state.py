@@ -204,6 +204,31 @@ def test_a_node_that_left_the_cluster_takes_its_series_along(state: MetricsState
     assert {node for _, node in left} == {"n1", "n2"}
 
 
+def test_a_node_stays_reported_as_left_down_until_a_run_sees_it_running(
+    state: MetricsState,
+) -> None:
+    gauge = ("raftfleet_node_left_down", "raft", "n3")
+    assert absorb(state, journal_of_run("one", stop="n3")).value(*gauge) == 1
+    n3_never_runs = with_changes(
+        journal_of_run("two", later=100),
+        lambda event: None if getattr(event, "node", "") == "n3" else event,
+    )
+    assert absorb(state, n3_never_runs).value(*gauge) == 1
+    assert absorb(state, journal_of_run("three", later=200)).value(*gauge) == 0
+
+
+def test_the_time_of_the_first_observation_never_changes(state: MetricsState) -> None:
+    gauge = ("raftfleet_failover_first_timestamp_seconds", *FAILOVER)
+    first = absorb(state, journal_of_run("two", later=100)).value(*gauge)
+    assert first is not None
+    assert absorb(state, journal_of_run("three", later=200)).value(*gauge) == first
+    assert absorb(state, journal_of_run("one")).value(*gauge) == first
+    stored = json.loads(state.path.read_text())
+    stored["values"] = [row for row in stored["values"] if row["metric"] != gauge[0]]
+    state.path.write_text(json.dumps(stored))  # as an older version wrote it
+    assert absorb(state, journal_of_run("four", later=300)).value(*gauge) is None
+
+
 def test_a_run_that_was_killed_tells_what_it_left_down(state: MetricsState) -> None:
     absorb(state, journal_of_run("one", stop="n3"))
     killed = Story().running().drill("leader-moves").stop("n1").journal(ended=False)

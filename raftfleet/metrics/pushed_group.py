@@ -1,0 +1,114 @@
+"""Merge new runs into the metrics that a Pushgateway already holds for a cluster.
+
+A CI job starts without a metrics state file, so the totals on the Pushgateway are the only record
+of earlier runs. The names of those runs are stored with the totals, so that no run counts twice.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet import __version__
+
+from .names import FIRST_OBSERVED, METRICS, Kind
+from .state import add_run
+from .values import MetricValues, Sample
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from .state_file import StateFile
+
+__all__ = ["merge"]
+
+REMEMBERED = 1000
+"""The number of run names that a Pushgateway keeps per cluster. Each name is one time series."""
+
+_RUN = "raftfleet_pushed_run_start_timestamp_seconds"
+_CUTOFF = "raftfleet_pushed_cutoff_timestamp_seconds"
+_START = "raftfleet_run_last_start_timestamp_seconds"
+
+
+def merge(pushed: MetricValues, local: StateFile, runs: Iterable[StateFile]) -> MetricValues:
+    """Return the metrics that replace ``pushed``, a cluster's current metrics on a Pushgateway.
+
+    ``runs`` holds the metrics of single runs. Each is added unless it was counted before.
+    ``local`` holds the totals of the current directory. If those include every run that was pushed,
+    they also restore the totals that a restarted Pushgateway has lost.
+    """
+    cluster, totals = local.cluster, MetricValues()
+    totals.add(pushed)
+    counted, cutoff = _take_counted_runs(totals, cluster)
+    local_is_complete = counted.keys() <= set(local.runs)
+    for run in runs:
+        (name,), run_values = run.runs, run.metric_values()
+        started = run_values.value(_START, cluster) or 0.0
+        if name not in counted and (cutoff is None or started > cutoff):
+            totals = add_run(totals, run_values, local.nodes)
+            counted[name] = started
+
+    local_values = local.metric_values()
+    totals.add(_zeroed_counters(local_values))
+    if local_is_complete:
+        totals = _restore(totals, local_values, local.nodes)
+        # The state file has no start time per run, so the latest start serves as an upper bound.
+        counted = dict.fromkeys(local.runs, local_values.value(_START, cluster) or 0.0) | counted
+
+    by_age = sorted((started, name) for name, started in counted.items())
+    samples = [Sample(_RUN, (cluster, name), started) for started, name in by_age[-REMEMBERED:]]
+    if forgotten := by_age[:-REMEMBERED]:
+        cutoff = max(cutoff or 0.0, forgotten[-1][0])
+    if cutoff is not None:
+        samples.append(Sample(_CUTOFF, (cluster,), cutoff))
+    totals.add(MetricValues.of(samples))
+    totals.values["raftfleet_build"] = {(__version__,): 1.0}
+    return totals
+
+
+def _take_counted_runs(totals: MetricValues, cluster: str) -> tuple[dict[str, float], float | None]:
+    """Remove the list of counted runs from a cluster's pushed metrics, and return it.
+
+    Returns the start time of each run by name, and the time up to which unlisted runs are treated
+    as counted. Older versions of raftfleet pushed only the name of their latest run.
+    """
+    counted = {name: started for (_, name), started in totals.values.pop(_RUN, {}).items()}
+    cutoff = totals.values.pop(_CUTOFF, {}).get((cluster,))
+    if not counted:
+        cutoff = totals.value(_START, cluster)
+        counted = {name: cutoff or 0.0 for _, name, _ in totals.values.get("raftfleet_run", {})}
+    return counted, cutoff
+
+
+def _zeroed_counters(metric_values: MetricValues) -> MetricValues:
+    return MetricValues(
+        {
+            name: dict.fromkeys(series, 0.0)
+            for name, series in metric_values.values.items()
+            if METRICS[name].kind is Kind.COUNTER
+        }
+    )
+
+
+def _restore(totals: MetricValues, local: MetricValues, nodes: tuple[str, ...]) -> MetricValues:
+    """Combine two sets of metrics that count some of the same runs.
+
+    The result has the larger of each pair of counters or histograms, and the newer of each pair of
+    gauges. ``totals`` must already have every counter of ``local``.
+    """
+    counters = {name for name in local.values if METRICS[name].kind is Kind.COUNTER}
+    gauges = {name: series for name, series in local.values.items() if name not in counters}
+    totals = add_run(totals, MetricValues(gauges), nodes)
+    for name in counters:
+        for labels, value in local.values[name].items():
+            totals.values[name][labels] = max(value, totals.values[name][labels])
+    for name, histograms in local.histograms.items():
+        series = totals.histograms.setdefault(name, {})
+        for labels, histogram in histograms.items():
+            if labels in series and series[labels].count >= histogram.count:
+                continue
+            series[labels] = histogram
+            if gauge := FIRST_OBSERVED.get(name):
+                totals.values.setdefault(gauge, {}).pop(labels, None)
+                if (first := local.value(gauge, *labels)) is not None:
+                    totals.values[gauge][labels] = first
+    return totals
