@@ -3,6 +3,7 @@
 # A schedule has either `cron:` (minute, hour, day of month, month, day of week) or an interval in `every:`. An interval
 # that divides a day evenly is aligned to midnight UTC. A missed run is skipped, not run later.
 
+# cluster: etcd            # the cluster to monitor and drill, if the inventory has several; --cluster overrides it
 poll_interval: 1s          # how often each node is polled; a running drill polls every 20 ms
 time_zone: UTC             # the time zone of `cron:`, unless a schedule sets its own
 

@@ -70,6 +70,16 @@ def host_names(context: click.Context, _: click.Parameter, typed: str) -> list[s
     return []
 
 
+def cluster_names(context: click.Context, _: click.Parameter, typed: str) -> list[str]:
+    """Return the names of the inventory's clusters that start with the typed text."""
+    from raftfleet.session import RunOptions, list_clusters
+
+    with suppress(RaftfleetError, OSError):  # the command itself reports an invalid file
+        clusters = list_clusters(RunOptions(inventories=context.params.get("inventories") or ()))
+        return _with_prefix([cluster.name for cluster in clusters], typed)
+    return []
+
+
 def sandbox_names(_: click.Context, __: click.Parameter, typed: str) -> list[str]:
     """Return the sandbox names that start with the typed text."""
     from raftfleet import sandbox

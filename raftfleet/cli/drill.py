@@ -158,6 +158,7 @@ def series_options(options: RunOptions) -> dict[str, str]:
     variables = [f"{name}={value}" for name, value in sorted(options.extra_vars.items())]
     return {
         "-i": " ".join(map(str, options.inventories)),
+        **({"--cluster": options.cluster} if options.cluster else {}),
         "-e": " ".join(without_secrets(variables)),
         "--limit": options.limit or "",
         **{

@@ -158,6 +158,7 @@ def command(
             "--continue uses the seed of the exploration that it resumes", hint="leave out --seed"
         )
     given = [("-i", str(inventory)) for inventory in shared.inventories]
+    given += [("--cluster", shared.cluster)] if shared.cluster else []
     given += [("-e", variables) for variables in shared.extra_vars]
     drill_args = shlex.join(without_secrets([word for pair in given for word in pair]))
     return _explore(options, folder, output, seconds, drill_args)

@@ -12,22 +12,27 @@ import yaml
 from raftfleet.errors import UsageError, nearest
 from raftfleet.inventory import load_inventory
 from raftfleet.inventory.printing import InventoryPrinter
+from raftfleet.session import RunOptions
 from raftfleet.session.ansible_cfg import ansible_settings
 from raftfleet.session.extra_vars import extra_variables
+from raftfleet.session.fleet import offline_fleet
 from raftfleet.session.raftfleet_toml import default_inventories
 
-from .options import EXTRA_VARS, INVENTORIES, need_inventory
+from .options import CLUSTER, EXTRA_VARS, INVENTORIES, need_inventory
 from .unsupported_options import unsupported_options
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from raftfleet.inventory import Host, Inventory
+    from raftfleet.session import InventoryCluster
 
 
 @click.command("inventory")
 @click.argument("group", required=False)
 @INVENTORIES
+@CLUSTER
+@click.option("--clusters", is_flag=True, help="Print the clusters and their nodes.")
 @click.option("--list", "listed", is_flag=True, help="Print all hosts, groups and variables.")
 @click.option(
     "--graph", is_flag=True, help="Print the tree of groups and hosts under GROUP (default: all)."
@@ -58,12 +63,14 @@ if TYPE_CHECKING:
 def command(
     group: str | None,
     inventories: tuple[Path, ...],
+    cluster: str | None,
     name: str | None,
     output: Path | None,
     limit: str | None,
     extra_vars: tuple[str, ...],
     playbook_dir: Path,
     *,
+    clusters: bool,
     listed: bool,
     graph: bool,
     with_vars: bool,
@@ -73,21 +80,28 @@ def command(
     """Print the inventory, as ansible-inventory would, without connecting to any host.
 
     Templates are printed unevaluated. A script that calls this command with --list can serve as a
-    dynamic inventory for Ansible.
+    dynamic inventory for Ansible. With --cluster, only the hosts of that cluster are printed.
     """
-    if sum((listed, graph, name is not None)) != 1:
-        raise UsageError("specify exactly one of --list, --graph or --host NAME")
+    if sum((listed, graph, name is not None, clusters)) != 1:
+        raise UsageError("specify exactly one of --list, --graph, --clusters or --host NAME")
     ansible = ansible_settings()
     inventories = inventories or default_inventories(ansible)
     need_inventory(inventories)
     inventory = load_inventory(inventories, playbook_dir=playbook_dir, merge=ansible.merge)
-    for warning in inventory.warnings:
-        click.echo(f"warning: {warning}", err=True)
+    variables = extra_variables(extra_vars, merge=ansible.merge)
+    if cluster or clusters:
+        options = RunOptions(inventories=inventories, cluster=cluster, extra_vars=variables)
+        fleet = offline_fleet(options)
+        inventory, group = fleet.inventory.beside(playbook_dir), group or fleet.group
+        limit = f"{limit or 'all'}:&{fleet.group}"
+    else:
+        for warning in inventory.warnings:
+            click.echo(f"warning: {warning}", err=True)
     hosts = _limited(inventory, limit) if listed else inventory.hosts
-    printout = InventoryPrinter(
-        inventory, hosts, extra_variables(extra_vars, merge=ansible.merge), export=export
-    )
-    if graph:
+    printout = InventoryPrinter(inventory, hosts, variables, export=export)
+    if clusters:
+        text = _cluster_table([fleet.cluster] if cluster and fleet.cluster else fleet.clusters)
+    elif graph:
         root = _group(inventory, group or "all")
         text = _graph(printout.graph(root, with_variables=with_vars))
     elif name is not None:
@@ -99,6 +113,17 @@ def command(
     else:
         _write(output, text)
     return 0
+
+
+def _cluster_table(clusters: Iterable[InventoryCluster]) -> str:
+    from raftfleet.report.text import aligned
+
+    rows = [
+        (each.name, each.system, ", ".join(each.depends_on) or "-", ", ".join(each.hosts))
+        for each in clusters
+    ]
+    lines = aligned([("cluster", "system", "depends on", "nodes"), *rows])
+    return "".join(f"{line.rstrip()}\n" for line in lines)
 
 
 def _group(inventory: Inventory, name: str) -> str:

@@ -13,7 +13,7 @@ from raftfleet.errors import UsageError
 from raftfleet.record import Record
 
 from .caller import Caller
-from .completion import host_names
+from .completion import cluster_names, host_names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -65,7 +65,10 @@ INVENTORIES = click.option(
     help="Inventory file, directory, or comma-separated host list such as `n1,n2,`. Repeatable.",
 )
 CLUSTER = click.option(
-    "--cluster", metavar="NAME", help="The cluster to use, if the inventory has several."
+    "--cluster",
+    metavar="NAME",
+    help="The cluster to use, if the inventory has several.",
+    shell_complete=cluster_names,
 )
 EXTRA_VARS = click.option(
     "-e",

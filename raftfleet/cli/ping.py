@@ -29,7 +29,8 @@ def command(shared: SharedOptions, pattern: str, output: str) -> int:
 
     For each host, this shows the connection time, the latency of a command, the start-up time and
     any output of the login shell, the precision of process exit times, the clock offset, whether
-    `become` works, and any missing tools. Nothing is changed or stored.
+    `become` works, and any missing tools. Nothing is changed or stored. With --cluster, the
+    default is the hosts of that cluster.
 
     The exit code is 0 if all hosts are ready, and 4 if a host is unreachable. It is 2 if `become`
     fails on a host, or if a host is missing something that drills require.
@@ -39,7 +40,8 @@ def command(shared: SharedOptions, pattern: str, output: str) -> int:
     from raftfleet.session.ping import hosts_of, ping_hosts
 
     with Session(shared.for_session("ping", keep=False, read_only=True)) as session:
-        hosts = hosts_of(session, pattern)
+        of_cluster = shared.cluster and pattern == "all"
+        hosts = hosts_of(session, session.fleet.group if of_cluster else pattern)
         width = max(len(host.name) for host in hosts)
         terminal = Terminal()
         unreachable = unfit = 0

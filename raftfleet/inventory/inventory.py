@@ -32,7 +32,7 @@ class Inventory:
     * ``implicit`` creates a host for a name that is not in the inventory.
     * ``reload`` returns a copy of the inventory with a playbook's `group_vars` and `host_vars`.
     * ``joined`` returns a copy of the inventory in which a host was added to groups.
-    * ``hide`` implements `Inventory.without_group_variables`.
+    * ``adjusted`` returns a copy of the inventory with some fields of `InventorySources` replaced.
     """
 
     hosts: Mapping[str, Host]
@@ -41,9 +41,7 @@ class Inventory:
     implicit: Callable[[str], Host] = field(repr=False, compare=False, kw_only=True)
     reload: Callable[[Path], Inventory] = field(repr=False, compare=False, kw_only=True)
     joined: Joined = field(repr=False, compare=False, kw_only=True)
-    hide: Callable[[Mapping[str, frozenset[str]]], Inventory] = field(
-        repr=False, compare=False, kw_only=True
-    )
+    adjusted: Callable[..., Inventory] = field(repr=False, compare=False, kw_only=True)
 
     def host(self, name: str) -> Host | None:
         """Return a host by name, or None. The implicit localhost is always available.
@@ -84,7 +82,14 @@ class Inventory:
 
         The hosts stay members of the groups, and still inherit their `ansible_*` variables.
         """
-        return self.hide(dict.fromkeys(hosts, frozenset(groups)))
+        return self.adjusted(hidden=dict.fromkeys(hosts, frozenset(groups)))
+
+    def with_aliases(self, groups: Iterable[str], hosts: Sequence[str]) -> Inventory:
+        """Return a copy in which each name in ``groups`` selects exactly ``hosts``.
+
+        The groups need not exist. The variables of all hosts stay the same.
+        """
+        return self.adjusted(aliases=dict.fromkeys(groups, tuple(hosts)))
 
     def with_host(
         self, name: str, groups: Sequence[str], parents: Sequence[str], variables: Mapping[str, Any]

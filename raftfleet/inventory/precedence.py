@@ -18,6 +18,8 @@ import itertools
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from msgspec import structs
+
 from raftfleet.errors import SourceError
 from raftfleet.record import Record
 
@@ -42,7 +44,8 @@ class InventorySources(Record, frozen=True):
 
     ``inventory_folders`` are the directories of the `-i` sources, in command-line order.
     ``playbook_folders`` holds the playbook's directory, or is empty. ``hidden`` maps a host to the
-    inventory groups from which it inherits only `ansible_*` variables.
+    inventory groups from which it inherits only `ansible_*` variables. ``aliases`` maps a group name
+    to the hosts that it selects, whatever the inventory files define.
     """
 
     tree: Tree
@@ -50,6 +53,7 @@ class InventorySources(Record, frozen=True):
     playbook_folders: tuple[VarsFolder, ...] = ()
     warnings: tuple[str, ...] = ()
     hidden: Mapping[str, frozenset[str]] = {}
+    aliases: Mapping[str, tuple[str, ...]] = {}
 
     def inventory(self) -> Inventory:
         """Build the inventory, merging each host's variables by Ansible's precedence rules."""
@@ -58,16 +62,12 @@ class InventorySources(Record, frozen=True):
     def beside(self, playbook_dir: Path) -> Inventory:
         """Return the inventory including a playbook's `group_vars` and `host_vars`."""
         folders = (VarsFolder(playbook_dir, self.tree.combine),)
-        # Copy the tree, because tasks can add hosts to it during a run.
-        return InventorySources(
-            self.tree.copy(), self.inventory_folders, folders, self.warnings, self.hidden
-        ).inventory()
+        return self.adjusted(playbook_folders=folders)
 
-    def hide(self, hidden: Mapping[str, frozenset[str]]) -> Inventory:
-        """Return the inventory in which each given host ignores the variables of some groups."""
-        return InventorySources(
-            self.tree.copy(), self.inventory_folders, self.playbook_folders, self.warnings, hidden
-        ).inventory()
+    def adjusted(self, **changes: Any) -> Inventory:
+        """Build the inventory with some fields of these sources replaced."""
+        # Copy the tree, because tasks can add hosts to it during a run.
+        return structs.replace(self, tree=self.tree.copy(), **changes).inventory()
 
 
 class _Assembly:
@@ -85,12 +85,12 @@ class _Assembly:
         }
         return Inventory(
             hosts=hosts,
-            groups={name: self._group(name) for name in self._tree.groups},
+            groups={name: self._group(name) for name in self._group_names()},
             warnings=self._origin.warnings,
             implicit=self._implicit,
             reload=self._origin.beside,
             joined=self._joined,
-            hide=self._origin.hide,
+            adjusted=self._origin.adjusted,
         )
 
     def _joined(
@@ -115,11 +115,16 @@ class _Assembly:
         changed = {"all", "ungrouped", *groups, *parents, *itertools.chain(*groups_of.values())}
         updated_groups = {
             name: self._group(name) if name in changed else known.groups[name]
-            for name in tree.groups
+            for name in self._group_names()
         }
         return replace(known, hosts={**known.hosts, **hosts}, groups=updated_groups)
 
+    def _group_names(self) -> list[str]:
+        return list(dict.fromkeys([*self._tree.groups, *self._origin.aliases]))
+
     def _group(self, name: str) -> Group:
+        if hosts := self._origin.aliases.get(name):
+            return Group(name, hosts, direct=hosts)
         node = self._tree.groups[name]
         members = self._tree.members(name)
         return Group(

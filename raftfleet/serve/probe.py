@@ -169,7 +169,9 @@ class Targets:
         wanted = tuple(host.name for host in self._session.inventory.select(group))
         if not wanted:
             raise no_nodes(group)
-        if set(wanted) <= set(self._watch.names):
+        fleet = self._session.fleet
+        is_other = group != fleet.group and any(c.group == group for c in fleet.clusters)
+        if set(wanted) <= set(self._watch.names) and not is_other:
             cluster = self._watch.cluster
             accesses = {name: cluster.access(name) for name in cluster.names}
             described = cluster.recorder.cluster_state.cluster
@@ -181,9 +183,7 @@ class Targets:
             return self._others[group]
 
     def _other(self, group: str) -> Target:
-        options = self._session.options
-        extra_vars = {**options.extra_vars, "raft_group": group}
-        session = Session(replace(options, cluster=None, extra_vars=extra_vars, keep=False))
+        session = Session(replace(self._session.options.for_group(group), keep=False))
         transports = unconnected_transports(session, self._connections)
         accesses = {}
         for node in session.fleet.nodes:

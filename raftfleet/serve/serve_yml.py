@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Schedule", "Settings", "read_settings"]
 
-_KEYS = ("poll_interval", "time_zone", "drills")
+_KEYS = ("cluster", "poll_interval", "time_zone", "drills")
 _DRILL_KEYS = ("name", "drill", "cron", "every", "time_zone", "jitter", "rounds", "vars")
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._+-]{0,62}")
 _SHORTEST_POLL = 0.1
@@ -52,10 +52,15 @@ class Schedule(Record, frozen=True):
 
 
 class Settings(Record, frozen=True):
-    """The contents of `serve.yml`. ``poll_interval`` is the seconds between polls of a node."""
+    """The contents of `serve.yml`.
+
+    ``poll_interval`` is the seconds between polls of a node. ``cluster`` is the name of the cluster
+    to monitor, unless `--cluster` is given.
+    """
 
     poll_interval: float = 1.0
     schedules: tuple[Schedule, ...] = ()
+    cluster: str | None = None
 
 
 def read_settings(path: Path) -> Settings:
@@ -79,7 +84,11 @@ def read_settings(path: Path) -> Settings:
                 hint="give each schedule a unique `name:`, which is its label in metrics",
             )
         schedules.append(schedule)
-    return Settings(reader.duration("poll_interval", 1.0, _SHORTEST_POLL), tuple(schedules))
+    cluster = reader.given.get("cluster")
+    if not isinstance(cluster, str | None):
+        raise reader.wrong("cluster", "the name of a cluster")
+    poll_interval = reader.duration("poll_interval", 1.0, _SHORTEST_POLL)
+    return Settings(poll_interval, tuple(schedules), cluster and str(cluster))
 
 
 def _scheduled(item: Any, zone: ZoneInfo, mark: Mark | None) -> Schedule:

@@ -125,8 +125,9 @@ class _Files(Record, frozen=True):
 
 def _read_files(options: ServeOptions, web: WebConfig) -> _Files:
     """Load and validate the settings, inventory and scheduled playbooks, without connecting."""
-    session = Session(replace(options.run, keep=False))
     settings = _read_settings(options.config)
+    cluster = options.run.cluster or settings.cluster
+    session = Session(replace(options.run, cluster=cluster, keep=False))
     if not session.fleet.nodes:
         raise session.fleet.no_cluster()
     for schedule in settings.schedules:
@@ -305,6 +306,7 @@ class _Server:
     def _run_drills(self, schedule: Schedule, daemon: Daemon) -> DrillResult:
         extra_vars = {**self._options.run.extra_vars, **schedule.variables}
         options = replace(self._options.run, name=schedule.name, keep=True, extra_vars=extra_vars)
+        options.cluster = self._files.session.options.cluster
         check_free_space(options.runs)  # before a run directory is created
         session = Session(options)
         session.signals.handled = STOP_SIGNALS  # the daemon handles SIGHUP itself

@@ -39,7 +39,14 @@ if TYPE_CHECKING:
 Variables: TypeAlias = "dict[str, dict[str, Any]]"
 """Templated variables by host."""
 
-__all__ = ["Fleet", "check_connection", "list_clusters", "no_nodes", "variable_warnings"]
+__all__ = [
+    "Fleet",
+    "check_connection",
+    "list_clusters",
+    "no_nodes",
+    "offline_fleet",
+    "variable_warnings",
+]
 
 
 def no_nodes(group: str, known: Iterable[str] = ()) -> UsageError:
@@ -58,7 +65,12 @@ def no_nodes(group: str, known: Iterable[str] = ()) -> UsageError:
 
 def list_clusters(options: RunOptions) -> tuple[InventoryCluster, ...]:
     """Return the clusters of the inventory in ``options``, without contacting any host."""
-    return Fleet(options, lambda _fleet, variables: variables).clusters
+    return offline_fleet(options).clusters
+
+
+def offline_fleet(options: RunOptions) -> Fleet:
+    """Return a `Fleet` that uses only the inventory, and discovers no settings on the hosts."""
+    return Fleet(options, lambda _fleet, variables: variables)
 
 
 class Fleet:
@@ -95,16 +107,21 @@ class Fleet:
     def _for_selected(self, inventory: Inventory) -> Inventory:
         """Adapt an inventory to the selected cluster.
 
-        The cluster's inventory group is created if it is missing. With `--cluster`, so is the group
-        `raft`, which lets playbooks with `hosts: raft` run on any cluster.
+        The cluster's inventory group is created if it is missing. With `--cluster`, the group name
+        `raft` also selects the cluster, so that playbooks with `hosts: raft` run on it.
         """
         if self.cluster is None:
             return inventory
-        wanted = {self.group, DEFAULT_GROUP} if self._options.cluster else {self.group}
-        if missing := sorted(wanted - inventory.groups.keys()):
-            inventory = inventory.without_group_variables((), ())  # a copy
-            for name in self.cluster.hosts:
-                inventory = inventory.with_host(name, missing, (), {})
+        aliases = {self.group} - inventory.groups.keys()
+        # The role that installs a DCS or Sentinels refers to the nodes that use them as `raft`.
+        serves_default = any(
+            other.group == DEFAULT_GROUP and self.cluster.name in other.depends_on
+            for other in self.clusters
+        )
+        if self._options.cluster and self.group != DEFAULT_GROUP and not serves_default:
+            aliases.add(DEFAULT_GROUP)
+        if aliases:
+            inventory = inventory.with_aliases(sorted(aliases), self.cluster.hosts)
         if self._options.cluster or "raft_group" in self._options.extra_vars:
             return self._finder.view_of(self.group, inventory)
         return inventory
@@ -155,6 +172,10 @@ class Fleet:
     def selection_variables(self) -> dict[str, str]:
         """The extra variables from which playbooks and roles learn which cluster is selected."""
         return {} if self.group == DEFAULT_GROUP else {"raft_group": self.group}
+
+    def of_group(self, group: str) -> Fleet:
+        """Return a `Fleet` for the same inventory that selects the cluster in another group."""
+        return Fleet(self._options.for_group(group), self._find_setups)
 
     def no_cluster(self) -> UsageError:
         """Return the error to raise when a command needs a cluster and none is selected."""
@@ -231,6 +252,8 @@ class Fleet:
     def nodes(self) -> tuple[Node, ...]:
         """The cluster's nodes, with validated settings."""
         if not self.hosts:
+            if len(self.clusters) > 1:
+                raise self.no_cluster()
             return ()
         from raftfleet.cluster import check_api_settings, is_externally_managed, make_nodes  # noqa: PLC0415 - only for a cluster
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -72,6 +72,15 @@ class RunOptions:
     ansible: AnsibleSettings = field(default_factory=ansible_settings)
     transports: Mapping[str, Transport] = field(default_factory=dict)
     """Existing transports by host name, used instead of opening connections."""
+
+    @property
+    def folder_name(self) -> str:
+        """The part of the run directory's name that identifies the cluster and the drill."""
+        return f"{self.cluster}-{self.name}" if self.cluster else self.name
+
+    def for_group(self, group: str) -> RunOptions:
+        """Return the same options with the cluster in another inventory group selected."""
+        return replace(self, cluster=None, extra_vars={**self.extra_vars, "raft_group": group})
 
     def __post_init__(self) -> None:
         """Fill in unset options from raftfleet.toml and ansible.cfg."""

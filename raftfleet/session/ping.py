@@ -91,7 +91,13 @@ def _with_privileges(session: Session, host: Host, health: Health, transport: Tr
 
     These are the privileges to start, stop, kill and query a node that raftfleet did not deploy.
     """
-    system, group = session.fleet.system, session.fleet.group
+    fleet = session.fleet
+    if host.name not in fleet.hosts:
+        groups = [cluster.group for cluster in fleet.clusters if host.name in cluster.hosts]
+        fleet = fleet.of_group(groups[0]) if groups else fleet
+    system, group = fleet.system, fleet.group
+    if host.name in fleet.hosts:
+        host = dataclasses.replace(host, variables=fleet.variables(fleet.hosts[host.name]))
     try:
         variables = find_setup(system, group, host.name, dict(host.variables), transport)
     except UsageError as error:

@@ -76,7 +76,8 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
 
 def begin_series(runs: Path, request: Request, clock: Clock) -> Path:
     """Create the directory of a new series and return its path."""
-    folder = make_run_folder(runs, f"{request.drills}-series", clock)
+    parts = (request.words.get("--cluster"), request.drills, "series")
+    folder = make_run_folder(runs, "-".join(filter(None, parts)), clock)
     write_file(folder / SERIES, msgspec.json.encode(request))
     return folder
 
@@ -94,6 +95,8 @@ def continue_series(runs: Path, request: Request, begin: str = "--repeat 50") ->
     for folder in reversed(list_runs(runs)):
         before = _request(folder) if is_series(folder) else None
         if before is None or before.drills != request.drills:
+            continue
+        if before.words.get("--cluster") != request.words.get("--cluster"):
             continue
         for name in before.words.keys() | request.words.keys():
             was, now = before.words.get(name, ""), request.words.get(name, "")

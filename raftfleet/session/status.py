@@ -87,9 +87,10 @@ def advice_for_stuck_nodes(
 
 
 def _command(name: str, options: RunOptions, *more: str) -> str:
-    """Return a raftfleet command line that uses this run's inventories."""
+    """Return a raftfleet command line that uses this run's inventories and cluster."""
     inventories = [word for path in options.inventories for word in ("-i", str(path))]
-    return shlex.join(["raftfleet", name, *inventories, *more])
+    cluster = ["--cluster", options.cluster] if options.cluster else []
+    return shlex.join(["raftfleet", name, *inventories, *cluster, *more])
 
 
 def _lock_and_residue(control: Control) -> Iterator[str]:

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import json
 from typing import TYPE_CHECKING, Any
 
 import pytest
 import yaml
 
+from raftfleet.cli import run
+from raftfleet.clock import FakeClock
 from raftfleet.errors import UsageError
 from raftfleet.session import RunOptions, Session, list_clusters
+from raftfleet.session.series import Request, begin_series, continue_series
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -124,3 +128,41 @@ def test_a_host_in_two_clusters_gets_the_variables_of_the_selected_one(tmp_path:
 def test_a_playbook_for_the_group_raft_runs_on_the_selected_cluster(tmp_path: Path) -> None:
     session = Session(options_for(tmp_path, STAGING, cluster="db"))
     assert [host.name for host in session.inventory.beside(tmp_path).select("raft")] == ["p1", "p2"]
+
+
+def test_a_mixed_group_raft_is_narrowed_to_the_selected_cluster(tmp_path: Path) -> None:
+    groups = {"raft": {"children": {"etcd": ETCD, "redis": REDIS}, "vars": {"ansible_user": "ops"}}}
+    inventory = Session(options_for(tmp_path, groups, cluster="redis")).inventory.beside(tmp_path)
+    users = {host.name: host.variables["ansible_user"] for host in inventory.select("raft")}
+    assert users == {"r1": "ops", "r2": "ops"}
+
+
+def test_the_inventory_command_shows_clusters(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (path,) = options_for(tmp_path, STAGING).inventories
+    assert run(["inventory", "--clusters", "-i", str(path)]) == 0
+    assert "db patroni store p1, p2" in " ".join(capsys.readouterr().out.split())
+    assert run(["inventory", "--list", "--cluster", "db", "-i", str(path)]) == 0
+    assert json.loads(capsys.readouterr().out)["_meta"]["hostvars"].keys() == {"p1", "p2"}
+
+
+def test_serve_yml_selects_the_cluster(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    groups = {"a": ETCD, "b": group("f1 f2 f3", "etcd")}
+    (path,) = options_for(tmp_path, groups).inventories
+    (config := tmp_path / "serve.yml").write_text("cluster: b\n")
+    words = ["serve", "--check", "-i", str(path), "--config", str(config)]
+    assert run(words) == 0
+    assert "f1, f2, f3" in capsys.readouterr().out
+    assert run([*words, "--cluster", "a"]) == 0
+    assert "e1, e2, e3" in capsys.readouterr().out
+
+
+def test_a_series_is_continued_for_its_own_cluster(tmp_path: Path) -> None:
+    requests = [Request(drills="crash", times=2, words={"--cluster": name}) for name in "ab"]
+    clock = FakeClock()
+    first = begin_series(tmp_path, requests[0], clock)
+    clock.advance(5)
+    begin_series(tmp_path, requests[1], clock)
+    assert continue_series(tmp_path, requests[0]) == first
+    assert "-a-crash-series-" in first.name

@@ -486,7 +486,7 @@ def _inventory_hostnames(
         implicit=Host,
         reload=_fixed,
         joined=_fixed,
-        hide=_fixed,
+        adjusted=_fixed,
     )
     return [host.name for host in inventory.select(",".join(map(str, terms)))]
 
