@@ -12,7 +12,7 @@ PYTEST  := $(BIN)/python -m pytest -n 2 --dist loadfile --no-loadscope-reorder
 # Compile ahead of time, as pip does, because PYTHONDONTWRITEBYTECODE would slow down every command.
 COMPILE := $(BIN)/python -m compileall -q raftfleet
 
-.PHONY: help demo test test-rest test-all lint soak real-broker published accuracy bench screenshots clean \
+.PHONY: help demo test test-rest test-all lint portability soak real-broker published accuracy bench screenshots clean \
 	python packages
 .DEFAULT_GOAL := help
 
@@ -26,6 +26,7 @@ help:
 	@echo "make clean        remove the virtual environment and the caches"
 	@echo
 	@echo "As root:"
+	@echo "make portability  tests with the oldest dependencies, the newest Python, and Python 3.6 on hosts"
 	@echo "make soak         long test repetitions, then raftfleet serve on a live cluster: MINUTES=60"
 	@echo "make real-broker  drills on the real RobustMQ: BROKER=/path/to/broker-server DRILLS=\"crash mix\" TIMES=3"
 	@echo "make published    reproduce published defects of the products: NAMES=\"zookeeper_2332\""
@@ -51,6 +52,10 @@ lint: packages-test $(VENV)/.dev
 	@if command -v shellcheck >/dev/null; then \
 		find raftfleet tests/install_packages.sh -name '*.sh' -exec shellcheck --severity=warning {} +; \
 	else echo "skipped shellcheck: run apt-get install shellcheck"; fi
+
+# Needs micromamba, which downloads the Python versions from conda-forge.
+portability: packages-all $(VENV)/.dev
+	@$(BIN)/python -m tests.portability $(CHECKS)
 
 # Runs the test files that have soak-only tests or more repetitions in a soak, then the soak itself.
 soak: packages-soak $(VENV)/.dev

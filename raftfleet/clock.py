@@ -9,9 +9,9 @@ from __future__ import annotations
 
 import re
 import time
-from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
+from raftfleet.portability import boot_id, boottime
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -39,11 +39,6 @@ def seconds_in(value: object) -> float | None:
     if not parts or "".join(number + unit for number, unit in parts) != value:
         return None
     return sum(float(number) * _UNITS[unit] for number, unit in parts)
-
-
-def boot_id() -> str:
-    """Return the kernel's boot ID, which changes whenever this machine reboots."""
-    return Path("/proc/sys/kernel/random/boot_id").read_text(encoding="ascii").strip()
 
 
 class Clock(Protocol):
@@ -78,7 +73,7 @@ class SystemClock:
 
     def boottime(self) -> float:
         """Return seconds on the boot clock."""
-        return time.clock_gettime(time.CLOCK_BOOTTIME)
+        return boottime()
 
     def wall(self) -> float:
         """Return Unix time."""

@@ -13,7 +13,7 @@ import raftfleet
 PACKAGE = Path(raftfleet.__file__).parent
 
 LAYERS = (
-    ("record",),
+    ("record", "portability"),
     ("errors", "clock", "encodings", "redaction"),
     ("debug_log",),
     ("transport", "inventory", "journal", "sandbox", "shipped", "entry_points"),

@@ -12,10 +12,10 @@ from __future__ import annotations
 
 import enum
 import math
-import signal
 from typing import TYPE_CHECKING, NamedTuple
 
 from raftfleet.journal.values import Interval
+from raftfleet.portability import LinuxSignal
 from raftfleet.record import Record
 
 from .log_evidence import HINT_SILENT, SILENT
@@ -134,7 +134,7 @@ def _ignores(sigign: str, name: str) -> bool:
 
 def _number(name: str) -> int:
     try:
-        return int(signal.Signals[f"SIG{name}"])
+        return int(LinuxSignal[f"SIG{name}"])
     except KeyError:
         return 0
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 import pickle
-import threading
 from collections import deque
 from typing import TYPE_CHECKING, Any, TypeVar
+
+from raftfleet.portability import cpu_count, fork_is_safe
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -18,8 +19,8 @@ Result = TypeVar("Result")
 
 
 def can_fork() -> bool:
-    """Return whether forking is safe (one thread) and useful (more than one CPU)."""
-    return threading.active_count() == 1 and len(os.sched_getaffinity(0)) > 1
+    """Return whether forking is safe and useful (more than one CPU)."""
+    return fork_is_safe() and cpu_count() > 1
 
 
 def in_parallel(items: Iterable[Item], work: Callable[[Item], Result]) -> Iterator[Result]:
@@ -28,7 +29,7 @@ def in_parallel(items: Iterable[Item], work: Callable[[Item], Result]) -> Iterat
     A worker is forked as soon as its item is produced, so it does not see later changes to shared
     objects.
     """
-    most = len(os.sched_getaffinity(0))
+    most = cpu_count()
     running: deque[tuple[int, int]] = deque()
     try:
         for item in items:

@@ -5,12 +5,10 @@ from __future__ import annotations
 import getpass
 import os
 import socket
-from contextlib import suppress
 from datetime import UTC, datetime
-from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.clock import boot_id
+from raftfleet.portability import pid_namespace, process_start
 from raftfleet.record import Record
 
 from .host_shell import number, plain
@@ -27,8 +25,8 @@ class Holder(Record, frozen=True):
     """Identifies a controller process and its run, as the holder of the cluster lock.
 
     ``system`` identifies the machine's boot and PID namespace, without which a PID is not unique.
-    ``start`` is the process's start time in clock ticks since boot. ``since`` is a Unix time, for
-    display only.
+    ``start`` distinguishes the process from a later one with the same PID. ``since`` is a Unix
+    time, for display only.
     """
 
     user: str = "somebody"
@@ -49,9 +47,9 @@ class Holder(Record, frozen=True):
         return cls(
             user=user,
             machine=socket.gethostname(),
-            system=_system(),
+            system=pid_namespace(),
             pid=str(os.getpid()),
-            start=_start_of("self"),
+            start=process_start(os.getpid()),
             run=run,
             since=f"{wall:.0f}",
         )
@@ -69,7 +67,7 @@ class Holder(Record, frozen=True):
         """
         if not self.system or self.system != us.system or not self.pid.isdecimal():
             return False
-        return _start_of(self.pid) != self.start
+        return process_start(int(self.pid)) != self.start
 
     def __str__(self) -> str:
         return f"{self.user}@{self.machine} (pid {self.pid}), {self.run}"
@@ -124,16 +122,3 @@ def _clock_time(since: str) -> str:
     if not since.isdecimal():
         return ""
     return f", since {datetime.fromtimestamp(int(since), UTC):%Y-%m-%d %H:%M:%S} UTC"
-
-
-def _system() -> str:
-    return f"{boot_id()}/{Path('/proc/self/ns/pid').readlink()}".replace(" ", "")
-
-
-def _start_of(pid: str) -> str:
-    """Return a process's start time, or "" if it has ended."""
-    with suppress(OSError):
-        stat = Path(f"/proc/{pid}/stat").read_text(encoding="utf-8", errors="replace")
-        state, *others = stat.rpartition(")")[2].split()
-        return "" if state in {"Z", "X"} else others[18]
-    return ""

@@ -8,7 +8,6 @@ resolution of 10 ms.
 from __future__ import annotations
 
 import enum
-import signal as signals
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -18,7 +17,9 @@ from msgspec.structs import replace
 from raftfleet.errors import TaskError, UnreachableError, UsageError, nearest
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
+from raftfleet.portability import LinuxSignal
 from raftfleet.record import Record
+from raftfleet.transport.old_python import for_old_python
 
 from .host_clocks import METHODS, meet
 from .host_shell import ConnectionBrokenError, host_script, plain
@@ -76,9 +77,9 @@ def signal_number(name: str) -> int:
     """Return the number of a signal such as TERM or SIGTERM. Raise `UsageError` if it is unknown."""
     word = name.upper().removeprefix("SIG")
     try:
-        return int(signals.Signals[f"SIG{word}"])
+        return int(LinuxSignal[f"SIG{word}"])
     except KeyError:
-        known = [member.name.removeprefix("SIG") for member in signals.Signals]
+        known = [member.name.removeprefix("SIG") for member in LinuxSignal]
         close = nearest(word, known)
         hint = f"did you mean {close}?" if close else "for example INT, TERM, QUIT, HUP or KILL"
         raise UsageError(f"{name!r} is not a signal", hint=hint) from None
@@ -88,7 +89,7 @@ def _signal_name(word: str) -> str:
     """Return a signal's name without SIG, given its name or number, or "" if it is unknown."""
     with suppress(ValueError, UsageError):
         number = int(word) if word.isdecimal() else signal_number(word)
-        return signals.Signals(number).name.removeprefix("SIG")
+        return LinuxSignal(number).name.removeprefix("SIG")
     return ""
 
 
@@ -132,7 +133,7 @@ def stop(
             undo=undo,
             with_all="yes" if with_all else "",
             **arming(shell, incarnation, undo, how_to_start or {}),
-            python=host_script("end_process.py"),
+            python=for_old_python(host_script("end_process.py")),
             perl=host_script("end_process.pl"),
         )
     except ConnectionBrokenError as error:

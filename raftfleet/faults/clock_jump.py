@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, ClassVar, Final
 from raftfleet.clock import Deadline, SystemClock
 from raftfleet.cluster.host_faults import FaultPlan
 from raftfleet.systems.protocol import AccessError
+from raftfleet.transport.old_python import for_old_python
 
 from .host_fault import HostFault, functions_of
 
@@ -46,7 +47,7 @@ class ClockJump(HostFault):
 
     def plan(self, control: Control) -> FaultPlan:
         """Return the shell script that shifts the nodes' clocks, and its inputs for each node."""
-        program = _PROGRAM.read_text(encoding="utf-8")
+        program = for_old_python(_PROGRAM.read_text(encoding="utf-8"))
         variables = {"program": program, "seconds": str(self.seconds)}
         direction = "forward" if self.seconds > 0 else "back"
         does = (

@@ -2,7 +2,7 @@
 
 The arguments are ``DIRECTORY MOMENT PID...``. At the time MOMENT (seconds since boot), the script
 pauses the listed processes and shuts down the file system that contains DIRECTORY. Pausing keeps
-the processes from acknowledging a write after the shutdown. It needs Python 3.7 or later.
+the processes from acknowledging a write after the shutdown. It needs Python 3.6 or later.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ import sys
 import time
 from contextlib import suppress
 
+BOOTTIME = 7  # CLOCK_BOOTTIME, for which Python 3.6 has no name
 SHUTDOWN = 0x8004587D  # _IOR('X', 125, __u32), for ext4 and XFS
 NO_LOG_FLUSH = 2  # NOLOGFLUSH: flush neither the data nor the file system's journal
 
@@ -26,13 +27,13 @@ def main(folder: str, moment: str, *pids: str) -> None:
     shutdown are printed.
     """
     disk = os.open(folder, os.O_RDONLY)
-    time.sleep(max(0.0, float(moment) - time.clock_gettime(time.CLOCK_BOOTTIME)))
-    before = time.clock_gettime(time.CLOCK_BOOTTIME)
+    time.sleep(max(0.0, float(moment) - time.clock_gettime(BOOTTIME)))
+    before = time.clock_gettime(BOOTTIME)
     for pid in pids:
         with suppress(ProcessLookupError):
             os.kill(int(pid), signal.SIGSTOP)
     fcntl.ioctl(disk, SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
-    after = time.clock_gettime(time.CLOCK_BOOTTIME)
+    after = time.clock_gettime(BOOTTIME)
     sys.stdout.write(f"cut_at {before:.6f} {after:.6f}\n")
 
 

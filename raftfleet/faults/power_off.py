@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, ClassVar, Final
 
 from raftfleet.cluster.concurrently import on_each
 from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.transport.old_python import for_old_python
 
 from .host_fault import HostFault, functions_of, missing_for_disk_fault
 
@@ -43,8 +44,8 @@ class PowerOff(HostFault):
         data = {name: control.cluster.data_folder(name) for name in self.targets}
         here = Path(__file__).parent
         cut_power = {
-            f"cut_power_{language}": (here / f"cut_power.{ending}").read_text(encoding="utf-8")
-            for language, ending in (("python", "py"), ("perl", "pl"))
+            "cut_power_python": for_old_python((here / "cut_power.py").read_text(encoding="utf-8")),
+            "cut_power_perl": (here / "cut_power.pl").read_text(encoding="utf-8"),
         }
         return FaultPlan(
             self.kind,

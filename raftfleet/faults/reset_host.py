@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
-from raftfleet.clock import boot_id
 from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.portability import boot_id
 
 from .host_fault import HostFault, functions_of, neighbour
 

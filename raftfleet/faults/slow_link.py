@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Final
 
 from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.transport.old_python import for_old_python
 
 from .host_fault import functions_of
 from .link_fault import LinkFault
@@ -48,7 +49,7 @@ class SlowLink(LinkFault):
     def plan(self, control: Control) -> FaultPlan:
         """Return the shell script that slows the network links, and its inputs for each node."""
         link = {"delay": str(self.delay), "jitter": str(self.jitter), "loss": str(self.loss)}
-        program = _PROGRAM.read_text(encoding="utf-8")
+        program = for_old_python(_PROGRAM.read_text(encoding="utf-8"))
         varies = f" +/- {self.jitter * 1000:g}" if self.jitter else ""
         lossy = f", with {self.loss:g}% packet loss" if self.loss else ""
         does = f"delay its inbound traffic from {', '.join(self.peers)} by {self.delay * 1000:g}{varies} ms{lossy}"

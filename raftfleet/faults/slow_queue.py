@@ -58,7 +58,8 @@ def open_queue(queue: int) -> socket.socket:
         (3, struct.pack("!I", 1 << 16)),  # maximum queue length
     ):
         settings = message(CONFIGURE, REQUEST | ACKNOWLEDGE, 0, queue, attribute(kind, value))
-        if error := refused(netfilter, settings):
+        error = refused(netfilter, settings)
+        if error:
             sys.exit(f"queue {queue}: {error}")
     return netfilter
 

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from raftfleet.clock import boot_id
 from raftfleet.errors import SandboxError
+from raftfleet.portability import boot_id
 from raftfleet.sandbox import lookup, network, owner, rootless, state
 from raftfleet.sandbox.host_files import hide, write_seed
 from raftfleet.sandbox.keys import make_keys
@@ -44,6 +44,7 @@ def up(
     Raises SandboxError if the sandbox is already up or cannot be created. A failed call removes
     whatever it has created.
     """
+    owner.require_linux()
     check_request(name, hosts, disk_mb)
     if init is Init.SYSTEMD:
         require_systemd()

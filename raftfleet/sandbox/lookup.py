@@ -18,6 +18,7 @@ __all__ = ["exists", "join", "load", "names"]
 
 def names() -> list[str]:
     """Return the sorted names of this user's sandboxes, even if only partly created or removed."""
+    owner.require_linux()
     if not owner.ROOTLESS:
         require_root()
     return state.registered()
@@ -65,6 +66,7 @@ def join(variables: Iterable[Mapping[str, object]]) -> None:
     names = sorted(filter(None, wanted))
     if not names:
         return
+    owner.require_linux()
     if len(wanted) > 1:
         others = (
             f"hosts of sandbox {', '.join(names[1:])}" if names[1:] else "hosts outside the sandbox"

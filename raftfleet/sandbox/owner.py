@@ -11,8 +11,9 @@ import stat
 from pathlib import Path
 
 from raftfleet.errors import SandboxError
+from raftfleet.portability import boot_id, is_linux
 
-__all__ = ["HOME", "HOME_VARIABLE", "INSIDE", "ROOTLESS", "prepare"]
+__all__ = ["HOME", "HOME_VARIABLE", "INSIDE", "ROOTLESS", "prepare", "require_linux"]
 
 HOME_VARIABLE = "RAFTFLEET_SANDBOX_HOME"
 """The environment variable that passes the state directory into a user namespace."""
@@ -42,6 +43,16 @@ def _runtime_directory() -> Path:
 
 HOME = _home()
 """The private directory that contains one state directory per sandbox."""
+
+
+def require_linux() -> None:
+    """Raise SandboxError unless this machine runs Linux and has /proc."""
+    if not is_linux() or boot_id() == "unknown":
+        raise SandboxError(
+            "the sandbox works only on Linux with /proc, because its hosts are Linux namespaces",
+            hint="run this command in a Linux virtual machine. Commands that use your own hosts, "
+            "such as `raftfleet init` and `raftfleet drill`, also work on macOS",
+        )
 
 
 def prepare(home: Path) -> Path:

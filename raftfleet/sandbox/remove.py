@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from raftfleet.clock import boot_id
+from raftfleet.portability import boot_id
 from raftfleet.sandbox import cgroups, network, owner, rootless, state
 from raftfleet.sandbox.model import Phase, check_name
 from raftfleet.sandbox.processes import end, kill_tagged
@@ -56,6 +56,7 @@ def down(name: str = "raftfleet", *, progress: Callable[[str], None] = lambda _:
     by hand. If another process is still creating the sandbox, this waits up to 30 s for it to
     finish and otherwise raises SandboxError.
     """
+    owner.require_linux()
     check_name(name)
     if owner.ROOTLESS:
         with rootless.user_lock():

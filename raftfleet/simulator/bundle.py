@@ -22,7 +22,10 @@ INTERPRETER = b"#!/usr/bin/env -S python3 -IS\n"
 PACKAGE = "simulator"
 START = """\
 import signal
+import sys
 
+if sys.version_info < (3, 11):
+    sys.exit("the simulator needs Python 3.11 or newer, but the host has " + sys.version.split()[0])
 if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # an early Ctrl-C kills, as it does a binary
 

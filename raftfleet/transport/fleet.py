@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar
 
 from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import UsageError
+from raftfleet.portability import raise_open_file_limit
 from raftfleet.transport.local import LocalTransport
 from raftfleet.transport.options import LocalOptions
 from raftfleet.transport.ssh_config import prefetch_config
@@ -32,6 +33,7 @@ T = TypeVar("T")
 
 def make_transport(host_name: str, options: SshOptions | LocalOptions) -> Transport:
     """Create the transport for a host without connecting to it."""
+    raise_open_file_limit()
     if isinstance(options, LocalOptions):
         return LocalTransport(host_name)
     # Fabric and paramiko are slow to import, so import them on demand and run `ssh -G` meanwhile.

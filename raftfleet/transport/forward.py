@@ -83,14 +83,16 @@ class Forwarder:
         except (UnreachableError, Broken, Refused, TimeoutError) as error:
             _log.debug("cannot forward a connection through %s: %r", self._name, error)
             # Reset the connection, so that the client does not see an empty response.
-            client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            with contextlib.suppress(OSError):  # macOS refuses options after the client's reset
+                client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             self._close_client(client)
             return
         with self._lock:
             self._channels[channel] = link
             closed = self._closed
         try:
-            client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            with contextlib.suppress(OSError):
+                client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             downstream = self._spawn(_downstream, channel, client)
             if _upstream(client, channel) and not closed:
                 downstream.join()
@@ -112,7 +114,7 @@ class Forwarder:
             self._closed = True
             sockets, threads = list(self._sockets), list(self._threads)
             channels = list(self._channels.items())
-        # Only shutdown wakes a thread that is blocked in accept or recv.
+        # Only shutdown wakes a thread that is blocked in recv, or in accept on Linux.
         for sock in [self._listener, *sockets]:
             with contextlib.suppress(OSError):
                 sock.shutdown(socket.SHUT_RDWR)

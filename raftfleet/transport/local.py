@@ -14,9 +14,11 @@ import socket
 import subprocess
 import threading
 import time
+from shlex import quote
 from typing import IO, TYPE_CHECKING
 
 from raftfleet.clock import Deadline, SystemClock
+from raftfleet.portability import exit_descriptor, is_linux
 from raftfleet.transport import shell
 from raftfleet.transport.capture import Capture, StartMarkerFilter
 from raftfleet.transport.commands import CommandTransport
@@ -66,6 +68,15 @@ class LocalTransport(CommandTransport):
         self._end_all()
 
 
+def _with_gnu_tools(line: str) -> str:
+    """Return a command line that can use the options of GNU coreutils, also on macOS."""
+    if is_linux():
+        return line
+    from raftfleet.transport.gnu_tools import bin_directory  # noqa: PLC0415 - not needed on Linux
+
+    return f"PATH={quote(str(bin_directory()))}:$PATH; {line}"
+
+
 class _Process:
     """A local command that runs as a child process in a new session."""
 
@@ -84,7 +95,7 @@ class _Process:
         self._sending = threading.Lock()
         self._closing = threading.Lock()
         self._closed = False
-        texts = (shell.inner(command, prelude), "sh", command.line)
+        texts = (shell.inner(command, prelude), "sh", _with_gnu_tools(command.line))
         self._child = subprocess.Popen(
             # Use UTF-8 regardless of the local locale, as the SSH transport does.
             ["/bin/sh", "-c", *(text.encode("utf-8", "surrogateescape") for text in texts)],
@@ -93,9 +104,9 @@ class _Process:
             stderr=subprocess.PIPE,
             start_new_session=True,
         )
-        # Closing a file descriptor does not wake a thread that polls it, so use an eventfd.
-        self._wake = os.eventfd(0, os.EFD_CLOEXEC | os.EFD_NONBLOCK)
-        self._exit = os.pidfd_open(self._child.pid)
+        # Closing a file descriptor does not wake a thread that polls it, so use a pipe.
+        self._wake, self._waker = os.pipe()
+        self._exit = exit_descriptor(self._child)
         self._selector = selectors.DefaultSelector()
         self._selector.register(self._wake, selectors.EVENT_READ, lambda: None)
         self._selector.register(self._exit, selectors.EVENT_READ, self._reap)
@@ -240,7 +251,7 @@ class _Process:
             if self._closed:
                 return
             self._closed = True
-            os.eventfd_write(self._wake, 1)
+            os.write(self._waker, b"x")
             with self._driving, self._sending:
                 if self._child.returncode is None:
                     with contextlib.suppress(ProcessLookupError, PermissionError):
@@ -248,8 +259,8 @@ class _Process:
                     with contextlib.suppress(subprocess.TimeoutExpired):
                         self._child.wait(END_TIMEOUT)
                 self._selector.close()
-                os.close(self._wake)
-                os.close(self._exit)
+                for descriptor in (self._wake, self._waker, self._exit):
+                    os.close(descriptor)
                 for pipe in (self._child.stdin, self._child.stdout, self._child.stderr):
                     if pipe is not None:
                         pipe.close()

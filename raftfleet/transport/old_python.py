@@ -16,8 +16,8 @@ Concurrent calls occasionally fail with "AST constructor recursion depth mismatc
 """
 
 
-class _AnnotationRemover(ast.NodeTransformer):
-    """Removes a syntax tree's type annotations and its ``typing`` and ``__future__`` imports."""
+class _Downgrader(ast.NodeTransformer):
+    """Removes a syntax tree's annotations, f-strings, and ``typing`` and ``__future__`` imports."""
 
     def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
         node.returns = None
@@ -30,6 +30,18 @@ class _AnnotationRemover(ast.NodeTransformer):
         assert node.value is not None  # noqa: S101 - our scripts have no bare annotations
         return ast.copy_location(ast.Assign([node.target], node.value), node)
 
+    def visit_JoinedStr(self, node: ast.JoinedStr) -> ast.AST:
+        # Early releases of Python 3.12 and 3.13 unparse f-strings with nested quotes of one kind.
+        template, values = "", []
+        for part in node.values:
+            if isinstance(part, ast.FormattedValue):
+                conversion = f"!{chr(part.conversion)}" if part.conversion > 0 else ""
+                template += "{" + conversion + (":{}" if part.format_spec else "") + "}"
+                values += map(self.visit, filter(None, [part.value, part.format_spec]))
+            else:
+                template += ast.literal_eval(part).replace("{", "{{").replace("}", "}}")
+        return ast.Call(ast.Attribute(ast.Constant(template), "format", ast.Load()), values, [])
+
     def visit_ImportFrom(self, node: ast.ImportFrom) -> ast.AST | None:
         return None if node.module in {"__future__", "typing"} else node
 
@@ -39,4 +51,4 @@ def for_old_python(program: str) -> str:
     """Return a script's source without type annotations, so that Python 3.6 can run it."""
     with _PARSING:
         tree = ast.parse(program)
-    return ast.unparse(ast.fix_missing_locations(_AnnotationRemover().visit(tree)))
+    return ast.unparse(ast.fix_missing_locations(_Downgrader().visit(tree)))

@@ -187,6 +187,10 @@ def kill_script(group: int) -> str:
     return f"""
 g={group}
 alive() {{
+  if ! [ -r /proc/$$/stat ]; then  # a local command on macOS
+    ps -A -o pgid= -o stat= | grep -q "^ *$g  *[^Z ]"
+    return
+  fi
   set +f
   all=$(cat /proc/[0-9]*/stat 2>/dev/null)
   set -f

@@ -20,6 +20,8 @@ import threading
 import time
 from typing import TYPE_CHECKING, Any
 
+from raftfleet.portability import acknowledge_immediately, limit_retransmission
+
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
@@ -27,8 +29,8 @@ if TYPE_CHECKING:
 
 __all__ = ["IDLE", "Wire", "dial"]
 
-# TCP_USER_TIMEOUT: the kernel closes the connection if sent data stays unacknowledged this long.
-UNACKNOWLEDGED_MS = 30_000
+# The kernel closes the connection if sent data stays unacknowledged this long.
+UNACKNOWLEDGED_SECONDS = 30
 # The poll interval in seconds while no call is waiting. A new deadline is always at least this far
 # away, so it is not missed.
 IDLE = 1.0
@@ -114,9 +116,9 @@ class Wire:
         self._quiet = False
         if self._over_tcp:
             # sshd uses Nagle's algorithm, so the second of two packets relayed by a jump host waits
-            # 40 ms unless we acknowledge the first immediately. The kernel resets TCP_QUICKACK, so
+            # 40 ms unless we acknowledge the first immediately. The kernel resets the option, so
             # set it after every read.
-            self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
+            acknowledge_immediately(self._socket)
         self.last_received = time.monotonic()
         self._silent_since = None
         if self.last_received > self._earliest:
@@ -188,7 +190,7 @@ def dial(
             continue
         # Without this, each command waits 40 ms for a delayed ACK (Nagle's algorithm).
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, UNACKNOWLEDGED_MS)
+        limit_retransmission(sock, UNACKNOWLEDGED_SECONDS)
         return Wire(sock)
     raise last_error
 

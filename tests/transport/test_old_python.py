@@ -26,3 +26,13 @@ def test_threads_make_programs_at_the_same_time() -> None:
         gc.set_threshold(*often)
         gc.callbacks.remove(let_others_run)
     assert [text.partition("\n")[0] for text in made] == [f"number = {n}" for n in range(4)]
+
+
+def test_f_strings_are_replaced_by_calls_with_the_same_result() -> None:
+    program = """text = f"{{{'a'!r:>{2 + 3}}}} {1.5:.2f} {f'{7}'}" """
+    converted = for_old_python(program)
+    assert 'f"' not in converted
+    assert "f'{" not in converted
+    names: dict[str, object] = {}
+    exec(converted, names)
+    assert names["text"] == "{  'a'} 1.50 7"

@@ -1,4 +1,4 @@
-"""Signals a process on a host and measures when it exits. It needs Python 3.7 or newer.
+"""Signals a process on a host and measures when it exits. It needs Python 3.6 or newer.
 
 The arguments are ``PID START SIGNAL GRACE [SEND HOLD WAITS]``:
 
@@ -21,13 +21,14 @@ import signal
 import sys
 import time
 
+BOOTTIME = 7  # CLOCK_BOOTTIME, for which Python 3.6 has no name
 SLACK = 0.001  # seconds for the wake-up after the exit and for reading the clock
 UNKNOWN_DELAY = 0.01  # assumed scheduling delay if the kernel does not report it
 
 
 def now() -> float:
     """Return seconds on the boot clock."""
-    return time.clock_gettime(time.CLOCK_BOOTTIME)
+    return time.clock_gettime(BOOTTIME)
 
 
 def running(pid: int, start: str) -> bool:

@@ -5,7 +5,8 @@ unit_stamp() {
   python3 -S -E - "$1" "$2" <<'END' 2>/dev/null
 import sys, time
 exited, now = int(sys.argv[2]) / 1e6, time.clock_gettime
-first, steady, last, wall = now(time.CLOCK_BOOTTIME), now(time.CLOCK_MONOTONIC), now(time.CLOCK_BOOTTIME), time.time()
+boottime = 7  # CLOCK_BOOTTIME, for which Python 3.6 has no name
+first, steady, last, wall = now(boottime), now(time.CLOCK_MONOTONIC), now(boottime), time.time()
 if exited > 0:
     print(sys.argv[1], "%.6f %.6f" % (exited + first - steady, exited + last - steady + 1e-6))
     print("wall %.6f" % (wall - (last - (exited + last - steady))))

@@ -7,14 +7,13 @@ host whether the process has crashed. It also checks the process if a stopped no
 from __future__ import annotations
 
 import logging
-import os
 import threading
-from contextlib import suppress
 from typing import TYPE_CHECKING, Self
 
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal import phrases
 from raftfleet.journal.events import CoverageSampled
+from raftfleet.portability import pin_thread_to_one_cpu
 
 from .poller import Poller
 
@@ -174,7 +173,9 @@ class Observer:
         return True
 
     def _poll(self, poller: Poller) -> None:
-        _pin_to_one_cpu()
+        # Python runs one thread at a time anyway. Waking threads on different CPUs would account
+        # for a quarter of the polling's CPU time.
+        pin_thread_to_one_cpu()
         due = self._clock.monotonic()
         while self._sleep_until(due):
             due = poller.poll()
@@ -251,14 +252,3 @@ class Observer:
                 self._suspects[name] = self._clock.monotonic() + self._recheck_after
             else:
                 del self._suspects[name]
-
-
-def _pin_to_one_cpu() -> None:
-    """Pin the calling thread to the one CPU that all polling threads share.
-
-    Python runs one thread at a time anyway, and waking threads on different CPUs would account for
-    a quarter of the polling's CPU time.
-    """
-    allowed = sorted(os.sched_getaffinity(0))
-    with suppress(OSError):  # some containers forbid it
-        os.sched_setaffinity(0, {allowed[os.getpid() % len(allowed)]})

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from datetime import UTC, tzinfo
-from signal import Signals
 from typing import TYPE_CHECKING, Any, Final
 from zoneinfo import ZoneInfo
 
@@ -14,6 +13,7 @@ from raftfleet.errors import SourceError
 from raftfleet.inventory.marked import MarkedDict, mark_of
 from raftfleet.journal.values import Chooser
 from raftfleet.playbook.templating.check_syntax import names_in
+from raftfleet.portability import LinuxSignal
 from raftfleet.systems.log_rules import LEVELS
 
 from .description import (
@@ -322,7 +322,7 @@ class _Reader:
 
     def _stop_signal(self) -> str:
         section = self._top.section("stop", _STOP)
-        signals = [signal.name.removeprefix("SIG") for signal in Signals]
+        signals = [signal.name.removeprefix("SIG") for signal in LinuxSignal]
         return section.word("signal", signals)
 
     def _lacks(self) -> dict[str, str]:

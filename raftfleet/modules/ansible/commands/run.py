@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import datetime as dt
-import signal
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import TaskError
 from raftfleet.modules.on_host import word
 from raftfleet.playbook.module import Argument, Result, Status
+from raftfleet.portability import LinuxSignal
 from raftfleet.record import Record
 from raftfleet.transport.protocol import Exited, Signalled
 
@@ -163,7 +163,7 @@ def _status(outcome: Exited | Signalled) -> int:
     """Return the exit status, or the negated signal number if a signal ended the command."""
     if isinstance(outcome, Exited):
         return outcome.status
-    known = signal.Signals.__members__.get(f"SIG{outcome.signal}")
+    known = LinuxSignal.__members__.get(f"SIG{outcome.signal}")
     return -known if known else -int(outcome.signal) if outcome.signal.isdecimal() else -1
 
 

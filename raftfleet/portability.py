@@ -1,0 +1,231 @@
+"""The differences between the operating systems and Python builds that a controller can run on.
+
+The controller is the machine that runs raftfleet. It can run Linux or macOS, and some Python builds
+for Linux omit system calls. Each function here uses a Linux feature if it is available and a
+portable fallback otherwise. Other controller code must not use those features directly.
+"""
+
+from __future__ import annotations
+
+import os
+import resource
+import sys
+import threading
+import time
+from contextlib import suppress
+from enum import IntEnum
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    import socket
+    import subprocess
+
+__all__ = [
+    "LinuxSignal",
+    "acknowledge_immediately",
+    "boot_id",
+    "boottime",
+    "cpu_count",
+    "exit_descriptor",
+    "fork_is_safe",
+    "is_linux",
+    "limit_retransmission",
+    "pid_namespace",
+    "pin_thread_to_one_cpu",
+    "process_start",
+    "raise_open_file_limit",
+]
+
+_OPEN_FILES: Final = 10240  # the most that all macOS versions accept
+_USUAL_OPEN_FILES: Final = 1024
+_TCP_RXT_CONNDROPTIME: Final = 0x80  # from netinet/tcp.h of macOS; Python has no name for it
+_PS_TIMEOUT: Final = 10.0
+
+LinuxSignal = IntEnum(  # type: ignore[misc]
+    "LinuxSignal",
+    [
+        *zip(
+            [
+                "SIGHUP",
+                "SIGINT",
+                "SIGQUIT",
+                "SIGILL",
+                "SIGTRAP",
+                "SIGABRT",
+                "SIGBUS",
+                "SIGFPE",
+                "SIGKILL",
+                "SIGUSR1",
+                "SIGSEGV",
+                "SIGUSR2",
+                "SIGPIPE",
+                "SIGALRM",
+                "SIGTERM",
+                "SIGSTKFLT",
+                "SIGCHLD",
+                "SIGCONT",
+                "SIGSTOP",
+                "SIGTSTP",
+                "SIGTTIN",
+                "SIGTTOU",
+                "SIGURG",
+                "SIGXCPU",
+                "SIGXFSZ",
+                "SIGVTALRM",
+                "SIGPROF",
+                "SIGWINCH",
+                "SIGIO",
+                "SIGPWR",
+                "SIGSYS",
+            ],
+            range(1, 32),
+            strict=True,
+        ),
+        *{"SIGRTMIN": 34, "SIGRTMAX": 64, "SIGIOT": 6, "SIGCLD": 17, "SIGPOLL": 29}.items(),
+    ],
+)
+"""The signal numbers on hosts. The module `signal` has the controller's, which differ on macOS."""
+
+
+def is_linux() -> bool:
+    """Return whether this machine runs Linux."""
+    return sys.platform == "linux"
+
+
+def boottime() -> float:
+    """Return seconds on a monotonic clock that keeps running while the machine is suspended."""
+    if hasattr(time, "CLOCK_BOOTTIME"):
+        return time.clock_gettime(time.CLOCK_BOOTTIME)
+    # On macOS, time.monotonic() stops during sleep. CLOCK_MONOTONIC_RAW has the same rate but
+    # continues.
+    return time.clock_gettime(time.CLOCK_MONOTONIC_RAW)
+
+
+def boot_id() -> str:
+    """Return the Linux kernel's ID for the current boot, or "unknown" on other systems."""
+    try:
+        return Path("/proc/sys/kernel/random/boot_id").read_text(encoding="ascii").strip()
+    except OSError:
+        return "unknown"
+
+
+def pid_namespace() -> str:
+    """Return a name that is equal for two processes only if they see the same process IDs.
+
+    The name differs between machines, boots and containers. It is "" if it cannot be determined.
+    """
+    with suppress(OSError):
+        return f"{boot_id()}/{Path('/proc/self/ns/pid').readlink()}".replace(" ", "")
+    booted = _ps("lstart", 1)
+    return "-".join([os.uname().nodename, *booted.split()]) if booted else ""
+
+
+def process_start(pid: int) -> str:
+    """Return a value that stays the same while a process runs, or "" if the process has exited.
+
+    With /proc the value is the start time, which reveals the reuse of a process ID. Without /proc
+    it is a constant, so a process whose ID was reused still counts as running.
+    """
+    if Path("/proc/self/stat").exists():
+        with suppress(OSError):
+            stat = Path(f"/proc/{pid}/stat").read_text(encoding="utf-8", errors="replace")
+            state, *others = stat.rpartition(")")[2].split()
+            return "" if state in {"Z", "X"} else others[18]
+        return ""
+    try:
+        os.kill(pid, 0)
+    except (ProcessLookupError, OverflowError):
+        return ""
+    except PermissionError:
+        pass  # another user's process
+    return "" if _ps("stat", pid).startswith("Z") else "running"
+
+
+def _ps(field: str, pid: int) -> str:
+    """Return one field that ps(1) prints for a process, or "" if ps fails."""
+    import subprocess  # noqa: PLC0415 - every command imports this module, so it has to load fast
+
+    with suppress(OSError, subprocess.SubprocessError):
+        return subprocess.run(
+            ["ps", "-o", f"{field}=", "-p", str(pid)],
+            env={**os.environ, "LC_ALL": "C", "TZ": "UTC"},
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=_PS_TIMEOUT,
+            check=True,
+        ).stdout.strip()
+    return ""
+
+
+def exit_descriptor(child: subprocess.Popen[bytes]) -> int:
+    """Return a file descriptor that becomes readable when a child process exits.
+
+    The caller has to close the descriptor.
+    """
+    with suppress(AttributeError, OSError):  # old kernels and some containers refuse the call
+        return os.pidfd_open(child.pid)
+    reader, writer = os.pipe()
+
+    def wait() -> None:
+        try:
+            child.wait()
+        finally:
+            os.close(writer)
+
+    threading.Thread(target=wait, name=f"wait for process {child.pid}", daemon=True).start()
+    return reader
+
+
+def cpu_count() -> int:
+    """Return the number of CPUs that this process is allowed to use."""
+    if hasattr(os, "sched_getaffinity"):
+        return len(os.sched_getaffinity(0))
+    return os.cpu_count() or 1
+
+
+def pin_thread_to_one_cpu() -> None:
+    """Pin the calling thread to one CPU, which is the same for all threads of this process.
+
+    Does nothing on macOS and in containers that forbid it.
+    """
+    with suppress(AttributeError, OSError):
+        allowed = sorted(os.sched_getaffinity(0))
+        os.sched_setaffinity(0, {allowed[os.getpid() % len(allowed)]})
+
+
+def fork_is_safe() -> bool:
+    """Return whether a forked copy of this process can keep running Python code.
+
+    That requires a single thread. On macOS, system libraries can crash in any forked process.
+    """
+    return is_linux() and hasattr(os, "fork") and threading.active_count() == 1
+
+
+def raise_open_file_limit() -> None:
+    """Raise this process's soft limit on open files if it is unusually low, such as macOS's 256."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if 0 <= soft < _USUAL_OPEN_FILES:
+        wanted = _OPEN_FILES if hard == resource.RLIM_INFINITY else min(hard, _OPEN_FILES)
+        with suppress(OSError, ValueError):
+            resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
+
+
+def limit_retransmission(connection: socket.socket, seconds: int) -> None:
+    """Make the kernel close a TCP connection if sent data stays unacknowledged for ``seconds``."""
+    import socket  # noqa: PLC0415 - every command imports this module, so it has to load fast
+
+    with suppress(OSError):
+        if hasattr(socket, "TCP_USER_TIMEOUT"):
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, seconds * 1000)
+        elif sys.platform == "darwin":
+            connection.setsockopt(socket.IPPROTO_TCP, _TCP_RXT_CONNDROPTIME, seconds)
+
+
+def acknowledge_immediately(connection: socket.socket) -> None:
+    """Send the TCP acknowledgement for received data without delay. Does nothing on macOS."""
+    import socket  # noqa: PLC0415 - every command imports this module, so it has to load fast
+
+    if hasattr(socket, "TCP_QUICKACK"):
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)

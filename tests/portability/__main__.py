@@ -1,0 +1,67 @@
+"""Run tests with other versions of Python and of the dependencies: `make portability`.
+
+The arguments select checks, and the default is all of them. The environments are kept in
+`.venv/portability/`.
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+import tomllib
+from pathlib import Path
+
+REPOSITORY = Path(__file__).parents[2]
+ENVIRONMENTS = REPOSITORY / ".venv/portability"
+PROJECT = tomllib.loads((REPOSITORY / "pyproject.toml").read_text())
+DEPENDENCIES: list[str] = PROJECT["project"]["dependencies"]
+TEST_TOOLS = ("pytest", "pytest-xdist", "hypothesis", "jsonschema", "vermin")
+TESTS = (
+    "tests/cli",
+    "tests/portability",
+    "tests/serve",
+    "tests/modules/test_fabric_task.py",
+    "tests/e2e/test_first_drill.py",
+)
+
+
+def conda_python(version: str) -> Path:
+    """Install a Python version from conda-forge, unless it is installed, and return its prefix."""
+    prefix = ENVIRONMENTS / f"python{version}"
+    if not (prefix / "bin/python").exists():
+        create = ["micromamba", "create", "-y", "-q", "-c", "conda-forge", "-p", str(prefix)]
+        subprocess.run([*create, f"python={version}"], check=True)
+    return prefix
+
+
+def passes_in_new_venv(name: str, python: str | Path, requirements: list[str]) -> bool:
+    venv = ENVIRONMENTS / name
+    subprocess.run([python, "-m", "venv", "--clear", venv], check=True)
+    install = [venv / "bin/python", "-m", "pip", "install", "-q", "-e", REPOSITORY]
+    subprocess.run([*install, *requirements, *TEST_TOOLS], check=True)
+    return passes(venv / "bin/python", *TESTS)
+
+
+def passes(python: str | Path, *tests: str, **variables: str) -> bool:
+    command = [python, "-m", "pytest", "-q", *tests]
+    return subprocess.call(command, cwd=REPOSITORY, env=os.environ | variables) == 0
+
+
+CHECKS = {
+    "lower-bounds": lambda: passes_in_new_venv(
+        "lower-bounds", sys.executable, [line.replace(">=", "==") for line in DEPENDENCIES]
+    ),
+    "python-3.13": lambda: passes_in_new_venv("newest", conda_python("3.13") / "bin/python", []),
+    "hosts-3.6": lambda: passes(
+        sys.executable,
+        "tests/e2e/test_old_host_python.py",
+        RAFTFLEET_TEST_PYTHON36=str(conda_python("3.6")),
+    ),
+}
+
+if __name__ == "__main__":
+    if set(sys.argv[1:]) - CHECKS.keys():
+        sys.exit(f"the checks are: {', '.join(CHECKS)}")
+    failed = [name for name in sys.argv[1:] or CHECKS if not CHECKS[name]()]
+    sys.exit(f"failed: {', '.join(failed)}" if failed else 0)

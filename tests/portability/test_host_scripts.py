@@ -1,0 +1,69 @@
+"""The Python code that is sent to hosts needs no more than Python 3.6.
+
+These tests analyse the code. tests/e2e/test_old_host_python.py runs it on the real interpreter.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from pathlib import Path
+
+import pytest
+import vermin
+
+import raftfleet
+from raftfleet.transport.old_python import for_old_python
+
+PACKAGE = Path(raftfleet.__file__).parent
+SCRIPTS = (
+    *(f"cluster/on_host/{path.name}" for path in sorted(PACKAGE.glob("cluster/on_host/[a-z]*.py"))),
+    "faults/cut_power.py",
+    "faults/shift_clock.py",
+    "faults/slow_queue.py",
+    "modules/ansible/packages/with_dnf.py",
+)
+_IN_SHELL = re.compile(
+    r"""python\S* [^\n']*?(?:-\w*c '(import [^']+)'|<<'END'.*?\n(.*?)\nEND)""", re.DOTALL
+)
+SNIPPETS = {
+    f"{path.name}:{number}": match[1] or match[2]
+    for path in sorted(PACKAGE.rglob("*.sh"))
+    for number, match in enumerate(_IN_SHELL.finditer(path.read_text()))
+}
+
+
+def runs_on_python_3_6(source: str) -> bool:
+    try:
+        ast.parse(source, feature_version=(3, 6))
+    except SyntaxError:
+        return False
+    # vermin does not follow `hasattr`, which guards the use of pidfds.
+    config = vermin.Config()
+    for guarded in ("os.pidfd_open", "signal.pidfd_send_signal"):
+        config.add_exclusion(guarded)
+    return all(version is None or version <= (3, 6) for version in vermin.detect(source, config))
+
+
+@pytest.mark.parametrize("name", SCRIPTS)
+def test_a_host_script_needs_only_python_3_6(name: str) -> None:
+    assert runs_on_python_3_6(for_old_python((PACKAGE / name).read_text()))
+
+
+def test_python_code_in_shell_scripts_needs_only_python_3_6() -> None:
+    assert {"clock.sh:0", "unit_stamp.sh:0", "waiter.sh:0"} <= SNIPPETS.keys()
+    assert [name for name, source in SNIPPETS.items() if not runs_on_python_3_6(source)] == []
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "from __future__ import annotations",
+        "print(a := 1)",
+        "import time\ntime.clock_gettime(time.CLOCK_BOOTTIME)",
+        "import subprocess\nsubprocess.run([], capture_output=True)",
+        "'ab'.removeprefix('a')",
+    ],
+)
+def test_planted_newer_code_is_found(source: str) -> None:
+    assert not runs_on_python_3_6(source)
