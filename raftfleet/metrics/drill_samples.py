@@ -46,6 +46,9 @@ def drill_samples(
     unobserved = [failover.counted_from for failover in drill.failovers if failover.unobserved]
     if drill.failovers:
         yield Sample("raftfleet_failovers_unobserved", labels, len(unobserved))
+    slowest = drill.longest.get("failover")
+    if slowest and slowest.lo:  # an observation gap lowers the bound to 0
+        yield Sample("raftfleet_failover_counted_min_seconds", labels, slowest.lo)
     for timeline in drill.timelines:
         if timeline.gone not in unobserved:
             yield from _phases(timeline, drill.outages, labels)

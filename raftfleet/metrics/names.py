@@ -230,6 +230,10 @@ TABLE: dict[str, tuple[Metric, ...]] = {
         Metric("raftfleet_failover_predicted_max_seconds", G, _FAILOVER,
                help="Upper bound of the latest failover's expected duration, from the cluster's "
                     "configuration and the number of elections."),
+        Metric("raftfleet_failover_counted_min_seconds", G, _DRILL,
+               help="Lower bound of the slowest failover in the drill's latest run, excluding time "
+                    "in which the drill itself had broken the quorum. Compare it with "
+                    "raftfleet_failover_budget_seconds."),
         Metric("raftfleet_failover_budget_seconds", G, _DRILL,
                help="The drill's limit for the duration of a failover, if it has one."),
         Metric("raftfleet_failover_phase_last_seconds", G, (*_FAILOVER, "phase"),

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 __all__ = ["Pushgateway"]
 
 _JOB = "raftfleet"
-_LOCK_JOB = "raftfleet_lock"
+_LOCK_JOB = "raftfleet-lock"
 _TIMEOUT = 10.0
 _CLAIM_EXPIRY = 60.0
 """The age in seconds at which a claim on a cluster's push lock is treated as abandoned."""

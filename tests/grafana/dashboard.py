@@ -13,8 +13,22 @@ from grafana_foundation_sdk.builders import dashboard as build
 from grafana_foundation_sdk.cog.encoder import JSONEncoder
 from grafana_foundation_sdk.models import dashboard as model
 
+from tests.grafana.overview import SIMULATED, VERDICTS, overview
 from tests.grafana.panels import SOURCE, heat, lines, numbers, parts, row, rows, states
-from tests.grafana.queries import CLUSTER, DRILL, FAILOVER, RAFT, last, quantile, state, within
+from tests.grafana.queries import (
+    CLUSTER,
+    DRILL,
+    FAILOVER,
+    RAFT,
+    extreme,
+    last,
+    latest,
+    peak,
+    quantile,
+    state,
+    step_increase,
+    within,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -22,7 +36,6 @@ if TYPE_CHECKING:
     from grafana_foundation_sdk.cog.builder import Builder
 
 FILE = Path(__file__).parents[2] / "config" / "grafana" / "dashboards" / "raftfleet.json"
-VERDICTS = {"pass": "green", "inconclusive": "yellow", "fail": "red"}
 PHASES = ("exit", "detection", "election", "agreement", "write")
 ROLES = {
     "leader": "green",
@@ -33,24 +46,16 @@ ROLES = {
     "peer": "green",
     "waiting": "yellow",
 }
-SIMULATED = last("raftfleet_cluster_simulated", "cluster", CLUSTER)
 STANDINGS = {"alive": "green", "stopping": "orange", "down": "red", "unknown": "purple"}
 
 
 def _drills() -> Iterator[Builder[model.Panel]]:
     by = "cluster, drill"
-    yield states(
-        "Real or simulated nodes",
-        "Measurements of a simulated cluster do not apply to the real product. Use the cluster variable to exclude it.",
-        {"{{cluster}}": f"1 + {SIMULATED}"},
-        {"real": "green", "simulated": "orange"},
-        size=(24, 3),
-    )
     yield numbers(
         "Drills by last verdict",
         "The number of drills by the verdict of their last run.",
         {
-            "{{verdict}}": f"sum by (verdict) ({last('raftfleet_drill_verdict', f'{by}, verdict', DRILL)})"
+            "{{verdict}}": f"sum by (verdict) ({latest('raftfleet_drill_verdict', f'{by}, verdict', DRILL)})"
         },
         unit="short",
         colours=VERDICTS,
@@ -58,12 +63,12 @@ def _drills() -> Iterator[Builder[model.Panel]]:
     yield numbers(
         "Last failover",
         "Time from the loss of a Raft group's leader to the next election. Shows the slowest of the drills' latest failovers.",
-        {"{{group}}": last("raftfleet_failover_last_seconds", "group", FAILOVER)},
+        {"{{group}}": latest("raftfleet_failover_last_seconds", "group", FAILOVER)},
     )
     yield numbers(
         "Longest outage of the last run",
         "The longest time in which no node acknowledged a write.",
-        {"{{drill}}": last("raftfleet_outage_longest_seconds", "drill", DRILL)},
+        {"{{drill}}": latest("raftfleet_outage_longest_seconds", "drill", DRILL)},
     )
     columns = {
         "verdict": (f"{last('raftfleet_drill_verdict', f'{by}, verdict', DRILL)} == 1", ""),
@@ -85,8 +90,8 @@ def _drills() -> Iterator[Builder[model.Panel]]:
         {"{{drill}}": verdicts},
         VERDICTS,
     )
-    findings = last("raftfleet_drill_findings", f"{by}, check, severity", DRILL)
-    none = f"0 * {last('raftfleet_drill_last_duration_seconds', by, DRILL)}"
+    findings = peak("raftfleet_drill_findings", f"{by}, check, severity", DRILL)
+    none = f"0 * {peak('raftfleet_drill_last_duration_seconds', by, DRILL)}"
     yield lines(
         "Findings",
         "The number of findings in each drill's latest run, by check and severity.",
@@ -101,16 +106,15 @@ def _ago(metric: str, by: str) -> str:
 
 
 def _failovers() -> Iterator[Builder[model.Panel]]:
-    by, buckets = "cluster, group, cause", f"raftfleet_failover_seconds_bucket{{{FAILOVER}}}"
-    latest = f"raftfleet_failover_last_seconds{{{FAILOVER}}}"
-    least = last("raftfleet_failover_predicted_min_seconds", by, FAILOVER)
-    most = last("raftfleet_failover_predicted_max_seconds", by, FAILOVER)
+    by, histogram = "cluster, group, cause", "raftfleet_failover_seconds"
+    least = extreme("min", "raftfleet_failover_predicted_min_seconds", by, FAILOVER)
+    most = peak("raftfleet_failover_predicted_max_seconds", by, FAILOVER)
     expected = {"{{group}} {{cause}} expected max": most}
     yield lines(
         "Failover by group",
         "The latest failover of every drill, and the range expected from the cluster's configuration.",
         {
-            "{{group}} {{cause}} {{drill}}": last(
+            "{{group}} {{cause}} {{drill}}": peak(
                 "raftfleet_failover_last_seconds", f"{by}, drill", FAILOVER
             ),
             **expected,
@@ -121,11 +125,11 @@ def _failovers() -> Iterator[Builder[model.Panel]]:
     )
     yield lines(
         "Failover quantiles",
-        "Quantiles over all drills within the window, separately for each cause. Failovers that never completed (censored) are excluded, so check their count too.",
+        "Quantiles over all drills within the window, separately for each cause. The maximum is rounded up by at most 10%. Failovers that never completed (censored) are excluded, so check their count too.",
         {
-            "{{group}} {{cause}} p50": quantile(0.5, buckets, by),
-            "{{group}} {{cause}} p95": quantile(0.95, buckets, by),
-            "{{group}} {{cause}} max": f"max by ({by}) (max_over_time({latest}[$window]))",
+            "{{group}} {{cause}} p50": quantile(0.5, histogram, by, FAILOVER),
+            "{{group}} {{cause}} p95": quantile(0.95, histogram, by, FAILOVER),
+            "{{group}} {{cause}} max": quantile(1, histogram, by, FAILOVER),
             **expected,
         },
         dashed=".*expected.*",
@@ -134,7 +138,7 @@ def _failovers() -> Iterator[Builder[model.Panel]]:
     yield heat(
         "Failovers",
         "The number of failovers by duration.",
-        f"sum by (le) ({within(buckets, '$__rate_interval')})",
+        f"sum by (le) ({step_increase(f'{histogram}_bucket', FAILOVER, '$__interval', aligned=False)})",
         (12, 9),
     )
     phases = last("raftfleet_failover_phase_last_seconds", f"{by}, drill, phase", FAILOVER)
@@ -148,15 +152,17 @@ def _failovers() -> Iterator[Builder[model.Panel]]:
     yield lines(
         "Phases over time",
         "The duration of each failover phase over time, taking the maximum over drills and Raft groups.",
-        {"{{phase}}": last("raftfleet_failover_phase_last_seconds", "phase", FAILOVER)},
+        {"{{phase}}": peak("raftfleet_failover_phase_last_seconds", "phase", FAILOVER)},
         stacked=True,
     )
     kinds = {"censored": "censored", "not exercised": "not_exercised", "split votes": "split"}
     yield lines(
         "Unmeasured failovers and split votes",
-        "Censored: no leader had been elected when observation ended. Not exercised: the old leader came back first, or there was no quorum.",
+        "Counts within the window. Censored: no leader had been elected when observation ended. Not exercised: the old leader came back first, or there was no quorum.",
         {
-            f"{{{{group}}}} {{{{cause}}}} {name}": f"sum by ({by}) (raftfleet_failovers_{kind}_total{{{FAILOVER}}})"
+            f"{{{{group}}}} {{{{cause}}}} {name}": within(
+                f"raftfleet_failovers_{kind}_total", by, FAILOVER
+            )
             for name, kind in kinds.items()
         },
         unit="short",
@@ -164,14 +170,14 @@ def _failovers() -> Iterator[Builder[model.Panel]]:
 
 
 def _writes() -> Iterator[Builder[model.Panel]]:
-    buckets, by = f"raftfleet_outage_seconds_bucket{{{DRILL}}}", "cluster, drill"
-    budget = last("raftfleet_outage_budget_seconds", by, DRILL)
+    by = "cluster, drill"
+    budget = peak("raftfleet_outage_budget_seconds", by, DRILL)
     yield lines(
         "Outages",
         "The time in which no node acknowledged a write, and the drill's limit (budget) if it has one.",
         {
-            "{{drill}} longest": last("raftfleet_outage_longest_seconds", by, DRILL),
-            "{{drill}} p95": quantile(0.95, buckets, by),
+            "{{drill}} longest": peak("raftfleet_outage_longest_seconds", by, DRILL),
+            "{{drill}} p95": quantile(0.95, "raftfleet_outage_seconds", by, DRILL),
             "{{drill}} budget": budget,
         },
         dashed=".* budget",
@@ -179,45 +185,45 @@ def _writes() -> Iterator[Builder[model.Panel]]:
     yield lines(
         "Writes within the window",
         "The number of writes by result. Skipped writes could not be sent.",
-        {"{{result}}": f"sum by (result) ({within(f'raftfleet_writes_total{{{DRILL}}}')})"},
+        {"{{result}}": within("raftfleet_writes_total", "result", DRILL)},
         unit="short",
     )
 
 
 def _nodes() -> Iterator[Builder[model.Panel]]:
-    by, buckets = "cluster, class", f"raftfleet_exit_latency_seconds_bucket{{{DRILL}}}"
-    bound = last("raftfleet_exit_bound_seconds", "cluster", CLUSTER)
+    by, histogram = "cluster, class", "raftfleet_exit_latency_seconds"
+    bound = peak("raftfleet_exit_bound_seconds", "cluster", CLUSTER)
     yield lines(
         "Exit latency by class",
         "Time from the signal to the process exit, over all drills within the window. The dashed line is the limit for a graceful exit.",
         {
-            "{{class}} last": last("raftfleet_exit_latency_last_seconds", by, DRILL),
-            "{{class}} p50": quantile(0.5, buckets, by),
-            "{{class}} p95": quantile(0.95, buckets, by),
+            "{{class}} last": peak("raftfleet_exit_latency_last_seconds", by, DRILL),
+            "{{class}} p50": quantile(0.5, histogram, by, DRILL),
+            "{{class}} p95": quantile(0.95, histogram, by, DRILL),
             "bound": bound,
         },
-        dashed="bound",
+        dashed=".* bound",
     )
     yield lines(
         "Exits within the window",
         "The number of exits by class. forced: the node's watchdog terminated the process. none: the process did not exit after the signal.",
-        {"{{class}}": f"sum by (class) ({within(f'raftfleet_exits_total{{{DRILL}}}')})"},
+        {"{{class}}": within("raftfleet_exits_total", "class", DRILL)},
         unit="short",
     )
-    again = f"raftfleet_rejoin_seconds_bucket{{{DRILL}}}"
+    by, histogram = "cluster, cause", "raftfleet_rejoin_seconds"
     yield lines(
         "Rejoin",
         "Time from the start of a node until it was ready and had caught up.",
         {
-            "{{cause}} last": last("raftfleet_rejoin_last_seconds", "cluster, cause", DRILL),
-            "{{cause}} p50": quantile(0.5, again, "cluster, cause"),
-            "{{cause}} p95": quantile(0.95, again, "cluster, cause"),
+            "{{cause}} last": peak("raftfleet_rejoin_last_seconds", by, DRILL),
+            "{{cause}} p50": quantile(0.5, histogram, by, DRILL),
+            "{{cause}} p95": quantile(0.95, histogram, by, DRILL),
         },
     )
     yield lines(
         "Nodes that did not catch up",
-        "Restarted nodes that had not caught up when they were stopped again or observation ended.",
-        {"{{cause}}": f"sum by (cluster, cause) (raftfleet_rejoins_censored_total{{{DRILL}}})"},
+        "The number of restarted nodes within the window that had not caught up when they were stopped again or observation ended.",
+        {"{{cause}}": within("raftfleet_rejoins_censored_total", by, DRILL)},
         unit="short",
     )
 
@@ -227,30 +233,33 @@ def _live() -> Iterator[Builder[model.Panel]]:
     roles = state("raftfleet_raft_role", "role", tuple(ROLES), by, RAFT)
     yield states(
         "Roles",
-        "The role that each node reports in each Raft group.",
+        "The role that each node reports in each Raft group. If it changed within an interval, a role other than leader is shown.",
         {"{{group}} {{node}}": roles},
         ROLES,
     )
     nodes = state("raftfleet_node_standing", "standing", tuple(STANDINGS), "cluster, node", CLUSTER)
-    yield states("Nodes", "The state of each node.", {"{{node}}": nodes}, STANDINGS)
+    yield states(
+        "Nodes", "The worst state of each node in each interval.", {"{{node}}": nodes}, STANDINGS
+    )
     yield lines(
         "Terms",
         "The term that each node reports. An increase indicates an election.",
-        {"{{group}} {{node}}": last("raftfleet_raft_term", by, RAFT)},
+        {"{{group}} {{node}}": peak("raftfleet_raft_term", by, RAFT)},
         unit="short",
     )
     ahead = last("raftfleet_raft_last_log_index", "cluster, group", RAFT)
     applied = last("raftfleet_raft_last_applied_index", by, RAFT)
+    lag = f"({ahead} - on (cluster, group) group_right () {applied})"
     yield lines(
         "Index lag",
         "The number of entries by which a node's applied index is behind the longest log in its Raft group.",
-        {"{{group}} {{node}}": f"{ahead} - on (cluster, group) group_right () {applied}"},
+        {"{{group}} {{node}}": f"max_over_time({lag}[$__interval:15s]) or {lag}"},
         unit="short",
     )
-    leads = "1 + min by (cluster, group) (raftfleet_raft_has_leader{" + RAFT + "})"
+    leads = "1 + " + extreme("min", "raftfleet_raft_has_leader", "cluster, group", RAFT)
     yield states(
         "Leaders",
-        "Whether a majority of the live voters reports the same leader.",
+        "Whether a majority of the live voters reports the same leader. An interval is red if any scrape in it found no leader.",
         {"{{group}}": leads},
         {"none": "red", "leader": "green"},
         (12, 6),
@@ -259,7 +268,9 @@ def _live() -> Iterator[Builder[model.Panel]]:
         "Members",
         "The minimum and maximum number of voters and learners that the nodes report.",
         {
-            f"{{{{group}}}} {{{{kind}}}} {word}": f"{word} by (cluster, group, kind) (raftfleet_raft_members{{{RAFT}}})"
+            f"{{{{group}}}} {{{{kind}}}} {word}": extreme(
+                word, "raftfleet_raft_members", "cluster, group, kind", RAFT
+            )
             for word in ("min", "max")
         },
         unit="short",
@@ -267,18 +278,18 @@ def _live() -> Iterator[Builder[model.Panel]]:
     )
     yield lines(
         "Observer coverage",
-        "The fraction of status polls in the last second to which each node responded.",
-        {"{{node}}": last("raftfleet_observer_coverage_ratio", "cluster, node", CLUSTER)},
+        "The lowest fraction of status polls per second to which each node responded.",
+        {"{{node}}": extreme("min", "raftfleet_observer_coverage_ratio", "cluster, node", CLUSTER)},
         unit="percentunit",
         size=(12, 6),
     )
-    faults = f"sum by (cluster, kind) (raftfleet_faults_active{{{CLUSTER}}})"
-    none = f"0 * {last('raftfleet_cluster_info', 'cluster', CLUSTER)}"
+    faults = peak("raftfleet_faults_active", "cluster, kind", CLUSTER)
+    none = f"0 * {peak('raftfleet_cluster_info', 'cluster', CLUSTER)}"
     yield lines(
         "Active drills and faults",
         "Drills are 1 while they run. Faults show the number of injected faults that have not been undone.",
         {
-            "drill {{drill}}": last("raftfleet_drill_active", "cluster, drill", DRILL),
+            "drill {{drill}}": peak("raftfleet_drill_active", "cluster, drill", DRILL),
             "faults {{kind}}": f"{faults} or on (cluster) {none}",
         },
         unit="short",
@@ -288,30 +299,31 @@ def _live() -> Iterator[Builder[model.Panel]]:
 
 def _annotations() -> Iterator[tuple[build.AnnotationQuery, str]]:
     """Yield each annotation query with the template of its text."""
-    term = last("raftfleet_raft_term", "cluster, group", RAFT)
+    term = peak("raftfleet_raft_term", "cluster, group", RAFT)
     before = f"max by (cluster, group) (raftfleet_raft_term{{{RAFT}}} offset $__interval)"
+    lowest = extreme("min", "raftfleet_raft_term", "cluster, group", RAFT)
     down = f'{CLUSTER},standing=~"stopping|down"'
     for name, expression, text, colour in (
         (
             "Drills",
-            f"{last('raftfleet_drill_active', 'cluster, drill', DRILL)} == 1",
+            f"{peak('raftfleet_drill_active', 'cluster, drill', DRILL)} == 1",
             "drill {{drill}}",
             "blue",
         ),
         (
             "Faults",
-            f"sum by (cluster, kind) (raftfleet_faults_active{{{CLUSTER}}}) > 0",
+            f"{peak('raftfleet_faults_active', 'cluster, kind', CLUSTER)} > 0",
             "{{kind}}",
             "red",
         ),
         (
             "Nodes down",
-            f"{last('raftfleet_node_standing', 'cluster, node, standing', down)} == 1",
+            f"{peak('raftfleet_node_standing', 'cluster, node, standing', down)} == 1",
             "{{node}} is {{standing}}",
             "orange",
         ),
         ("Simulated", f"{SIMULATED} == 1", "{{cluster}} is simulated", "yellow"),
-        ("Elections", f"{term} > {before}", "{{group}}: a new term", "purple"),
+        ("Elections", f"{term} > ({before} >= 0 or {lowest})", "{{group}}: a new term", "purple"),
     ):
         query = build.AnnotationQuery().name(name).datasource(SOURCE).enable(True)
         yield query.expr(expression).icon_color(colour), text
@@ -346,6 +358,9 @@ def _variables() -> Iterator[Builder[model.VariableModel]]:
     usual = model.VariableOption(selected=True, text="28d", value="28d")
     windows = build.CustomVariable("window").label("window").values("1d,7d,28d,90d,365d")
     yield windows.current(usual)
+    hourly = model.VariableOption(selected=True, text="1h", value="1h")
+    resolutions = build.CustomVariable("resolution").label("resolution").values("1m,10m,1h,6h")
+    yield resolutions.current(hourly)
 
 
 def dashboard() -> dict[str, Any]:
@@ -363,6 +378,7 @@ def dashboard() -> dict[str, Any]:
         made = made.annotation(query)
         texts[query.build().name] = text
     for title, panels in {
+        "Environment": overview(),
         "Drills": _drills(),
         "Failovers": _failovers(),
         "Writes": _writes(),

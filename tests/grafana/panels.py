@@ -37,12 +37,29 @@ def target(
     return query.instant() if shape is PromQueryFormat.TABLE else query.range()
 
 
-def _equipped(panel: Any, title: str, text: str, targets: Targets, size: tuple[int, int]) -> Any:
+def _equipped(
+    panel: Any,
+    title: str,
+    text: str,
+    targets: Targets,
+    size: tuple[int, int],
+    *,
+    instant: bool = False,
+) -> Any:
     width, height = size
     panel = panel.title(title).description(text).datasource(SOURCE).span(width).height(height)
     for place, (legend, expression) in enumerate(targets.items()):
-        panel = panel.with_target(target(expression, legend, place))
+        query = target(expression, _with_cluster(legend, expression), place)
+        panel = panel.with_target(query.instant() if instant else query)
     return panel
+
+
+def _with_cluster(legend: str, expression: str) -> str:
+    """Prefix a legend with the cluster's name if the query returns separate series per cluster."""
+    outermost_labels = expression.partition(" by (")[2]
+    if outermost_labels.startswith("cluster") and "{{cluster}}" not in legend:
+        return f"{{{{cluster}}}} {legend}"
+    return legend
 
 
 def lines(
@@ -88,9 +105,10 @@ def numbers(
     unit: str = "s",
     size: tuple[int, int] = (8, 4),
     colours: dict[str, str] | None = None,
+    instant: bool = False,
 ) -> Builder[model.Panel]:
     """Return a stat panel that shows the latest values."""
-    panel: stat.Panel = _equipped(stat.Panel(), title, text, targets, size)
+    panel: stat.Panel = _equipped(stat.Panel(), title, text, targets, size, instant=instant)
     panel = panel.unit(unit).reduce_options(common.ReduceDataOptions().calcs(["lastNotNull"]))
     panel = panel.graph_mode(style.BigValueGraphMode.NONE)
     panel = panel.text_mode(style.BigValueTextMode.VALUE_AND_NAME)
@@ -114,12 +132,15 @@ def rows(
     text: str,
     columns: dict[str, tuple[str, str]],
     named: dict[str, dict[str, str]],
+    *,
     size: tuple[int, int] = (24, 7),
+    red_above: dict[str, float] | None = None,
 ) -> Builder[model.Panel]:
     """Return a table panel.
 
     ``columns`` maps each column to its query and unit. A query without a unit contributes only
-    its labels. ``named`` maps a column or label to the colours of its values.
+    its labels. ``named`` maps a column or label to the colours of its values. ``red_above``
+    maps a column to the value at which its cells turn from green to red.
     """
     panel: table.Panel = _equipped(table.Panel(), title, text, {}, size)
     renamed, hidden = {}, {"Time": True}
@@ -139,9 +160,41 @@ def rows(
         looks = {"mappings": [mapping], "custom.cellOptions": cells}
         values = [model.DynamicConfigValue(key, value) for key, value in looks.items()]
         panel = panel.override_by_name(name, values)
+    for name, limit in (red_above or {}).items():
+        steps = [{"color": "green", "value": None}, {"color": "red", "value": limit}]
+        looks = {
+            "thresholds": {"mode": "absolute", "steps": steps},
+            "custom.cellOptions": {"type": "color-background"},
+        }
+        values = [model.DynamicConfigValue(key, value) for key, value in looks.items()]
+        panel = panel.override_by_name(name, values)
     tidy = {"excludeByName": hidden, "renameByName": renamed, "indexByName": {}}
     panel = panel.with_transformation(model.DataTransformerConfig("merge", options={}))
     return panel.with_transformation(model.DataTransformerConfig("organize", options=tidy))
+
+
+def matrix(
+    title: str, text: str, expression: str, axes: tuple[str, str], names: dict[str, str]
+) -> Builder[model.Panel]:
+    """Return a table of coloured states. ``axes`` are the labels for its rows and columns.
+
+    ``names`` maps the states, numbered from 1, to colours.
+    """
+    row_label, column_label = axes
+    panel: table.Panel = _equipped(table.Panel(), title, text, {}, (16, 10))
+    panel = panel.with_target(target(expression, "", 0, PromQueryFormat.TABLE))
+    options = {
+        "rowField": row_label,
+        "columnField": column_label,
+        "valueField": "Value",
+        "emptyValue": "null",
+    }
+    panel = panel.with_transformation(
+        model.DataTransformerConfig("groupingToMatrix", options=options)
+    )
+    looks = {"mappings": [_mapping(names)], "custom.cellOptions": {"type": "color-text"}}
+    values = [model.DynamicConfigValue(key, value) for key, value in looks.items()]
+    return panel.override_by_field_type("number", values)
 
 
 def parts(

@@ -23,6 +23,7 @@ from raftfleet.testing.journal import Story
 from tests.grafana.dashboard import FILE, rendered
 from tests.metrics.servers import Prometheus, prometheus, promtool, running, tool, until
 from tests.metrics.test_prometheus_files import unknown, wrong_labels
+from tests.metrics.test_state import renamed
 from tests.simulator.processes import free_ports
 
 if TYPE_CHECKING:
@@ -33,7 +34,8 @@ if TYPE_CHECKING:
 CONFIG = shipped("config", "grafana")
 DASHBOARD: dict[str, Any] = json.loads(FILE.read_text())
 FILLED = {
-    "$__rate_interval": "1m",
+    "$__range": "1h",
+    "$resolution": "1h",
     "$__interval": "5s",
     "$cluster": "raft",
     "$drill": "told",
@@ -57,7 +59,9 @@ def _queries() -> Iterator[Asked]:
         heading = panel["title"] if panel["type"] == "row" else heading
         for target in panel.get("targets", ()):
             where = f"{heading}: {panel['title']}: {target['refId']}"
-            yield Asked(where, target["expr"], heading == "Live")
+            yield Asked(
+                where, target["expr"], heading == "Live" or "raftfleet_raft_" in target["expr"]
+            )
     for annotation in DASHBOARD["annotations"]["list"]:
         if "expr" in annotation:
             yield Asked(f"annotation {annotation['name']}", annotation["expr"], live=True)
@@ -72,8 +76,10 @@ def _queries() -> Iterator[Asked]:
 QUERIES = [*_queries()]
 
 
-def filled(expression: str) -> str:
-    for name, value in FILLED.items():
+def filled(expression: str, variables: dict[str, str] | None = None) -> str:
+    """Replace the dashboard's variables in a query. ``variables`` overrides the usual values."""
+    overrides = {f"${name}": value for name, value in (variables or {}).items()}
+    for name, value in (FILLED | overrides).items():
         expression = expression.replace(name, value)
     assert "$" not in expression
     return expression
@@ -150,7 +156,8 @@ def test_what_is_provisioned_is_there() -> None:
 def told() -> Journal:
     """A run in which all happens that a panel shows."""
     story = Story(groups=("data", "meta")).running()
-    story.drill("leader-moves", budget={"outage": 9.0}).writer("n2").writes(1, via="n2").let(3)
+    story.drill("leader-moves", budget={"outage": 9.0, "failover": 9.0}, stated={"failover": ""})
+    story.writer("n2").writes(1, via="n2").let(3)
     story.stop("n1").writes(1, "unknown", via="n2").let(4)
     story.elect("n2", term=2).writes(1, via="n2").start(
         "n1", term=2, leader="n2", role=Role.FOLLOWER
@@ -191,7 +198,8 @@ def shown(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shown]:
     file = write_openmetrics(judgement, journal, folder / "metrics.om")
     promtool("tsdb", "create-blocks-from", "openmetrics", file, folder / "data")
     (folder / "textfile").mkdir()
-    metric_values = MetricsState(state_path(folder, "raft")).absorb(judgement, journal)
+    recent = renamed(journal, "recent", time.time() - journal.events[-1].wall)
+    metric_values = MetricsState(state_path(folder, "raft")).absorb(judge(recent), recent)
     write_shared(metric_values, folder / "textfile", "raft")
     node, port = (base := free_ports(2)), base + 1
     config = f"""

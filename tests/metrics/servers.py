@@ -14,8 +14,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.simulator.processes import free_ports
+
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
     from pathlib import Path
 
 DEADLINE = 60.0
@@ -86,10 +88,12 @@ class Prometheus:
         return {_labels(series["metric"]): float(series["value"][1]) for series in found}
 
     def range(
-        self, expression: str, start: float, end: float
+        self, expression: str, start: float, end: float, step: int = 1
     ) -> dict[frozenset[tuple[str, str]], dict[int, float]]:
         """Values by labels and second."""
-        found = self._ask("query_range", query=expression, start=str(start), end=str(end), step="1")
+        found = self._ask(
+            "query_range", query=expression, start=str(start), end=str(end), step=str(step)
+        )
         return {
             _labels(series["metric"]): {int(at): float(value) for at, value in series["values"]}
             for series in found
@@ -126,3 +130,15 @@ def prometheus(folder: Path, port: int, config: str = "") -> Iterator[Prometheus
     ]
     with running(command, f"{url}/-/ready"):
         yield Prometheus(url)
+
+
+@contextmanager
+def prometheus_with(folder: Path, samples: Iterable[str]) -> Iterator[Prometheus]:
+    """Start a Prometheus that holds ``samples``, which are OpenMetrics lines with timestamps."""
+    file = folder / "samples.om"
+    file.write_text("".join(samples) + "# EOF\n")
+    # One large block is much faster to create than one block for every two hours.
+    command = ("tsdb", "create-blocks-from", "--max-block-duration=10000h", "openmetrics")
+    promtool(*command, file, folder / "data")
+    with prometheus(folder, free_ports(1)) as server:
+        yield server

@@ -52,7 +52,7 @@ def wrong_labels(expression: str) -> set[str]:
             "le",
         }
     for labels in _WITHOUT.findall(expression):
-        found |= {label.strip() for label in labels.split(",")} - {*LABELS, "instance", "job"}
+        found |= {label.strip() for label in labels.split(",")} - {*LABELS, "instance", "job", "le"}
     return found
 
 

@@ -155,7 +155,7 @@ def test_concurrent_jobs_lose_no_run(options: tuple[str, ...], tmp_path: Path) -
 def test_a_lock_blocks_a_push_until_it_expires(
     url: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    put(f"{url}/metrics/job/raftfleet_lock/cluster/raft/holder/killed")
+    put(f"{url}/metrics/job/raftfleet-lock/cluster/raft/holder/killed")
     journal, state = night(1), MetricsState(state_path(tmp_path, "raft"))
     state.absorb(judge(journal), journal)
     gateway = Pushgateway(url, lock_timeout=0)

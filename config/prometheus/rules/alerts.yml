@@ -1,4 +1,5 @@
 # The same metric can be exported in several ways (textfile, serve, Pushgateway). `max without` merges the duplicates.
+# increase() ignores a counter's first value, so counters that are less than a day old are used directly.
 groups:
   - name: raftfleet-drills
     rules:
@@ -48,7 +49,11 @@ groups:
             "budget", "timing", "", ""
           )
           or label_replace(
-            sum without (instance, job) (increase(raftfleet_failovers_censored_total[1d])) > 0,
+            sum without (instance, job) (
+              raftfleet_failovers_censored_total
+              and ignoring (group, cause) raftfleet_drill_first_timestamp_seconds > time() - 86400
+              or round(increase(raftfleet_failovers_censored_total[1d]))
+            ) > 0,
             "budget", "watch", "", ""
           )
         labels:
@@ -60,7 +65,11 @@ groups:
       - alert: RaftfleetExitForced
         expr: |
           max without (instance, job) (raftfleet_exit_latency_last_seconds{class="forced"}) >= 0
-          or sum without (instance, job) (increase(raftfleet_exits_total{class=~"forced|none"}[1d])) > 0
+          or sum without (instance, job) (
+            raftfleet_exits_total{class=~"forced|none"}
+            and ignoring (class) raftfleet_drill_first_timestamp_seconds > time() - 86400
+            or increase(raftfleet_exits_total{class=~"forced|none"}[1d])
+          ) > 0
         labels:
           severity: warning
         annotations:

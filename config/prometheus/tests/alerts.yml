@@ -114,6 +114,25 @@ tests:
               summary: "Failover on raft exceeded its watch budget in drill a-remove (value 1)"
               description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet analyze latest` for details."
 
+  - name: a censored failover fires even if its counter was never scraped at 0
+    interval: 1m
+    input_series:
+      - series: raftfleet_failovers_censored_total{cluster="raft",drill="a-remove",group="data",cause="stop"}
+        values: _ _ 1
+      - series: raftfleet_drill_first_timestamp_seconds{cluster="raft",drill="a-remove"}
+        values: _ _ 30
+    alert_rule_test:
+      - alertname: RaftfleetFailoverBudgetBroken
+        eval_time: 1m
+        exp_alerts: []
+      - alertname: RaftfleetFailoverBudgetBroken
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: raft, drill: a-remove, group: data, cause: stop, budget: watch}
+            exp_annotations:
+              summary: "Failover on raft exceeded its watch budget in drill a-remove (value 1)"
+              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet analyze latest` for details."
+
   - name: a forced exit fires as long as it is the drill's latest
     interval: 1m
     input_series:
@@ -143,6 +162,24 @@ tests:
         values: 0 1
       - series: raftfleet_exits_total{cluster="raft",drill="c-shutdown",class="killed"}
         values: 0 1
+    alert_rule_test:
+      - alertname: RaftfleetExitForced
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: raft, drill: c-shutdown, class: none}
+            exp_annotations:
+              summary: A node of raft did not shut down gracefully in drill c-shutdown (none)
+              description: "forced: the node's watchdog terminated the process, or its log shows no orderly shutdown. none: the process was still running after the grace period. Check the node's log in the run directory."
+
+  - name: a missing exit fires even if its counter was never scraped at 0
+    interval: 1m
+    input_series:
+      - series: raftfleet_exits_total{cluster="raft",drill="c-shutdown",class="none"}
+        values: _ 1
+      - series: raftfleet_exits_total{cluster="raft",drill="c-shutdown",class="killed"}
+        values: _ 1
+      - series: raftfleet_drill_first_timestamp_seconds{cluster="raft",drill="c-shutdown"}
+        values: _ 30
     alert_rule_test:
       - alertname: RaftfleetExitForced
         eval_time: 1m

@@ -23,10 +23,6 @@ tests:
         values: 0 2 2
       - series: raftfleet_failover_seconds_bucket{cluster="raft",drill="k",group="data",cause="kill",le="+Inf"}
         values: 0 2 2
-      - series: raftfleet_failover_seconds_count{cluster="raft",drill="a",group="data",cause="stop"}
-        values: 0 1 2
-      - series: raftfleet_failover_seconds_count{cluster="raft",drill="d",group="data",cause="stop"}
-        values: 0 1 2
       - series: raftfleet_failovers_censored_total{cluster="raft",drill="d",group="data",cause="stop"}
         values: 0 1 1
     promql_expr_test:
@@ -42,7 +38,7 @@ tests:
         exp_samples:
           - labels: cluster_group_cause:raftfleet_failover_seconds:p95_28d{cluster="raft",group="data",cause="stop"}
             value: 32.85
-      - expr: round(cluster_group_cause:raftfleet_failover_seconds_count:increase28d)
+      - expr: round(cluster_group_cause:raftfleet_failover_seconds_count:increase28d{cause="stop"})
         eval_time: 2h
         exp_samples:
           - labels: '{cluster="raft",group="data",cause="stop"}'
