@@ -32,7 +32,7 @@ class _Downgrader(ast.NodeTransformer):
 
     def visit_JoinedStr(self, node: ast.JoinedStr) -> ast.AST:
         # Early releases of Python 3.12 and 3.13 unparse f-strings with nested quotes of one kind.
-        template, values = "", []
+        template, values = "", list[ast.expr]()
         for part in node.values:
             if isinstance(part, ast.FormattedValue):
                 conversion = f"!{chr(part.conversion)}" if part.conversion > 0 else ""
