@@ -11,7 +11,7 @@ from tests.portability.macos import AS_MACOS
 
 from .conftest import Fleet, Output
 from .daemon import serving, until
-from .test_existing_cluster import existing_etcd
+from .test_existing_cluster import THREE_LINES, existing_etcd
 from .test_heal import killed_drill
 
 if TYPE_CHECKING:
@@ -44,6 +44,7 @@ class FromMacos(Fleet):
 @pytest.fixture(scope="module")
 def deployed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     with existing_etcd(tmp_path_factory.mktemp("macos")) as fleet:
+        fleet.inventory.write_text(fleet.inventory.read_text().replace("    etcd:", "    raft:"))
         until(lambda: fleet.run("status", "-i", fleet.inventory).code == 0, "etcd to start")
         yield fleet
 
@@ -54,9 +55,10 @@ def mac(deployed: Fleet) -> FromMacos:
 
 
 def test_init_and_status_find_the_cluster(mac: FromMacos) -> None:
-    mac.succeeds("init", "-i", mac.inventory, "-o", "found.yml")
+    bare = mac.write("bare.yml", mac.inventory.read_text().replace(THREE_LINES, ""))
+    mac.succeeds("init", "-i", bare, "-o", "found.yml")
     assert "raft_system: etcd" in (mac.folder / "found.yml").read_text()
-    assert "leader" in mac.succeeds("status", "-i", "found.yml")
+    assert "leader" in mac.succeeds("status", "-i", bare, "-i", "found.yml")
 
 
 def test_a_drill_passes_and_can_be_reported(mac: FromMacos) -> None:
@@ -72,6 +74,6 @@ def test_serve_publishes_metrics_and_stops_on_sigterm(mac: FromMacos) -> None:
 
 
 def test_heal_takes_the_lock_of_a_killed_controller(mac: FromMacos) -> None:
-    killed_drill(mac, "starts", "-e", "raft_group=etcd")
+    killed_drill(mac)
     assert "released the cluster lock of " in mac.succeeds("heal", "-i", mac.inventory)
     mac.succeeds("status", "-i", mac.inventory)

@@ -16,7 +16,7 @@ REPOSITORY = Path(__file__).parents[2]
 ENVIRONMENTS = REPOSITORY / ".venv/portability"
 PROJECT = tomllib.loads((REPOSITORY / "pyproject.toml").read_text())
 DEPENDENCIES: list[str] = PROJECT["project"]["dependencies"]
-TEST_TOOLS = ("pytest", "pytest-xdist", "hypothesis", "jsonschema", "vermin")
+TEST_TOOLS = ("pytest", "pytest-xdist", "hypothesis", "jsonschema", "vermin", "ansible-core")
 TESTS = (
     "tests/cli",
     "tests/portability",
