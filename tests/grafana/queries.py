@@ -37,11 +37,8 @@ def step_increase(name: str, labels: str, step: str, *, aligned: bool = True) ->
         return earlier if aligned else f"({in_step} or {earlier})"
 
     is_new = f"{after(since)} > time() - 7 * 86400 unless {after(since)} == {before(since)}"
-    return (
-        f"{after(series)} and ignoring ({', '.join(ignored)}) ({is_new})"
-        f" or {after(series)} - ({before(series)} or {after(series, 'min')}) >= 0"
-        f" or {after(series)}"
-    )
+    baseline = f"({before(series)} or {after(series, 'min')}) unless ignoring ({', '.join(ignored)}) ({is_new})"
+    return f"{after(series)} - ({baseline}) >= 0 or {after(series)}"
 
 
 def within(name: str, by: str, labels: str) -> str:

@@ -5,30 +5,33 @@
 # Duplicates would inflate the counts, but not the quantiles and ratios.
 #
 # The `increase28d` rules do not use increase(), which extrapolates, ignores a series' first value, and
-# misses a reset after which the value is not lower. They add up one of these values for each hour:
-#   1. The hour's last sample, if the series is new or was reset. Its `_first_timestamp_seconds` gauge
-#      is then recent and has changed.
-#   2. The difference from the last earlier sample, which can be up to a week old. Without an earlier
-#      sample, as at the end of the retention, the difference from the hour's lowest sample.
-#   3. The hour's last sample, if that difference is negative.
+# misses a reset after which the value is not lower. They add up the increase in each hour,
+# which is the hour's last sample minus a baseline:
+#   * The baseline is the last earlier sample, which can be up to a week old. Without one, as at the
+#     end of the retention, it is the hour's lowest sample.
+#   * There is no baseline if the series is new or was reset. Its `_first_timestamp_seconds` gauge is
+#     then recent and has changed, or its value has decreased.
 # The negative offset includes the current hour. It needs Prometheus 2.33 or newer.
 groups:
   - name: raftfleet
-    interval: 1m
+    # These rules read weeks of samples. Keep the interval below Prometheus's lookback of 5 minutes.
+    interval: 4m
     rules:
       - record: cluster_group_cause:raftfleet_failover_seconds_bucket:increase28d
         expr: |
           sum_over_time(
             sum without (instance, job, drill) (
-              last_over_time(raftfleet_failover_seconds_bucket[1h] offset -1h)
-              and ignoring (le) (
-                last_over_time(raftfleet_failover_first_timestamp_seconds[1h] offset -1h) > time() - 7 * 86400
-                unless last_over_time(raftfleet_failover_first_timestamp_seconds[1h] offset -1h)
-                  == last_over_time(last_over_time(raftfleet_failover_first_timestamp_seconds[1h])[7d:1h])
-              )
-              or last_over_time(raftfleet_failover_seconds_bucket[1h] offset -1h)
-                - (last_over_time(last_over_time(raftfleet_failover_seconds_bucket[1h])[7d:1h])
-                  or min_over_time(raftfleet_failover_seconds_bucket[1h] offset -1h)) >= 0
+              last_over_time(raftfleet_failover_seconds_bucket[1h] offset -1h) - (
+                (
+                  last_over_time(last_over_time(raftfleet_failover_seconds_bucket[1h])[7d:1h])
+                  or min_over_time(raftfleet_failover_seconds_bucket[1h] offset -1h)
+                )
+                unless ignoring (le) (
+                  last_over_time(raftfleet_failover_first_timestamp_seconds[1h] offset -1h) > time() - 7 * 86400
+                  unless last_over_time(raftfleet_failover_first_timestamp_seconds[1h] offset -1h)
+                    == last_over_time(last_over_time(raftfleet_failover_first_timestamp_seconds[1h])[7d:1h])
+                )
+              ) >= 0
               or last_over_time(raftfleet_failover_seconds_bucket[1h] offset -1h)
             )[28d:1h]
           )
@@ -43,15 +46,17 @@ groups:
         expr: |
           sum_over_time(
             sum without (instance, job, drill) (
-              last_over_time(raftfleet_failovers_censored_total[1h] offset -1h)
-              and ignoring (group, cause) (
-                last_over_time(raftfleet_drill_first_timestamp_seconds[1h] offset -1h) > time() - 7 * 86400
-                unless last_over_time(raftfleet_drill_first_timestamp_seconds[1h] offset -1h)
-                  == last_over_time(last_over_time(raftfleet_drill_first_timestamp_seconds[1h])[7d:1h])
-              )
-              or last_over_time(raftfleet_failovers_censored_total[1h] offset -1h)
-                - (last_over_time(last_over_time(raftfleet_failovers_censored_total[1h])[7d:1h])
-                  or min_over_time(raftfleet_failovers_censored_total[1h] offset -1h)) >= 0
+              last_over_time(raftfleet_failovers_censored_total[1h] offset -1h) - (
+                (
+                  last_over_time(last_over_time(raftfleet_failovers_censored_total[1h])[7d:1h])
+                  or min_over_time(raftfleet_failovers_censored_total[1h] offset -1h)
+                )
+                unless ignoring (group, cause) (
+                  last_over_time(raftfleet_drill_first_timestamp_seconds[1h] offset -1h) > time() - 7 * 86400
+                  unless last_over_time(raftfleet_drill_first_timestamp_seconds[1h] offset -1h)
+                    == last_over_time(last_over_time(raftfleet_drill_first_timestamp_seconds[1h])[7d:1h])
+                )
+              ) >= 0
               or last_over_time(raftfleet_failovers_censored_total[1h] offset -1h)
             )[28d:1h]
           )
@@ -70,15 +75,17 @@ groups:
         expr: |
           sum_over_time(
             sum without (instance, job, drill) (
-              last_over_time(raftfleet_exit_latency_seconds_bucket[1h] offset -1h)
-              and ignoring (le) (
-                last_over_time(raftfleet_exit_latency_first_timestamp_seconds[1h] offset -1h) > time() - 7 * 86400
-                unless last_over_time(raftfleet_exit_latency_first_timestamp_seconds[1h] offset -1h)
-                  == last_over_time(last_over_time(raftfleet_exit_latency_first_timestamp_seconds[1h])[7d:1h])
-              )
-              or last_over_time(raftfleet_exit_latency_seconds_bucket[1h] offset -1h)
-                - (last_over_time(last_over_time(raftfleet_exit_latency_seconds_bucket[1h])[7d:1h])
-                  or min_over_time(raftfleet_exit_latency_seconds_bucket[1h] offset -1h)) >= 0
+              last_over_time(raftfleet_exit_latency_seconds_bucket[1h] offset -1h) - (
+                (
+                  last_over_time(last_over_time(raftfleet_exit_latency_seconds_bucket[1h])[7d:1h])
+                  or min_over_time(raftfleet_exit_latency_seconds_bucket[1h] offset -1h)
+                )
+                unless ignoring (le) (
+                  last_over_time(raftfleet_exit_latency_first_timestamp_seconds[1h] offset -1h) > time() - 7 * 86400
+                  unless last_over_time(raftfleet_exit_latency_first_timestamp_seconds[1h] offset -1h)
+                    == last_over_time(last_over_time(raftfleet_exit_latency_first_timestamp_seconds[1h])[7d:1h])
+                )
+              ) >= 0
               or last_over_time(raftfleet_exit_latency_seconds_bucket[1h] offset -1h)
             )[28d:1h]
           )
@@ -91,15 +98,17 @@ groups:
         expr: |
           sum_over_time(
             sum without (instance, job) (
-              last_over_time(raftfleet_outage_seconds_bucket[1h] offset -1h)
-              and ignoring (le) (
-                last_over_time(raftfleet_outage_first_timestamp_seconds[1h] offset -1h) > time() - 7 * 86400
-                unless last_over_time(raftfleet_outage_first_timestamp_seconds[1h] offset -1h)
-                  == last_over_time(last_over_time(raftfleet_outage_first_timestamp_seconds[1h])[7d:1h])
-              )
-              or last_over_time(raftfleet_outage_seconds_bucket[1h] offset -1h)
-                - (last_over_time(last_over_time(raftfleet_outage_seconds_bucket[1h])[7d:1h])
-                  or min_over_time(raftfleet_outage_seconds_bucket[1h] offset -1h)) >= 0
+              last_over_time(raftfleet_outage_seconds_bucket[1h] offset -1h) - (
+                (
+                  last_over_time(last_over_time(raftfleet_outage_seconds_bucket[1h])[7d:1h])
+                  or min_over_time(raftfleet_outage_seconds_bucket[1h] offset -1h)
+                )
+                unless ignoring (le) (
+                  last_over_time(raftfleet_outage_first_timestamp_seconds[1h] offset -1h) > time() - 7 * 86400
+                  unless last_over_time(raftfleet_outage_first_timestamp_seconds[1h] offset -1h)
+                    == last_over_time(last_over_time(raftfleet_outage_first_timestamp_seconds[1h])[7d:1h])
+                )
+              ) >= 0
               or last_over_time(raftfleet_outage_seconds_bucket[1h] offset -1h)
             )[28d:1h]
           )
@@ -110,15 +119,17 @@ groups:
         expr: |
           sum_over_time(
             sum without (instance, job) (
-              last_over_time(raftfleet_drills_total[1h] offset -1h)
-              and ignoring (verdict) (
-                last_over_time(raftfleet_drill_first_timestamp_seconds[1h] offset -1h) > time() - 7 * 86400
-                unless last_over_time(raftfleet_drill_first_timestamp_seconds[1h] offset -1h)
-                  == last_over_time(last_over_time(raftfleet_drill_first_timestamp_seconds[1h])[7d:1h])
-              )
-              or last_over_time(raftfleet_drills_total[1h] offset -1h)
-                - (last_over_time(last_over_time(raftfleet_drills_total[1h])[7d:1h])
-                  or min_over_time(raftfleet_drills_total[1h] offset -1h)) >= 0
+              last_over_time(raftfleet_drills_total[1h] offset -1h) - (
+                (
+                  last_over_time(last_over_time(raftfleet_drills_total[1h])[7d:1h])
+                  or min_over_time(raftfleet_drills_total[1h] offset -1h)
+                )
+                unless ignoring (verdict) (
+                  last_over_time(raftfleet_drill_first_timestamp_seconds[1h] offset -1h) > time() - 7 * 86400
+                  unless last_over_time(raftfleet_drill_first_timestamp_seconds[1h] offset -1h)
+                    == last_over_time(last_over_time(raftfleet_drill_first_timestamp_seconds[1h])[7d:1h])
+                )
+              ) >= 0
               or last_over_time(raftfleet_drills_total[1h] offset -1h)
             )[28d:1h]
           )
@@ -127,6 +138,9 @@ groups:
           sum without (verdict) (cluster_drill_verdict:raftfleet_drills:increase28d{verdict="pass"})
           / sum without (verdict) (cluster_drill_verdict:raftfleet_drills:increase28d)
 
+  - name: raftfleet-live
+    interval: 1m
+    rules:
       # The number of entries by which the slowest responding node is behind the longest log.
       - record: cluster_group:raftfleet_raft_index_lag:max
         expr: |
