@@ -1,0 +1,141 @@
+"""Sandbox hosts on which a test sets up a product by hand, as its own documentation describes.
+
+No role of raftfleet is used. A test configures the product with `put` and `on`, calls `init`, and
+then calls `crash`, which compares the verdict with what the product's own client reports.
+"""
+
+from __future__ import annotations
+
+import base64
+import os
+import shlex
+import subprocess
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+import yaml
+
+from tests.e2e.conftest import sandbox_hosts
+from tests.requirements import need
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+
+    from tests.e2e.conftest import Fleet, Output
+
+SSH_CONFIG = """\
+Host *
+  User root
+  IdentityFile {key}
+  UserKnownHostsFile {known_hosts}
+  BatchMode yes
+"""
+NEW_KEY = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2"
+
+
+@dataclass(frozen=True)
+class Hosts:
+    """Three hosts that boot systemd. ``addresses`` maps n1, n2 and n3 to their addresses.
+
+    raftfleet is given only the addresses, so they are the node names in its output.
+    """
+
+    fleet: Fleet
+    addresses: dict[str, str]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self.addresses)
+
+    def on(self, host: str, line: str) -> str:
+        """Run a shell command as root on a host, and return its output."""
+        output = self.fleet.run("sandbox", "ssh", "--name", self.fleet.name, host, line)
+        assert output.code == 0, f"{host}: {line}\n{output.text}"
+        return output.text.strip()
+
+    def put(self, host: str, path: str, text: str, *, append: bool = False) -> None:
+        encoded, to = base64.b64encode(text.encode()).decode(), ">>" if append else ">"
+        self.on(host, f"mkdir -p $(dirname {path}); echo {encoded} | base64 -d {to}{path}")
+
+    def until(self, host: str, line: str, seconds: int = 120) -> None:
+        """Repeat a shell command on a host until it succeeds."""
+        loop = f"until ({line}) >/dev/null 2>&1; do sleep 0.3; done"
+        self.on(host, f"timeout {seconds} sh -c {shlex.quote(loop)} || {{ {line}; }}")
+
+    def give_certificates(self, directory: str, owner: str, *, addresses: bool = True) -> None:
+        """Put `ca.crt`, `server.crt` and `server.key` into a directory on every host.
+
+        Without ``addresses``, the certificates are valid only for host names.
+        """
+        need("openssl")
+        folder = self.fleet.folder / "tls"
+        folder.mkdir(exist_ok=True)
+
+        def create(name: str, options: str = "") -> None:
+            line = f"{NEW_KEY} -subj /CN={name} -keyout {name}.key -out {name}.crt {options}"
+            if not (folder / f"{name}.crt").exists():
+                subprocess.run(line.split(), cwd=folder, check=True, capture_output=True)
+
+        create("ca")
+        for host, address in self.addresses.items():
+            names = f"DNS:{host}.example.test" + f",IP:127.0.0.1,IP:{address}" * addresses
+            extensions = f"-addext subjectAltName={names} -addext basicConstraints=CA:FALSE"
+            create(host, f"-CA ca.crt -CAkey ca.key {extensions}")
+            files = {"ca.crt": "ca.crt", "server.crt": f"{host}.crt", "server.key": f"{host}.key"}
+            for name, source in files.items():
+                self.put(host, f"{directory}/{name}", (folder / source).read_text())
+            self.on(host, f"chown -R {owner} {directory}; chmod 600 {directory}/server.key")
+
+    def init(self, *options: str) -> Output:
+        """Run `raftfleet init` with the hosts' addresses. It writes `hosts.yml`."""
+        return self.fleet.run("init", *self.addresses.values(), *options)
+
+    def credentials(self, **variables: object) -> None:
+        """Write variables to `group_vars/all.yml`, the only file that a test is allowed to edit."""
+        (self.fleet.folder / "group_vars").mkdir(exist_ok=True)
+        self.fleet.write("group_vars/all.yml", yaml.safe_dump(variables))
+
+    def drill(self, *words: str, victim: str = "leader") -> Output:
+        """Run a drill with the inventory that `init` wrote."""
+        drill = ("drill", *words, "-e", f"victim={victim}", "-i", self.fleet.inventory)
+        return self.fleet.run(*drill, timeout=300)
+
+    def crash(self, leader: Callable[[], str]) -> dict[str, Any]:
+        """Run `init` and `crash`, check that the drill passes, and return its summary.
+
+        ``leader`` returns the host that the product's own client reports as leader. The verdict has
+        to name the same hosts as the old and the new leader.
+        """
+        if not self.fleet.inventory.exists():
+            output = self.init()
+            assert output.code == 0, output.text
+        before = self.addresses[leader()]
+        output = self.drill("crash")
+        assert output.code == 0, output.text
+        summary = self.fleet.summary()
+        failover = summary["failovers"][0]
+        assert (failover["victim"], failover["new_leader"]) == (before, self.addresses[leader()])
+        return summary
+
+
+def only(hosts: Hosts, is_leader: Callable[[str], bool]) -> str:
+    """Return the one host for which ``is_leader`` is true."""
+    (leader,) = filter(is_leader, hosts)
+    return leader
+
+
+@contextmanager
+def empty_hosts(folder: Path, product: str, *options: str) -> Iterator[Hosts]:
+    """Create the hosts, and an `ansible.cfg` with the SSH settings for them in ``folder``."""
+    name = f"hand-{product}-{os.getpid()}"
+    with sandbox_hosts(folder, name, *options, systemd=True) as (fleet, text):
+        inventory = yaml.safe_load(text)["all"]
+        login, hosts = inventory["vars"], inventory["children"]["raft"]["hosts"]
+        known_hosts = (
+            login["ansible_ssh_common_args"].partition("UserKnownHostsFile=")[2].split()[0]
+        )
+        key = login["ansible_ssh_private_key_file"]
+        fleet.write("ssh_config", SSH_CONFIG.format(key=key, known_hosts=known_hosts))
+        fleet.write("ansible.cfg", "[ssh_connection]\nssh_common_args = -F ssh_config\n")
+        yield Hosts(fleet, {host: values["ansible_host"] for host, values in hosts.items()})
