@@ -186,8 +186,9 @@ class Shown:
 
     def left(self, expression: str) -> bool:
         """Whether a query shows anything of what was scraped."""
-        found = self.server.query(expression, self.scraped)
-        return any(not math.isnan(value) for value in found.values())
+        # The heatmap has a value only in the interval before a scrape, so query a range.
+        graphs = self.server.range(expression, self.scraped - 120, self.scraped, step=5)
+        return any(not math.isnan(value) for graph in graphs.values() for value in graph.values())
 
 
 @pytest.fixture(scope="module")
