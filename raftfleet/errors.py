@@ -31,6 +31,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from raftfleet.record import Record
+from raftfleet.redaction import HIDDEN, mask_concealed
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -39,6 +40,7 @@ __all__ = [
     "AuthenticationError",
     "CertificateError",
     "CommandFailedError",
+    "DecryptedText",
     "ExitCode",
     "ForwardingError",
     "HostKeyError",
@@ -64,6 +66,7 @@ __all__ = [
 _WIDEST = 160
 _BREAK = re.compile(r"\r\n|[\r\n\x85\u2028\u2029]")  # YAML's line breaks; splitlines() has more
 _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")
+_PASSWORD = re.compile(r"""(ansible_\w*pass(?:word)?["']?\s*[=:]\s*+)(?!["']?\{\{|!vault).+""")
 
 
 class ExitCode(enum.IntEnum):
@@ -105,6 +108,12 @@ def nearest(word: str, known: Iterable[str]) -> str | None:
     return folded[close[0]] if close else None
 
 
+class DecryptedText(str):
+    """The content of a file that was encrypted with ansible-vault. Errors never quote its lines."""
+
+    __slots__ = ()
+
+
 class Mark(Record, frozen=True):
     """A position in a source file.
 
@@ -130,14 +139,14 @@ class Mark(Record, frozen=True):
 
         A very long line is truncated to the part around the column.
         """
-        if self.source is None:
+        if self.source is None or isinstance(self.source, DecryptedText):
             return ""
         lines = self.lines
         first, last = max(1, self.line - 1), min(len(lines), self.line + 1)
         start = max(0, self.column - 1 - _WIDEST // 2) if self.column > _WIDEST else 0
         shown = []
         for number in range(first, last + 1):
-            line = lines[number - 1][start:]
+            line = _PASSWORD.sub(rf"\g<1>{HIDDEN}", lines[number - 1])[start:]
             shown.append(f"{number:>5} | {_CONTROL.sub('?', line[:_WIDEST])}")
             if number == self.line:
                 before = line[: self.column - 1 - start]
@@ -174,7 +183,7 @@ class RaftfleetError(Exception):
         self.hint = hint
 
     def __str__(self) -> str:
-        return f"{self.message}\nhint: {self.hint}" if self.hint else self.message
+        return mask_concealed(f"{self.message}\nhint: {self.hint}" if self.hint else self.message)
 
 
 class UsageError(RaftfleetError):
@@ -209,7 +218,7 @@ class SourceError(UsageError):
         parts = [f"{self.mark}: {self.message}", self.mark.excerpt()]
         if self.hint:
             parts.append(f"hint: {self.hint}")
-        return "\n".join(part for part in parts if part)
+        return mask_concealed("\n".join(part for part in parts if part))
 
 
 class SandboxError(UsageError):

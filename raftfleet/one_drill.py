@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Any
 from raftfleet.drills.time_limits import limit
 from raftfleet.report.verdict_summary import DrillSummary, VerdictSummary, summarize_verdict
 from raftfleet.session import RunOptions, Session
+from raftfleet.session.ansible_cfg import ansible_settings
+from raftfleet.session.passwords import read_passwords
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -44,6 +46,7 @@ def drill(
     runs: str | Path = "runs",
     max_failover: float | str | None = None,
     max_outage: float | str | None = None,
+    vault_password_file: str | Path | None = None,
     **variables: Any,
 ) -> Drilled:
     """Run a drill against a running cluster, as `raftfleet drill NAME -i INVENTORY` does.
@@ -53,11 +56,14 @@ def drill(
     takes longer than ``max_failover`` or an outage lasts longer than ``max_outage``. Both are
     seconds or strings such as "40s". ``cluster`` selects one of the inventory's clusters by name.
 
+    ``vault_password_file`` is a file or script that provides the ansible-vault password.
+
     Raises `RaftfleetError` if the drill cannot start. Failures during the drill are reported in the
     result.
     """
     named = [inventory] if isinstance(inventory, str | Path) else inventory
     limits = {"max_failover": max_failover, "max_outage": max_outage}
+    vault_files = [str(vault_password_file)] if vault_password_file else []
     options = RunOptions(
         name=Path(name).stem,
         inventories=[Path(path) for path in named],
@@ -69,6 +75,7 @@ def drill(
             for key, value in limits.items()
             if value is not None
         },
+        passwords=read_passwords(ansible_settings(), vault_password_files=vault_files),
         keep=True,
     )
     with Session(options) as session:

@@ -1,7 +1,8 @@
 """Recognise secrets by name or syntax, and make text safe for a log or a terminal.
 
 `--diff` masks the secrets among one task's variables. The debug log masks every secret that this
-process has seen, which callers report with `register_secrets`.
+process has seen, which callers report with `register_secrets`. Passwords and values decrypted
+from ansible-vault are reported with `conceal`, and are masked in journals and errors too.
 """
 
 from __future__ import annotations
@@ -15,16 +16,21 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator, Sequence
 
 __all__ = [
     "HIDDEN",
+    "anything_concealed",
+    "conceal",
     "escape_controls",
+    "has_concealed",
     "is_secret_name",
     "mask_by_syntax",
+    "mask_concealed",
     "redact",
     "register_secrets",
     "secrets_in",
+    "without_secrets",
 ]
 
 HIDDEN: Final = "********"
@@ -74,8 +80,16 @@ _RESULT_KEYS: Final = frozenset(
     {"msg", "start", "end", "delta", "skip_reason", "ansible_loop_var", "state", "mode", "owner", "group"}
 )  # fmt: skip
 _NO_VALUES: Final = frozenset({"true", "false", "none", "null", "yes", "no"})
+_WHOLE_WORD: Final = 8  # a shorter concealed value is masked only where it is a whole word
+_SECRET_ARGUMENT: Final = re.compile(
+    r"(passw|secret|token|credential|private_key|api_key|_pass(?=\W*[=:])).*",
+    re.IGNORECASE | re.DOTALL,
+)
+_LOGIN: Final = re.compile(r"(^|//|=)[^\s/@:=]+:[^\s/@]+@")
+_PASSWORD_SOURCE: Final = re.compile(r"--[a-z]+-pass(?:word)?-file|--vault-id")
 
 _registered: set[str] = set()
+_concealed: set[str] = set()
 
 
 def is_secret_name(name: str) -> bool:
@@ -137,6 +151,60 @@ def register_secrets(variables: Mapping[str, Any], *, secret: bool = False) -> N
             _registered.update(_encodings(text))
 
 
+def conceal(values: Iterable[str]) -> None:
+    """Remember passwords or decrypted values, so that `mask_concealed` and `redact` mask them.
+
+    Very short values are ignored, because masking them would corrupt unrelated text.
+    """
+    for text in secrets_in(list(values), secret=True):
+        if text not in _concealed:
+            _concealed.update(_encodings(text))
+
+
+def anything_concealed() -> bool:
+    """Return whether this process has seen a password or a decrypted ansible-vault value."""
+    return bool(_concealed)
+
+
+def has_concealed(command: str) -> bool:
+    """Return whether a shell command contains a password or a decrypted ansible-vault value."""
+    unquoted = _without_quoting(command) if _concealed else ""
+    return any(_without_quoting(secret) in unquoted for secret in tuple(_concealed))
+
+
+def _without_quoting(text: str) -> str:
+    return text.replace("'", "").replace('"', "").replace("\\", "")
+
+
+def mask_concealed(text: str) -> str:
+    """Mask the passwords and decrypted ansible-vault values that this process has seen."""
+    return _mask_spans(text, _concealed_spans(text))
+
+
+def _concealed_spans(text: str) -> Iterator[tuple[int, int]]:
+    for secret in tuple(_concealed):
+        if secret in text:
+            pattern = re.escape(secret)
+            if len(secret) < _WHOLE_WORD:
+                pattern = rf"(?<![^\W_]){pattern}(?![^\W_])"
+            yield from (match.span() for match in re.finditer(pattern, text))
+
+
+def without_secrets(argv: Sequence[str]) -> tuple[str, ...]:
+    """Return a command line with possible secrets masked, so that it is safe to record.
+
+    Options that only name the source of a password, such as `--vault-password-file`, are kept.
+    """
+    return tuple(
+        word
+        if word == "--ask-vault-password"
+        or _PASSWORD_SOURCE.fullmatch(word.partition("=")[0])
+        or _PASSWORD_SOURCE.fullmatch(previous)
+        else _LOGIN.sub(r"\1***@", _SECRET_ARGUMENT.sub(r"\1***", mask_concealed(word)))
+        for previous, word in zip(["", *argv], argv, strict=False)
+    )
+
+
 def _encodings(text: str) -> set[str]:
     """Return the forms that a secret takes in a command line, a URL or an exception."""
     data = text.encode(errors="replace")
@@ -159,9 +227,13 @@ def redact(text: str) -> str:
     shell quoting makes it impossible to tell where the value ends.
     """
     # All spans are found first, because masking one secret could hide the syntax of another.
+    return _mask_spans(text, [*_secret_spans(text), *_concealed_spans(text)])
+
+
+def _mask_spans(text: str, spans: Iterable[tuple[int, int]]) -> str:
     parts: list[str] = []
     position = 0
-    for start, end in sorted(_secret_spans(text)):
+    for start, end in sorted(spans):
         if start > position or not parts:
             parts += [text[position:start], HIDDEN]
         position = max(position, end)

@@ -8,6 +8,9 @@ import sys
 
 import pytest
 
+from raftfleet import redaction
+from raftfleet.inventory.vault import VAULT
+from raftfleet.transport import passwords
 from tests.requirements import need, need_hosts, table
 
 pytest_plugins = ["raftfleet.testing.fixtures"]
@@ -82,3 +85,11 @@ def _reset_glibc_signals() -> None:
     libc = ctypes.CDLL(None, use_errno=True)
     for signal in _GLIBC_SIGNALS:
         libc.syscall(number, signal, default, None, ctypes.c_size_t(8))
+
+
+@pytest.fixture(autouse=True)
+def _forget_passwords() -> None:
+    """Reset the process-wide vault passwords, masked values and failed login attempts."""
+    VAULT.clear()
+    redaction._concealed.clear()
+    passwords._histories.clear()

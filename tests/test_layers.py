@@ -13,9 +13,9 @@ import raftfleet
 PACKAGE = Path(raftfleet.__file__).parent
 
 LAYERS = (
-    ("record", "portability"),
-    ("errors", "clock", "encodings", "redaction"),
-    ("debug_log",),
+    ("record", "portability", "redaction"),
+    ("errors", "clock", "encodings"),
+    ("debug_log", "unavailable"),
     ("transport", "inventory", "journal", "sandbox", "shipped", "entry_points"),
     ("playbook", "analysis"),
     ("checks",),

@@ -19,6 +19,7 @@ from raftfleet.session.fleet import offline_fleet
 from raftfleet.session.raftfleet_toml import default_inventories
 
 from .options import CLUSTER, EXTRA_VARS, INVENTORIES, need_inventory
+from .password_options import given_passwords, password_options
 from .unsupported_options import unsupported_options
 
 if TYPE_CHECKING:
@@ -59,6 +60,7 @@ if TYPE_CHECKING:
     help="Also read group_vars and host_vars from this directory. [default: current directory]",
 )
 @click.option("--flush-cache", is_flag=True, hidden=True, expose_value=False)
+@password_options
 @unsupported_options
 def command(
     group: str | None,
@@ -87,10 +89,13 @@ def command(
     ansible = ansible_settings()
     inventories = inventories or default_inventories(ansible)
     need_inventory(inventories)
+    passwords = given_passwords(ansible)
     inventory = load_inventory(inventories, playbook_dir=playbook_dir, merge=ansible.merge)
     variables = extra_variables(extra_vars, merge=ansible.merge)
     if cluster or clusters:
-        options = RunOptions(inventories=inventories, cluster=cluster, extra_vars=variables)
+        options = RunOptions(
+            inventories=inventories, cluster=cluster, extra_vars=variables, passwords=passwords
+        )
         fleet = offline_fleet(options)
         inventory, group = fleet.inventory.beside(playbook_dir), group or fleet.group
         limit = f"{limit or 'all'}:&{fleet.group}"
@@ -157,9 +162,16 @@ def _graph(lines: Iterator[str]) -> str:
 
 def _document(content: dict[str, Any], as_yaml: bool) -> str:  # noqa: FBT001
     if as_yaml:
-        dumper = getattr(yaml, "CSafeDumper", yaml.SafeDumper)
+        dumper: Any = type("Dumper", (getattr(yaml, "CSafeDumper", yaml.SafeDumper),), {})
+        dumper.add_representer(dict, _represent_mapping)
         return str(yaml.dump(content, Dumper=dumper, default_flow_style=False, allow_unicode=True))
     return json.dumps(content, indent=4, sort_keys=True) + "\n"
+
+
+def _represent_mapping(dumper: yaml.SafeDumper, mapping: dict[str, Any]) -> yaml.Node:
+    if list(mapping) == ["__ansible_vault"]:
+        return dumper.represent_scalar("!vault", str(mapping["__ansible_vault"]), style="|")
+    return dumper.represent_dict(mapping)
 
 
 def _write(path: Path, text: str) -> None:

@@ -14,6 +14,7 @@ from raftfleet.record import Record
 
 from .caller import Caller
 from .completion import cluster_names, host_names
+from .password_options import given_passwords, password_options
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -122,6 +123,7 @@ _SHARED = (
     ),
     click.option("--ssh-common-args", help="Default value of ansible_ssh_common_args."),
     click.option("--ssh-extra-args", help="Default value of ansible_ssh_extra_args."),
+    password_options,
     VERBOSE,
     RUNS,
 )
@@ -172,6 +174,7 @@ class SharedOptions(Record, frozen=True, kw_only=True):
             more.setdefault("keep", True)
         if "play" in more:
             more["play"] = ansible.complete(more["play"])
+        passwords = given_passwords(ansible)  # before `-e @FILE` is read
         return RunOptions(
             name=name,
             inventories=self.inventories,
@@ -183,6 +186,7 @@ class SharedOptions(Record, frozen=True, kw_only=True):
             verbose=self.verbose,
             connection=self.connection_variables(),
             ansible=ansible,
+            passwords=passwords,
             transports=Caller.current().transports,
             **more,
         )

@@ -15,30 +15,11 @@ __all__ = ["unsupported_options"]
 
 _Command = TypeVar("_Command", bound="Callable[..., Any]")
 
-_BECOME: Final = (
-    "sudo passwords are not supported",
-    "give the login user passwordless sudo (NOPASSWD in sudoers), or log in with -u root",
-)
-_LOGIN: Final = (
-    "SSH password authentication is not supported",
-    "use a key file (--private-key) or an SSH agent, which also supports keys with a passphrase",
-)
-_VAULT: Final = (
-    "vaults are not supported",
-    "read secrets from the environment with {{ lookup('env', 'NAME') }}, or pass them with -e @FILE",
-)
 _FILES: Final = (
     "not supported, because files are copied over the host's existing SSH connection",
     "configure that connection with --ssh-common-args",
 )
 _UNSUPPORTED: Final[tuple[tuple[tuple[str, ...], bool, tuple[str, str]], ...]] = (
-    (("-K", "--ask-become-pass"), True, _BECOME),
-    (("--become-password-file", "--become-pass-file"), False, _BECOME),
-    (("-k", "--ask-pass"), True, _LOGIN),
-    (("--connection-password-file", "--conn-pass-file"), False, _LOGIN),
-    (("-J", "--ask-vault-password", "--ask-vault-pass"), True, _VAULT),
-    (("--vault-password-file", "--vault-pass-file"), False, _VAULT),
-    (("--vault-id",), False, _VAULT),
     (("--sftp-extra-args",), False, _FILES),
     (("--scp-extra-args",), False, _FILES),
     (("--toml",), True, ("TOML output is not supported", "print YAML (--yaml) or JSON")),
@@ -62,7 +43,7 @@ _UNSUPPORTED: Final[tuple[tuple[tuple[str, ...], bool, tuple[str, str]], ...]] =
 
 
 def unsupported_options(command: _Command) -> _Command:
-    """Add Ansible options that raftfleet does not support, such as `--ask-pass`, to a command.
+    """Add Ansible options that raftfleet does not support, such as `--step`, to a command.
 
     They are hidden from `--help`. Using one raises an error that suggests an alternative.
     """

@@ -21,6 +21,7 @@ from raftfleet.transport.protocol import Command, Exited, Lost, TimedOut
 from raftfleet.transport.retry import attempts, interrupted
 
 from .fence import AFTER_LOSS
+from .supervisors.external import user_with_sudo
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -146,6 +147,11 @@ class HostShell(Record, frozen=True):
         """The host's inventory name."""
         return self.transport.host
 
+    @property
+    def user(self) -> str | None:
+        """The `become` user of the scripts on this host. None is the login user."""
+        return self.become or user_with_sudo(self.host, self.node.variables)
+
     def ask(
         self,
         script: str,
@@ -241,7 +247,7 @@ class HostShell(Record, frozen=True):
         # The other variables and the arguments can contain the node's secrets.
         details = [f"{name}={variables[name]}" for name in _LOGGED if name in variables]
         label = " ".join([script, *details, f"for node {self.node.name}"])
-        return Command("\n".join(lines), become=self.become, label=label)
+        return Command("\n".join(lines), become=self.user, label=label)
 
     def _preamble(self, variables: Mapping[str, str | float]) -> list[str]:
         given = {"cluster": self.cluster, "node": self.node.name, "root": self.root, **variables}

@@ -17,6 +17,7 @@ from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
+from raftfleet.redaction import mask_concealed
 from raftfleet.systems.log_tally import Line, tally
 from raftfleet.systems.protocol import OUTPUT
 
@@ -380,7 +381,7 @@ class NodeLogs:
         with tempfile.TemporaryDirectory(prefix="raftfleet-log-") as folder:
             target = Path(folder) / "part"
             self._shell.transport.get(
-                source, target, offset=start, timeout=_FETCH, become=self._shell.become
+                source, target, offset=start, timeout=_FETCH, become=self._shell.user
             )
             if not target.is_file():
                 raise TaskError(
@@ -403,7 +404,8 @@ class NodeLogs:
             (folder / parent).mkdir(mode=0o700, exist_ok=True)
         flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_NOFOLLOW | os.O_CLOEXEC
         with os.fdopen(os.open(target, flags, 0o600), "ab") as out:
-            out.write(self._system.redact(content))
+            text = self._system.redact(content).decode(errors="surrogateescape")
+            out.write(mask_concealed(text).encode(errors="surrogateescape"))
         return str(path)
 
     def _add_lines(self, content: bytes) -> float | None:

@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.record import Record
 from raftfleet.systems.protocol import OUTPUT
+from raftfleet.transport.passwords import SUDO_PASSWORD_VARIABLES, password_from
+from raftfleet.transport.sudo import SUDO_PASSWORD_HINT
 
 from .api.dialogue import INSTALL_PYTHON, NO_PYTHON
 from .host_shell import HostShell, plain
@@ -116,7 +118,7 @@ def missing_privileges(
     missing += _closed_logs(system, node, shell)
     if "root" in reply or not ("sudo" in reply or supervisor.only_root):
         return tuple(missing)
-    reason, hint = _why(reply)
+    reason, hint = _why(reply, node)
     for number, (use, command) in enumerate(commands.items()):
         if _refused(reply, number) and (use != "fill" or _refused(reply, len(commands))):
             words = plain(reply.last(f"command.{number}")) or " ".join(shlex.split(command))
@@ -149,7 +151,7 @@ def _for_dependents(
         ("kill", unit.hold_command, f"kill {node} without stopping {', '.join(dependents)}")
     )
     reply = shell.ask("rights.sh", *(command for _, command, _ in needs), timeout=_TIMEOUT)
-    reason, hint = _why(reply)
+    reason, hint = _why(reply, shell.node)
     for number, (use, command, cost) in enumerate(needs):
         if _refused(reply, number):
             words = plain(reply.last(f"command.{number}")) or command
@@ -177,10 +179,17 @@ def _broad_grant(use: str, command: str) -> str:
     return _GRANTS.get(use, _ANY_ARGUMENTS if has_wildcard else "")
 
 
-def _why(reply: Reply) -> tuple[str, str]:
+def _why(reply: Reply, node: Node) -> tuple[str, str]:
     match reply.last("sudo"):
         case "asked":
-            return "sudo does not allow", f"{_PAGE} lists what sudo must allow without a password"
+            password = password_from(node.name, node.variables, SUDO_PASSWORD_VARIABLES)
+            alternative = (
+                "A sudo password is used only with a rule for all commands: `USER ALL=(ALL) ALL`"
+                if password
+                else password.unavailable or f"If sudo needs a password, {SUDO_PASSWORD_HINT}"
+            )
+            hint = f"{_PAGE} lists what sudo must allow without a password. {alternative}"
+            return "sudo does not allow", hint
         case "missing":
             return "there is no sudo for", "install sudo there, or log in as root"
     hint = f"set ansible_become: true in the inventory; {_PAGE} lists what sudo must allow"

@@ -9,7 +9,7 @@ from raftfleet.errors import Mark, SourceError
 
 from .hash_behaviour import replaced
 from .marked import MarkedDict, mark_of
-from .yaml_loader import load_yaml, read_text
+from .yaml_loader import load_variables_file, read_text
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -24,7 +24,7 @@ _SUFFIXES: Final = ("", ".yml", ".yaml", ".json")
 
 
 def _load_variables(path: Path) -> dict[str, Any]:
-    document = load_yaml(path)
+    document = load_variables_file(path)
     if document is None:
         return {}
     if not isinstance(document, MarkedDict):

@@ -7,7 +7,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.errors import Mark, SourceError, UsageError
+from raftfleet.errors import DecryptedText, Mark, SourceError, UsageError
 
 from .group_vars import VarsFolder
 from .groups import Tree
@@ -16,6 +16,7 @@ from .host import LOCALHOST
 from .host_ranges import expand, split_port
 from .ini_inventory import add_ini, looks_like_ini
 from .precedence import InventorySources
+from .vault import VAULT, NoVaultPasswordError, conceal_variables, quoting_nothing_of
 from .yaml_inventory import add_yaml
 from .yaml_loader import load_yaml, read_text
 
@@ -55,7 +56,12 @@ def load_inventory(
         if not files:
             warnings.append(f"the directory {path} contains no inventory file")
         for file in files:
-            _add_file(tree, file)
+            try:
+                _add_file(tree, file)
+            except NoVaultPasswordError as error:
+                if len(files) == 1:
+                    raise
+                VAULT.skip(file, error)
             tree.note_source(file.absolute())
         folders[path if path.is_dir() else path.parent] = None
     tree.complete()
@@ -106,6 +112,16 @@ def _add_file(tree: Tree, path: Path) -> None:
             start,
             hint=f"convert it to YAML: ansible-inventory -i {path} --list --yaml > hosts.yml",
         )
+    if isinstance(text, DecryptedText):
+        alone = Tree(combine=replaced)
+        with quoting_nothing_of(text):
+            _add_text(alone, path, text, start)
+        groups = (group.variables for group in alone.groups.values())
+        conceal_variables([*alone.hosts.values(), *groups])
+    _add_text(tree, path, text, start)
+
+
+def _add_text(tree: Tree, path: Path, text: str, start: Mark) -> None:
     suffix = path.suffix.lower()
     if suffix != ".json" and looks_like_ini(text, called_yaml=suffix in {".yml", ".yaml"}):
         add_ini(tree, text, str(path))

@@ -9,6 +9,7 @@ from msgspec import field
 from raftfleet.record import Record
 
 from .marked import plain
+from .vault import DecryptedValue, EncryptedValue
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
@@ -32,7 +33,16 @@ _GIVEN: Final = frozenset(
 
 def shown_variables(variables: Mapping[str, Any]) -> dict[str, Any]:
     """Return variables as plain values for printing, without Ansible's magic variables."""
-    return {str(name): plain(value) for name, value in variables.items() if name not in _GIVEN}
+    return {str(name): _shown(value) for name, value in variables.items() if name not in _GIVEN}
+
+
+def _shown(value: Any) -> Any:
+    """Return a value with built-in types only. A `!vault` value stays encrypted, as in Ansible."""
+    if isinstance(value, DecryptedValue | EncryptedValue):
+        return {"__ansible_vault": value.ciphertext}
+    if isinstance(value, dict):
+        return {plain(key): _shown(item) for key, item in value.items()}
+    return list(map(_shown, value)) if isinstance(value, list) else plain(value)
 
 
 class InventoryPrinter(Record, frozen=True):

@@ -243,10 +243,9 @@ def tag_error(tag: str, mark: Mark) -> SourceError:
     """Return the error for an unknown or unsupported YAML tag."""
     if tag in {"!vault", "!vault-encrypted"}:
         return SourceError(
-            "vault-encrypted values are not supported",
+            "a `!vault` value must be a string",
             mark,
-            hint="read the secret from the environment: {{ lookup('env', 'NAME') }}, or pass it with -e @FILE",
-            unsupported=True,
+            hint="paste the output of `ansible-vault encrypt_string`",
         )
     shown = tag.replace("tag:yaml.org,2002:", "!!", 1)
     return SourceError(

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 import yaml
 
 from raftfleet.encodings import marked_encoding
-from raftfleet.errors import Mark, SourceError, UsageError
+from raftfleet.errors import DecryptedText, Mark, SourceError, UsageError
 from raftfleet.record import Record
 
 from .marked import (
@@ -30,6 +30,8 @@ from .marked import (
 )
 from .positions import mark_at
 from .size_limit import MAX_INPUT_BYTES, read_input
+from .vault import VAULT, NoVaultPasswordError, conceal_variables, quoting_nothing_of
+from .vault_format import is_encrypted
 from .yaml_errors import LOOKALIKE_SPACES, explain, tag_error, template_error
 
 if TYPE_CHECKING:
@@ -41,6 +43,7 @@ __all__ = [
     "MarkedList",
     "MarkedStr",
     "Octal",
+    "load_variables_file",
     "load_yaml",
     "mark_of",
     "plain",
@@ -121,14 +124,26 @@ def load_yaml(path: Path | None = None, *, text: str | None = None, file: str | 
         if path is None:
             raise TypeError("load_yaml needs a path or a text")
         text = read_text(path, name)
-    if text.startswith("$ANSIBLE_VAULT"):
-        raise SourceError(
-            "vault-encrypted files are not supported",
-            Mark(name, 1, 1, text),
-            hint="decrypt it, and keep it out of version control",
-            unsupported=True,
-        )
-    return _Reader(name, text, json=_is_json(text)).document()
+    with quoting_nothing_of(text):
+        return _Reader(name, text, json=_is_json(text)).document()
+
+
+def load_variables_file(path: Path, name: str | None = None) -> Any:
+    """Load a YAML file of variables, which can be encrypted with ansible-vault.
+
+    An encrypted file for which no password was given causes a warning and counts as empty. ``name``
+    is the file name to show in messages.
+    """
+    name = name or str(path)
+    try:
+        text = read_text(path, name)
+    except NoVaultPasswordError as error:
+        VAULT.skip(path, error)
+        return MarkedDict()
+    variables = load_yaml(text=text, file=name)
+    if isinstance(text, DecryptedText):
+        conceal_variables(variables)
+    return variables
 
 
 def _is_json(text: str) -> bool:
@@ -154,13 +169,16 @@ def read_text(path: Path, name: str, *, exact: bool = False, any_size: bool = Fa
     If ``exact`` is true, the file is always decoded as UTF-8 and a BOM is kept, so that the text
     matches the file byte for byte. Raises `SourceError` if the file cannot be decoded. Raises
     `UsageError` if it is unreadable, or larger than `MAX_INPUT_BYTES` unless ``any_size`` is true.
+    A file that ansible-vault has encrypted is decrypted, and returned as `DecryptedText`.
     """
-    encoding = "utf-8"
+    encoding, encrypted = "utf-8", False
     try:
         content = path.read_bytes() if any_size else read_input(path, name)
+        if encrypted := is_encrypted(content):
+            content = VAULT.decrypt(content, name)
         if not exact:
             encoding = marked_encoding(content) or "utf-8"
-        return content.decode(encoding)
+        return DecryptedText(content.decode(encoding)) if encrypted else content.decode(encoding)
     except OSError as error:
         raise UsageError(f"cannot read {name}: {error.strerror}") from error
     except UnicodeDecodeError as error:
@@ -169,7 +187,7 @@ def read_text(path: Path, name: str, *, exact: bool = False, any_size: bool = Fa
         kind = encoding.removesuffix("-sig").upper()
         raise SourceError(
             f"this is not {kind} text",
-            mark_at(name, readable, len(before)),
+            mark_at(name, DecryptedText(readable) if encrypted else readable, len(before)),
             hint="save the file as UTF-8",
         ) from error
 
@@ -191,7 +209,7 @@ class _Reader:
 
     def __init__(self, file: str, text: str, *, json: bool) -> None:
         self._file = file
-        self._text = _PAIR.sub(_character, text) if json else text
+        self._text = type(text)(_PAIR.sub(_character, text)) if json else text
         self._json = json
         self._has_braces = "{{" in text
         self._anchors: dict[str, _Anchored] = {}
@@ -205,7 +223,7 @@ class _Reader:
 
     def document(self) -> Any:
         try:
-            self._parser = _Loader(self._text)
+            self._parser = _Loader(str(self._text))
             self._next = self._parser.get_event
             self._next()
             if isinstance(self._next(), yaml.StreamEndEvent):
@@ -310,7 +328,7 @@ class _Reader:
             items.append(self._value(event, at))
         return MarkedList(items, mark, marks)
 
-    def _mapping(self, mark: Mark) -> MarkedDict:
+    def _mapping(self, mark: Mark) -> MarkedDict | str:
         items: dict[Any, Any] = {}
         keys: dict[Any, Mark] = {}
         values: dict[Any, Mark] = {}
@@ -334,6 +352,8 @@ class _Reader:
             else:
                 values[key] = at = self._mark(event.start_mark)
                 items[key] = self._value(event, at)
+        if len(items) == 1 and isinstance(ciphertext := items.get("__ansible_vault"), str):
+            return VAULT.value(ciphertext, mark)  # the JSON form of `!vault`
         return _merged(MarkedDict(items, mark, keys, values), merged)
 
     def _key(self, event: Any, mark: Mark) -> Hashable:
@@ -363,6 +383,8 @@ class _Reader:
         tag = event.tag
         if tag is None and (event.style or value[:1] not in _NOT_ONLY_TEXT):
             return MarkedStr(value, mark)
+        if tag in {"!vault", "!vault-encrypted"}:
+            return VAULT.value(value, mark)
         if tag in {None, "!", _UNSAFE}:
             implicit = (not event.style, bool(event.style)) if tag == _UNSAFE else event.implicit
             tag = self._parser.resolve(yaml.ScalarNode, value, implicit)
@@ -421,7 +443,7 @@ def _merged(mapping: MarkedDict, others: list[MarkedDict]) -> MarkedDict:
 
 
 def _never_templated(value: Any) -> Any:
-    if isinstance(value, MarkedStr):
+    if type(value) is MarkedStr:
         return str(value)
     if isinstance(value, MarkedList):
         value[:] = [_never_templated(item) for item in value]

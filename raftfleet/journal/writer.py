@@ -17,8 +17,9 @@ from raftfleet.record import Record
 
 from .cluster_state import ClusterState
 from .codec import encode
-from .events import Event, WaitBegan, WaitEnded
+from .events import Event, TaskResult, TaskStarted, WaitBegan, WaitEnded
 from .fold import advance, without_old_terms
+from .masking import masked_event
 from .reader import JOURNAL, Journal, parse_journal, read_journal
 from .status_recorder import StatusRecorder
 
@@ -74,6 +75,7 @@ class Recorder:
         self._cluster_state = ClusterState()
         self._seq = 0
         self._waits = 0
+        self._debug_task: int | None = None
         self._status_recorders: list[StatusRecorder] = []
         self._flushing = False
         self._listeners: list[Callable[[Event], None]] = []
@@ -154,13 +156,13 @@ class Recorder:
         with _Exclusive(self):
             if not self._flushing:
                 self._flush()
-            stamped = self._stamped(event)
+            stamped = self._stamped(masked_event(event))
             self._write(stamped)
             self._cluster_state = advance(self._cluster_state, stamped)
             if self._keep is not None:
                 self._cluster_state = without_old_terms(self._cluster_state, self._keep)
             self._changed.notify_all()
-            self._outbox.append(stamped)
+            self._outbox.append(self._for_listeners(stamped, event))
         return stamped
 
     def flush(self) -> None:
@@ -245,6 +247,19 @@ class Recorder:
         wall = event.wall or round(self._clock.wall() - (now - t), 3)
         self._seq += 1
         return msgspec.structs.replace(event, seq=self._seq, t=round(t, 6), wall=wall)
+
+    def _for_listeners(self, masked: Event, original: Event) -> Event:
+        """Return an event for live display, where the output of a `debug` task is not masked.
+
+        A user who prints a secret with `debug` wants to see it on the terminal.
+        """
+        if isinstance(original, TaskStarted) and original.module.rpartition(".")[2] == "debug":
+            self._debug_task = original.task
+        elif isinstance(original, TaskStarted):
+            self._debug_task = None
+        elif isinstance(original, TaskResult) and original.task == self._debug_task:
+            return msgspec.structs.replace(masked, result=original.result)
+        return masked
 
     def _write(self, event: Event) -> None:
         if self.folder is None:

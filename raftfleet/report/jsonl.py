@@ -10,6 +10,7 @@ from typing import IO, TYPE_CHECKING, Any
 
 from raftfleet.journal.codec import encode
 from raftfleet.journal.events import RunError
+from raftfleet.journal.masking import masked_event
 
 if TYPE_CHECKING:
     from raftfleet.errors import ExitCode
@@ -41,7 +42,7 @@ class JsonLines:
         self._recap.add(event)
         if isinstance(event, RunError):
             self._errors.add((event.message, event.where))
-        self._write(encode(event).decode("utf-8", "backslashreplace"))
+        self._write(encode(masked_event(event)).decode("utf-8", "backslashreplace"))
 
     def error(self, error: RunError) -> None:
         """Print an error as a JSON line, unless the same error was already printed as a journal event."""

@@ -17,15 +17,18 @@ from __future__ import annotations
 from .clusters import InventoryCluster
 from .fleet import list_clusters
 from .options import ExportOptions, RunOptions
+from .passwords import Passwords, VaultPassword
 from .session import RunResult, Session
 from .shipped_drills import Step
 
 __all__ = [
     "ExportOptions",
     "InventoryCluster",
+    "Passwords",
     "RunOptions",
     "RunResult",
     "Session",
     "Step",
+    "VaultPassword",
     "list_clusters",
 ]

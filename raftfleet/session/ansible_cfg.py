@@ -93,6 +93,10 @@ def _path(text: str, value: _Value) -> Path:
     return value.folder / Path(os.path.expandvars(text)).expanduser()
 
 
+def _password_file(value: _Value) -> str:
+    return "-" if _text(value) == "-" else _key_file(value)
+
+
 def _key_file(value: _Value) -> str:
     return str(_path(_text(value), value))
 
@@ -187,10 +191,31 @@ _PLAY: Final[dict[str, _Setting]] = {
     "no_log": _setting("defaults no_log", "ANSIBLE_NO_LOG", _flag),
     "timeout": _setting("defaults task_timeout", "ANSIBLE_TASK_TIMEOUT", _number),
 }
+_PASSWORDS: Final[dict[str, _Setting]] = {
+    "vault_file": _setting(
+        "defaults vault_password_file", "ANSIBLE_VAULT_PASSWORD_FILE", _key_file
+    ),
+    "vault_ids": _setting("defaults vault_identity_list", "ANSIBLE_VAULT_IDENTITY_LIST", _words),
+    "vault_identity": _setting("defaults vault_identity", "ANSIBLE_VAULT_IDENTITY", _text),
+    "match": _setting("defaults vault_id_match", "ANSIBLE_VAULT_ID_MATCH", _flag),
+    "ask_vault": _setting("defaults ask_vault_pass", "ANSIBLE_ASK_VAULT_PASS", _flag),
+    "ask_pass": _setting("defaults ask_pass", "ANSIBLE_ASK_PASS", _flag),
+    "ssh_file": _setting(
+        "defaults connection_password_file", "ANSIBLE_CONNECTION_PASSWORD_FILE", _password_file
+    ),
+    "ask_sudo": _setting("privilege_escalation become_ask_pass", "ANSIBLE_BECOME_ASK_PASS", _flag),
+    "sudo_file": _setting(
+        "defaults become_password_file", "ANSIBLE_BECOME_PASSWORD_FILE", _password_file
+    ),
+    "sudo": _setting(
+        "sudo_become_plugin password",
+        "ANSIBLE_BECOME_PASS ANSIBLE_SUDO_PASS",
+        _text,
+    ),
+}
 
 _PLUGINS: Final = "plugins of this kind are not run"
-_SUDO: Final = "raftfleet always runs `sudo -n`, without a password"
-_LOGIN: Final = "SSH password authentication is not supported"
+_SUDO: Final = "raftfleet always runs `sudo` with its own options"
 # Unsupported settings: the key in the file, the environment variable, the value that needs no
 # warning, and what raftfleet does instead.
 _NOT_FOLLOWED: Final[tuple[tuple[str, str, str, str], ...]] = (
@@ -200,12 +225,8 @@ _NOT_FOLLOWED: Final[tuple[tuple[str, str, str, str], ...]] = (
         "sudo",
         "raftfleet always uses sudo",
     ),
-    ("privilege_escalation become_ask_pass", "ANSIBLE_BECOME_ASK_PASS", "false", _SUDO),
     ("privilege_escalation become_exe", "ANSIBLE_BECOME_EXE", "sudo", _SUDO),
     ("privilege_escalation become_flags", "ANSIBLE_BECOME_FLAGS", "-H -S -n", _SUDO),
-    ("defaults become_password_file", "ANSIBLE_BECOME_PASSWORD_FILE", "", _SUDO),
-    ("defaults ask_pass", "ANSIBLE_ASK_PASS", "false", _LOGIN),
-    ("defaults connection_password_file", "ANSIBLE_CONNECTION_PASSWORD_FILE", "", _LOGIN),
     (
         "defaults strategy",
         "ANSIBLE_STRATEGY",
@@ -293,6 +314,7 @@ class AnsibleSettings(Record, frozen=True, kw_only=True):
         plugin_folders: The directories of plugins that run through the installed Ansible, by type.
         connection: Default connection variables, for hosts that do not set them.
         play: The settings that `raftfleet play` passes to the playbook engine.
+        passwords: The settings that name the sources of vault, SSH and sudo passwords.
         notices: One-line warnings about settings that are ignored.
     """
 
@@ -305,6 +327,7 @@ class AnsibleSettings(Record, frozen=True, kw_only=True):
     variables: Mapping[str, Any] = field(default_factory=dict)
     connection: Mapping[str, Any] = field(default_factory=dict)
     play: Mapping[str, Any] = field(default_factory=dict)
+    passwords: Mapping[str, Any] = field(default_factory=dict)
     notices: tuple[str, ...] = ()
 
     def complete(self, given: Options) -> Options:
@@ -354,6 +377,7 @@ def ansible_settings(environment: Mapping[str, str] = os.environ) -> AnsibleSett
         variables={} if managed is None else {"ansible_managed": managed},
         connection=connection,
         play=dict(source.all(_PLAY)),
+        passwords=dict(source.all(_PASSWORDS)),
         notices=(*notices, *source.notices()),
     )
 

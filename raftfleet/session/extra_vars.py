@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from raftfleet.errors import Mark, SourceError, UsageError
 from raftfleet.inventory import load_yaml, mark_of
 from raftfleet.inventory.hash_behaviour import merged, replaced
+from raftfleet.inventory.yaml_loader import load_variables_file
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -41,7 +42,7 @@ def _variables(text: str) -> dict[str, Any]:
         path = Path(text[1:])
         if not path.is_file():
             raise UsageError(f"-e {text}: there is no file {path} to read variables from")
-        loaded = load_yaml(path=path)
+        loaded = load_variables_file(path)
     elif text.lstrip().startswith(("{", "[")):
         loaded = load_yaml(text=text, file="-e")
     else:

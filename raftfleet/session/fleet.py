@@ -14,8 +14,9 @@ from raftfleet.errors import RaftfleetError, SourceError, UsageError, nearest
 from raftfleet.inventory import load_inventory, mark_of
 from raftfleet.inventory.hash_behaviour import merged, replaced
 from raftfleet.playbook import Scope, has_template, trust_as_template
-from raftfleet.redaction import register_secrets
+from raftfleet.redaction import is_secret_name, register_secrets
 from raftfleet.transport import CONNECTION_VARIABLES, add_defaults, options_from_variables
+from raftfleet.unavailable import Unavailable
 
 from .clusters import (
     DEFAULT_GROUP,
@@ -331,6 +332,9 @@ class Fleet:
             for name in (key for key in scope if key.startswith("ansible_")):
                 with suppress(RaftfleetError):
                     known[name] = _value(scope, name)
+            known = {
+                key: value for key, value in known.items() if not isinstance(value, Unavailable)
+            }
             known = add_defaults(known, self._options.connection)
             check_connection(host, known, PROJECT / "knownhosts")
         for warning in warnings:
@@ -339,19 +343,16 @@ class Fleet:
 
 def _value(scope: Scope, name: str) -> Any:
     raw = scope.raw(name)
-    described = name == _SYSTEM and isinstance(
-        raw, dict
-    )  # a description's templates are rendered later
-    return scope.template(raw) if has_template(raw) and not described else raw
+    if name == _SYSTEM and isinstance(raw, dict):
+        return raw  # a description's templates are rendered later
+    return scope.template_or_unavailable(name)
 
 
 _SYSTEM: Final = "raft_system"
 _METHOD: Final = "ansible_become_method"
 _UNUSED: Final = {
-    "ansible_become_pass": "sudo passwords are not supported",
-    "ansible_become_password": "sudo passwords are not supported",
     "ansible_become_exe": "raftfleet always uses sudo",
-    "ansible_become_flags": "raftfleet always runs `sudo -n`",
+    "ansible_become_flags": "raftfleet always runs `sudo` with its own options",
 }
 _KNOWN: Final = (
     *CONNECTION_VARIABLES,
@@ -379,7 +380,7 @@ def check_connection(host: Host, variables: Mapping[str, object], known_hosts: P
         mark = mark_of(host.variables.get(wrong[0])) if wrong else None
         if mark is None:
             raise
-        if wrong[0] not in _KNOWN:
+        if wrong[0] not in _KNOWN or is_secret_name(wrong[0]):
             mark = replace(mark, source=None)
         raise SourceError(error.message, mark, hint=error.hint) from None
 

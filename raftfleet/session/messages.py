@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 import sys
 
-from raftfleet.redaction import escape_controls
+from raftfleet.redaction import escape_controls, mask_concealed
 
 __all__ = ["say", "warn"]
 
@@ -18,7 +18,7 @@ _log = logging.getLogger(__name__)
 
 def say(text: str) -> None:
     """Write a line to standard error."""
-    sys.stderr.write(f"{escape_controls(text)}\n")
+    sys.stderr.write(f"{escape_controls(mask_concealed(text))}\n")
     sys.stderr.flush()
 
 

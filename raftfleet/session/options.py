@@ -11,6 +11,7 @@ from raftfleet.playbook import Options
 from raftfleet.record import Record
 
 from .ansible_cfg import AnsibleSettings, ansible_settings
+from .passwords import Passwords, read_passwords
 from .raftfleet_toml import default_inventories
 
 if TYPE_CHECKING:
@@ -70,6 +71,8 @@ class RunOptions:
     junit: Path | None = None
     """The file that receives the result as JUnit XML."""
     ansible: AnsibleSettings = field(default_factory=ansible_settings)
+    passwords: Passwords | None = None
+    """The vault, SSH and sudo passwords. By default, those that Ansible's settings name."""
     transports: Mapping[str, Transport] = field(default_factory=dict)
     """Existing transports by host name, used instead of opening connections."""
 
@@ -88,4 +91,7 @@ class RunOptions:
             self.play = Options.named(self.play)
         self.inventories = self.inventories or default_inventories(self.ansible)
         self.forks = self.forks or self.ansible.forks or _FORKS
-        self.connection = {**self.ansible.connection, **self.connection}
+        self.passwords = self.passwords or read_passwords(self.ansible)
+        self.passwords.activate()
+        defaults = {**self.ansible.connection, **self.passwords.variables()}
+        self.connection = {**defaults, **self.connection}

@@ -1,8 +1,8 @@
-"""SSH public key authentication: the order in which keys are tried, and login errors.
+"""SSH authentication: the order in which keys and the password are tried, and login errors.
 
 raftfleet first tries the keys that the user configured, and then the SSH agent's other keys unless
 IdentitiesOnly is set. This order prevents an agent with many keys from using up the server's
-MaxAuthTries. A key's certificate is tried before the plain key.
+MaxAuthTries. A key's certificate is tried before the plain key. The password is tried last.
 """
 
 from __future__ import annotations
@@ -22,9 +22,14 @@ from paramiko.pkey import PublicBlob
 from raftfleet.errors import AuthenticationError
 from raftfleet.record import Record
 from raftfleet.transport.key_files import KeyFile, bare_key, find_certificates, read_public_key
+from raftfleet.transport.password_login import (
+    PASSWORD_METHODS,
+    PasswordLoginError,
+    log_in_with_password,
+)
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
     from raftfleet.clock import Deadline
     from raftfleet.transport.options import SshOptions
@@ -33,6 +38,7 @@ if TYPE_CHECKING:
 __all__ = ["Keyring"]
 
 _log = logging.getLogger(__name__)
+_MAX_KEYS_BEFORE_PASSWORD = 4  # leaves one of sshd's six attempts (MaxAuthTries) for the password
 _MAX_KEYS_LISTED = 6  # maximum number of keys listed in an error
 
 
@@ -80,6 +86,8 @@ class Keyring:
     def __init__(self, host: str, options: SshOptions, deadline: Deadline) -> None:
         self._host = host
         self._options = options
+        self._deadline = deadline
+        self._key_accepted = False
         self._notes: list[str] = []
         self._agent = self._open_agent(deadline)
         try:
@@ -187,30 +195,86 @@ class Keyring:
     def authenticate(self, transport: FixedTransport) -> None:
         """Log in to the host. paramiko calls this after it has verified the host key.
 
-        Raises AuthenticationError if no key is accepted, and SSHException or OSError if the
-        connection fails.
+        Raises AuthenticationError if neither a key nor the password is accepted, and SSHException
+        or OSError if the connection fails.
         """
         tried: list[str] = []
-        for candidate in self._candidates:
+        password = self._options.password
+        methods = self._offered(transport) if password or not self._candidates else ["publickey"]
+        if password and set(methods) & set(PASSWORD_METHODS):
+            keys = iter(self._candidates[:_MAX_KEYS_BEFORE_PASSWORD])
+        else:
+            keys = iter(self._candidates)
+        methods = self._try_keys(transport, keys, methods, tried)
+        if password and set(methods) & set(PASSWORD_METHODS):
+            methods = self._try_password(transport, methods)
+            methods = self._try_keys(transport, keys, methods, tried)  # the server may need both
+        if methods:
+            raise self._rejection(methods, tried)
+
+    def _offered(self, transport: FixedTransport) -> list[str]:
+        """Return the authentication methods that the SSH server offers, or [] if none is needed."""
+        try:
+            return list(transport.auth_none(self._user))
+        except paramiko.BadAuthenticationType as error:
+            return list(error.allowed_types)
+        except (paramiko.SSHException, EOFError) as error:
+            self._raise_if_fatal(transport, [], error)
+            return ["publickey"]
+
+    def _try_keys(
+        self,
+        transport: FixedTransport,
+        keys: Iterator[_Candidate],
+        methods: list[str],
+        tried: list[str],
+    ) -> list[str]:
+        """Try SSH keys while the server accepts that method, and return the methods still open.
+
+        The result is empty after a successful login. Each key's label is appended to ``tried``.
+        """
+        while "publickey" in methods and (candidate := next(keys, None)):
             tried.append(candidate.label)
             _log.debug("%s: logging in as %s with %s", self._host, self._user, candidate.label)
             try:
-                remaining_methods = transport.auth_publickey(self._user, candidate.key)
+                methods = list(transport.auth_publickey(self._user, candidate.key))
+                self._key_accepted = True
             except paramiko.BadAuthenticationType as error:
-                raise self._failure(
-                    tried[:-1], f"the server allows only {', '.join(error.allowed_types)}"
-                ) from error
+                tried.pop()
+                return list(error.allowed_types)
             except (paramiko.SSHException, EOFError) as error:
                 self._raise_if_fatal(transport, tried, error)
-                continue
-            if not remaining_methods:
-                return
-            if "publickey" not in remaining_methods:
-                raise self._failure(
-                    tried,
-                    f"the server accepted the key but also requires {' or '.join(remaining_methods)}",
-                )
-        raise self._failure(tried, None)
+        return methods
+
+    def _try_password(self, transport: FixedTransport, methods: Sequence[str]) -> list[str]:
+        _log.debug("%s: logging in as %s with a password", self._host, self._user)
+        try:
+            return log_in_with_password(
+                transport, self._user, self._options, methods, self._deadline
+            )
+        except PasswordLoginError as error:
+            raise AuthenticationError(
+                f"{self._host} ({self._options}) rejected the SSH login: {error}",
+                hint="correct the password from `-k`, `--connection-password-file` or "
+                "`ansible_password`, or log in with a key (`ansible_ssh_private_key_file`)",
+            ) from None
+
+    def _rejection(self, methods: Sequence[str], tried: list[str]) -> AuthenticationError:
+        """Return the error for an SSH login that failed although every credential was tried."""
+        password, reason = self._options.password, None
+        if "publickey" not in methods and self._key_accepted:
+            reason = f"the server accepted the key but also requires {' or '.join(methods)}"
+        elif "publickey" not in methods:
+            reason = f"the server allows only {', '.join(methods)}"
+        elif password and not set(methods) & set(PASSWORD_METHODS):
+            reason = "the server does not accept passwords, or requires a key as well"
+        error = self._failure(tried, reason)
+        if not password:
+            give = password.unavailable or "pass `-k`, or set `ansible_password`"
+            keys = f"{error.hint}. To log in with a password instead, " if reason is None else ""
+            if reason is None or set(methods) & set(PASSWORD_METHODS):
+                error.hint = f"{keys}{give}"
+        return error
 
     def _raise_if_fatal(
         self, transport: FixedTransport, tried: list[str], error: Exception

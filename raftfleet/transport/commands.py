@@ -6,6 +6,8 @@ import abc
 import re
 import threading
 import time
+from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from raftfleet.clock import Deadline, SystemClock
@@ -13,27 +15,44 @@ from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
 from raftfleet.transport import files, shell
 from raftfleet.transport.capture import Capture, Lines
 from raftfleet.transport.command_log import CommandLog
-from raftfleet.transport.protocol import Exited, Lost, Outcome, Signalled, TimedOut
+from raftfleet.transport.passwords import Password
+from raftfleet.transport.protocol import Command, Exited, Lost, Outcome, Signalled, TimedOut
 from raftfleet.transport.running_command import Broken, BytesFeed, PrefixedFeed
 from raftfleet.transport.stream import CommandStream
+from raftfleet.transport.sudo import (
+    ROOT_IF_PASSWORD,
+    SUDO_PASSWORD_HINT,
+    SudoDialogue,
+    needs_password_for_all,
+)
 
 if TYPE_CHECKING:
     from pathlib import Path, PurePosixPath
 
     from raftfleet.transport.capture import Sink
-    from raftfleet.transport.protocol import Command, Progress, Transfer
+    from raftfleet.transport.protocol import Progress, Transfer
     from raftfleet.transport.running_command import Feed, Running
 
 __all__ = ["CommandTransport"]
 
 _CLOCK = SystemClock()
+_NO_PASSWORD = Password()
+_LIST_SUDO_RULES = Command(
+    '[ "$(id -u)" = 0 ] || LC_ALL=C sudo -k -n -l 2>&1', label="list the sudo rules"
+)
 
 
 class CommandTransport(abc.ABC):
     """Base class of the SSH and local transports. Subclasses implement starting a command."""
 
-    def __init__(self, host: str) -> None:
+    def __init__(
+        self, host: str, sudo_password: Password = _NO_PASSWORD, *, place: str = "", user: str = ""
+    ) -> None:
+        """Create the transport. ``place`` is the host's address, and ``user`` the login user."""
         self._host = host
+        self._sudo_password = sudo_password
+        self._sudo = SudoDialogue(host, place or host, user, sudo_password)
+        self._sudo_needs_password: bool | None = None
         self._active: set[Running | CommandStream] = set()
         self._active_lock = threading.Lock()
 
@@ -61,6 +80,44 @@ class CommandTransport(abc.ABC):
         out = Capture()
         return self._perform(command, BytesFeed(stdin), out, timeout, capture=out)
 
+    def _prepared(self, command: Command, timeout: float) -> Command:
+        """Return a command with its user decided, its sudo password attached and secrets hidden."""
+        if command.become == ROOT_IF_PASSWORD:
+            as_root = self._sudo_password and self._asks_password(timeout)
+            command = replace(command, become="root" if as_root else None)
+        if command.become is not None and self._sudo_password:
+            command = replace(command, sudo=self._sudo)
+        return shell.without_secrets_in_arguments(command)
+
+    def _asks_password(self, timeout: float) -> bool:
+        """Return whether sudo needs the login user's password, without sending that password."""
+        if self._sudo_needs_password is None:
+            listing = self.run(_LIST_SUDO_RULES, timeout=timeout)
+            if not isinstance(listing, Exited):
+                raise UnreachableError(f"{self._host} does not answer: `sudo -l` did not finish")
+            # sudo lists the rules without a password only if one of them has NOPASSWD.
+            self._sudo_needs_password = (
+                needs_password_for_all(listing.out)
+                if listing.ok
+                else re.search("(password|authentication) is required", listing.out) is not None
+            )
+        return self._sudo_needs_password
+
+    def _start(self, command: Command, feed: Feed | None, out: Sink, deadline: Deadline) -> Running:
+        """Start a command as `_begin` does, and answer sudo's password prompt if there is one."""
+        if command.sudo is None:
+            return self._begin(command, feed, out, deadline)
+        running = self._begin(command, None, out, deadline)
+        try:
+            with suppress(ConnectionError):  # the command's outcome reports a lost connection
+                command.sudo.answer(running, deadline)
+        except BaseException:
+            running.close()
+            raise
+        if feed is not None:
+            running.supply(feed)
+        return running
+
     def _perform(
         self,
         command: Command,
@@ -70,6 +127,7 @@ class CommandTransport(abc.ABC):
         *,
         capture: Capture | None = None,
     ) -> Outcome:
+        command = self._prepared(command, timeout)
         log = CommandLog(self._host, command)
         try:
             outcome = self._complete(command, feed, out, timeout, capture)
@@ -85,7 +143,7 @@ class CommandTransport(abc.ABC):
         began = time.monotonic()
         deadline = Deadline.after(timeout, _CLOCK)
         try:
-            running = self._begin(command, _with_environment(command, feed), out, deadline)
+            running = self._start(command, _with_environment(command, feed), out, deadline)
         except TimeoutError:
             return TimedOut(after=timeout, began=began, ended=time.monotonic())
         except Broken as error:
@@ -114,13 +172,14 @@ class CommandTransport(abc.ABC):
         return outcome
 
     def _start_error(self, command: Command, running: Running) -> RaftfleetError:
-        output = running.startup_output
-        if command.become is not None and "sudo" in output:
+        output = running.startup_output.replace(self._sudo.prompt, "")
+        if command.become is not None and re.search("sudo|not allowed to execute", output):
             # If sudo is missing, the shell prefixes its error with our whole script. Strip that.
-            lines = (line for line in output.splitlines() if "sudo" in line)
+            lines = (line for line in output.splitlines() if re.search("sudo|not allowed", line))
             reason = "; ".join(re.sub(r".*(?=sudo: )", "", line) for line in lines)
             return TaskError(
-                f"{self._host}: cannot become {command.become}: {reason}", hint=_sudo_hint(reason)
+                f"{self._host}: cannot become {command.become}: {reason}",
+                hint=_sudo_hint(reason, self._sudo_password),
             )
         return UnreachableError(
             f"{self._host}: the login shell did not run the command"
@@ -133,6 +192,7 @@ class CommandTransport(abc.ABC):
 
         Raises UnreachableError if the command has not started within ``timeout`` seconds.
         """
+        command = self._prepared(command, timeout)
         log = CommandLog(self._host, command)
         lines = Lines()
         try:
@@ -148,7 +208,7 @@ class CommandTransport(abc.ABC):
     def _start_stream(self, command: Command, lines: Lines, deadline: Deadline) -> Running:
         feed = None if command.keeps_input else _with_environment(command, BytesFeed(b""))
         try:
-            running = self._begin(command, feed, lines, deadline)
+            running = self._start(command, feed, lines, deadline)
         except (TimeoutError, Broken) as error:
             raise UnreachableError(f"{self._host} does not answer: {error}") from error
         try:
@@ -246,7 +306,7 @@ def _with_environment(command: Command, feed: Feed) -> Feed:
     return PrefixedFeed(shell.environment_line(command), feed) if command.env else feed
 
 
-def _sudo_hint(sudo_error: str) -> str:
+def _sudo_hint(sudo_error: str, password: Password) -> str:
     for words, hint in {
         "not found": "install sudo on the host, or log in as that user with ansible_user",
         "tty": "sudo requires a terminal: remove `Defaults requiretty` from sudoers on the host",
@@ -254,4 +314,8 @@ def _sudo_hint(sudo_error: str) -> str:
     }.items():
         if words in sudo_error:
             return hint
-    return "raftfleet never sends a sudo password: add `USER ALL=(ALL) NOPASSWD: ALL` to sudoers"
+    if password:
+        return "allow the login user all commands in sudoers: `USER ALL=(ALL) ALL`"
+    return password.unavailable or (
+        f"{SUDO_PASSWORD_HINT}, or add `USER ALL=(ALL) NOPASSWD: ALL` to sudoers"
+    )

@@ -18,6 +18,7 @@ from shlex import quote
 from typing import IO, TYPE_CHECKING
 
 from raftfleet.clock import Deadline, SystemClock
+from raftfleet.errors import TaskError
 from raftfleet.portability import exit_descriptor, is_linux
 from raftfleet.transport import shell
 from raftfleet.transport.capture import Capture, StartMarkerFilter
@@ -82,7 +83,7 @@ class _Process:
 
     def __init__(self, command: Command, feed: Feed | None, out: Sink) -> None:
         self._began = time.monotonic()
-        self._become = command.become
+        self._become, self._sudo = command.become, command.sudo
         self._may_leave = command.may_leave_children
         self._err = Capture()
         # The marker separates sudo's output from the command's, and shows that sudo succeeded.
@@ -119,6 +120,12 @@ class _Process:
             os.set_blocking(self._stdin.fileno(), False)
             if feed is not None:
                 self._selector.register(self._stdin, selectors.EVENT_WRITE, self._write_input)
+
+    def supply(self, feed: Feed) -> None:
+        """Set the source of stdin for a command that was started without one."""
+        self._feed = feed
+        if self._stdin is not None:
+            self._selector.register(self._stdin, selectors.EVENT_WRITE, self._write_input)
 
     @property
     def started(self) -> bool:
@@ -236,11 +243,18 @@ class _Process:
         command = Command(
             shell.kill_script(self._child.pid),
             become=self._become,
+            sudo=self._sudo,
             label=f"kill process group {self._child.pid}",
         )
-        ending = _Process(command, BytesFeed(b""), output)
+        ending = _Process(command, None, output)
+        deadline = Deadline.after(END_TIMEOUT, _CLOCK)
         try:
-            ending.drive(Deadline.after(END_TIMEOUT, _CLOCK))
+            if self._sudo:
+                self._sudo.answer(ending, deadline)
+            ending.supply(BytesFeed(b""))
+            ending.drive(deadline)
+        except (TaskError, OSError):  # sudo did not accept the password
+            return False
         finally:
             ending.close()
         return output.value() == b"gone\n"

@@ -7,7 +7,14 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import UsageError, nearest
 from raftfleet.record import Record
+from raftfleet.transport.passwords import (
+    SSH_PASSWORD_VARIABLES,
+    SUDO_PASSWORD_VARIABLES,
+    Password,
+    password_from,
+)
 from raftfleet.transport.ssh_arguments import Arguments, read_arguments
+from raftfleet.unavailable import Unavailable
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -28,6 +35,8 @@ CONNECT_TIMEOUT = 10.0
 
 class LocalOptions(Record, frozen=True, kw_only=True):
     """Options for a host that is the controller itself, which needs no connection."""
+
+    sudo_password: Password = Password()
 
 
 class SshConfigQuery(Record, frozen=True):
@@ -76,6 +85,9 @@ class SshOptions(Record, frozen=True, kw_only=True):
     """The login user. None means the user who runs raftfleet."""
     key_file: Path | None = None
     """A private key file that must exist. If set, only this key and ``identities`` are tried."""
+    password: Password = Password()
+    """The SSH password, which is sent if the server accepts none of the keys."""
+    sudo_password: Password = Password()
     known_hosts: Path | None = None
     """The file in which new host keys are recorded. None means that they are not recorded."""
     strict: bool = False
@@ -126,7 +138,16 @@ _KEY = ("ansible_ssh_private_key_file", "ansible_private_key_file")
 _CHECKING = ("ansible_ssh_host_key_checking", "ansible_host_key_checking")
 _TIMEOUT = ("ansible_ssh_timeout", "ansible_timeout")
 
-_ALIASES = (_HOST, _PORT, _USER, _KEY, _CHECKING, _TIMEOUT)
+_ALIASES = (
+    _HOST,
+    _PORT,
+    _USER,
+    _KEY,
+    _CHECKING,
+    _TIMEOUT,
+    SSH_PASSWORD_VARIABLES,
+    SUDO_PASSWORD_VARIABLES,
+)
 
 CONNECTION_VARIABLES = (
     "ansible_connection",
@@ -139,10 +160,9 @@ CONNECTION_VARIABLES = (
 _IGNORED = {
     "ansible_ssh_control_path", "ansible_ssh_control_path_dir", "ansible_ssh_pipelining",
     "ansible_ssh_reconnection_retries", "ansible_ssh_retries", "ansible_ssh_transfer_method",
-    "ansible_ssh_use_tty", "ansible_ssh_verbosity",
+    "ansible_ssh_use_tty", "ansible_ssh_verbosity", "ansible_ssh_password_mechanism",
 }  # fmt: skip
 _SECRETS = (
-    "ansible_password", "ansible_ssh_pass", "ansible_ssh_password",
     "ansible_ssh_private_key", "ansible_private_key",
     "ansible_ssh_private_key_passphrase", "ansible_private_key_passphrase",
 )  # fmt: skip
@@ -159,8 +179,9 @@ def options_from_variables(
     """
     read = _Variables(host_name, variables)
     kind = (read.text("ansible_connection") or "ssh").removeprefix("ansible.builtin.")
+    sudo_password = password_from(host_name, variables, SUDO_PASSWORD_VARIABLES)
     if kind == "local":
-        return LocalOptions()
+        return LocalOptions(sudo_password=sudo_password)
     if kind not in {"ssh", "smart"}:
         raise UsageError(
             f"{host_name}: ansible_connection: {kind} is not supported",
@@ -176,6 +197,8 @@ def options_from_variables(
     return SshOptions(
         address=address,
         key_file=Path(given.keys[0]).expanduser() if given.keys else None,
+        password=password_from(host_name, variables, SSH_PASSWORD_VARIABLES),
+        sudo_password=sudo_password,
         known_hosts=_known_hosts(given, project_known_hosts),
         trusted=tuple(Path(file).expanduser() for file in (given.known_hosts or ())[1:]),
         query=SshConfigQuery(address, given.words, given.config),
@@ -190,11 +213,29 @@ def add_defaults(
     A variable also counts as set under an Ansible alias, such as ``ansible_ssh_user`` for
     ``ansible_user``.
     """
-    names_set = {name for names in _ALIASES if any(map(variables.get, names)) for name in names}
+    usable = {
+        name: value
+        for name, value in variables.items()
+        if not (isinstance(value, Unavailable) and _has_default(name, defaults))
+    }
+    names_set = {
+        name
+        for names in _ALIASES
+        if any(isinstance(value, Unavailable) or value for value in map(usable.get, names))
+        for name in names
+    }
     return {
         **{name: value for name, value in defaults.items() if name not in names_set},
-        **variables,
+        **usable,
     }
+
+
+def _has_default(name: str, defaults: Mapping[str, object]) -> bool:
+    """Return whether a variable is a password for which an option such as `-K` gave a value."""
+    return any(
+        name in names and not defaults.keys().isdisjoint(names)
+        for names in (SSH_PASSWORD_VARIABLES, SUDO_PASSWORD_VARIABLES)
+    )
 
 
 def _known_hosts(given: Arguments, project: Path) -> Path | None:
@@ -212,6 +253,8 @@ class _Variables(Record, frozen=True):
         """Return the first of the inventory variables ``names`` that is set, as text, or None."""
         for name in names:
             value = self.variables.get(name)
+            if isinstance(value, Unavailable):
+                value.fail()
             if value is None or value == "":
                 continue
             if isinstance(value, bool) or not isinstance(value, str | int | Path):
@@ -267,11 +310,11 @@ class _Variables(Record, frozen=True):
         return None
 
     def refuse_unsupported(self) -> None:
-        """Raise UsageError for password variables and unsupported ``ansible_ssh_*`` variables."""
+        """Raise UsageError for inline keys and unsupported ``ansible_ssh_*`` variables."""
         for name in _SECRETS:
             if self.variables.get(name) is not None:
                 raise UsageError(
-                    f"{self.host_name}: {name}: passwords, passphrases and inline private keys are "
+                    f"{self.host_name}: {name}: passphrases and inline private keys are "
                     "not supported",
                     hint="set ansible_ssh_private_key_file, or use an SSH agent. Load a key that has "
                     "a passphrase with ssh-add FILE",
@@ -301,7 +344,8 @@ def ssh_words(options: SshOptions) -> list[str]:
     words = [*query.arguments] if query else []
     if query and query.config is not None:
         words += ["-F", query.config]
-    settings = {"StrictHostKeyChecking": "accept-new", "UpdateHostKeys": "no", "BatchMode": "yes"}
+    settings = {"StrictHostKeyChecking": "accept-new", "UpdateHostKeys": "no"}
+    settings |= {"NumberOfPasswordPrompts": "1"} if options.password else {"BatchMode": "yes"}
     if options.known_hosts is not None:
         settings["UserKnownHostsFile"] = f'"{options.known_hosts.absolute()}"'
     if options.key_file is not None:

@@ -14,6 +14,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
     from pathlib import Path, PurePosixPath
 
+    from raftfleet.transport.sudo import SudoDialogue
+
 __all__ = [
     "Command",
     "Endpoint",
@@ -38,7 +40,7 @@ class Command:
         line: The shell command line.
         env: Additional environment variables.
         cwd: The working directory. The command fails if it does not exist.
-        become: The user to switch to with ``sudo -n``.
+        become: The user to switch to with sudo.
         resumable: Keep the command running if the connection breaks, and fetch its result after
             reconnecting. The command never runs twice. This costs a few milliseconds. Output
             arrives only when the command finishes, and omits later output of background children.
@@ -48,6 +50,7 @@ class Command:
             The call returns once the command has exited and no output has arrived for a second.
         keeps_input: Keep stdin open, so that the caller can write to the running command.
         label: A text that the debug log shows instead of ``line``, such as a script's name.
+        sudo: Supplies the password if sudo asks for one. The transport sets it.
     """
 
     line: str
@@ -59,6 +62,7 @@ class Command:
     may_leave_children: bool = False
     keeps_input: bool = False
     label: str = field(default="", compare=False)
+    sudo: SudoDialogue | None = field(default=None, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

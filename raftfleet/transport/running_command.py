@@ -108,6 +108,10 @@ class Running(Protocol):
         """
         ...
 
+    def supply(self, feed: Feed) -> None:
+        """Set the source of stdin for a command that was started without one."""
+        ...
+
     def send(self, data: bytes, deadline: Deadline) -> None:
         """Write ``data`` to the command's stdin. Raise `OSError` if not all of it was written.
 

@@ -11,10 +11,12 @@ group ID, which raftfleet needs to kill the command on timeout.
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from shlex import quote
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import UsageError
+from raftfleet.redaction import has_concealed
 
 if TYPE_CHECKING:
     from pathlib import PurePosixPath
@@ -31,6 +33,7 @@ __all__ = [
     "mark",
     "script",
     "upload_script",
+    "without_secrets_in_arguments",
 ]
 
 CANNOT_ENTER = 125  # the exit status of env --chdir, timeout and chroot for their own failures
@@ -64,11 +67,28 @@ def inner(command: Command, prelude: str = "") -> str:
         return run
     # Minimal hosts may not have sudo. It is not needed by the target user or by root.
     user, shell = quote(command.become), f'/bin/sh -c {quote(run)} sh "$1"'
+    asking = f"-S -p {quote(command.sudo.prompt_option)}" if command.sudo else "-n"
     return (
         f'test "$(id -un)" = {user} || {{ test "$(id -u)" != 0 || command -v sudo >/dev/null || '
         f'! command -v runuser >/dev/null || exec env HOME="$(getent passwd {user} | cut -d: -f6)" '
-        f"runuser -u {user} -- {shell}; exec sudo -n -H -u {user} -- {shell}; }}"
+        f"runuser -u {user} -- {shell}; exec sudo {asking} -H -u {user} -- {shell}; }}"
         f"; {run}"
+    )
+
+
+def without_secrets_in_arguments(command: Command) -> Command:
+    """Return an equivalent command whose arguments contain no password or decrypted value.
+
+    Every user of a host can read a process's arguments, and sudo logs them. A command line with a
+    secret is therefore sent on stdin, together with the environment variables.
+    """
+    if "rf_hidden" in command.env or not has_concealed(command.line):
+        return command
+    return replace(
+        command,
+        line='eval "unset rf_hidden; $rf_hidden"',
+        env={**command.env, "rf_hidden": command.line},
+        label=command.label or command.line,
     )
 
 

@@ -8,6 +8,7 @@ connection breaks, and threads do not have to share an SFTP session.
 from __future__ import annotations
 
 import errno
+import itertools
 import logging
 import threading
 import time
@@ -46,7 +47,14 @@ class SshTransport(CommandTransport):
     """The transport for one host over SSH. It is thread-safe."""
 
     def __init__(self, host: str, options: SshOptions) -> None:
-        super().__init__(host)
+        # Before ssh_config is applied, the arguments of `ssh -G` hold the port and the user.
+        given = dict(itertools.pairwise(options.query.arguments if options.query else ()))
+        super().__init__(
+            host,
+            options.sudo_password,
+            place=f"{options.name}:{given.get('-p', options.port)}",
+            user=given.get("-l", options.user or ""),
+        )
         self._options = options
         self._lock = threading.Lock()
         self._link: SshConnection | None = None
@@ -59,6 +67,7 @@ class SshTransport(CommandTransport):
 
         If ``command.resumable`` is set, its result is recovered even if the connection breaks.
         """
+        command = self._prepared(command, timeout)  # before the command is wrapped in a script
         run = self._records.run if command.resumable else super().run
         return run(command, timeout=timeout, stdin=stdin)
 

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, TypeVar
 import paramiko
 
 from raftfleet.clock import Deadline, SystemClock
+from raftfleet.errors import TaskError
 from raftfleet.transport import shell
 from raftfleet.transport.capture import Capture, StartMarkerFilter
 from raftfleet.transport.protocol import Command, Exited, Lost, Outcome, Signalled
@@ -77,7 +78,7 @@ class SshCommand:
         """Open the command's SSH session, or raise `TimeoutError`, `Broken` or `Refused`."""
         token = secrets.token_hex(8)
         self._line = shell.login_line(command, token)
-        self._become = command.become
+        self._become, self._sudo = command.become, command.sudo
         self._may_leave = command.may_leave_children
         self._detached = False
         self._link = link
@@ -102,6 +103,10 @@ class SshCommand:
         Raises `TimeoutError`, `Broken` (connection lost) or `Refused` (rejected by sshd).
         """
         self._link.execute(self._channel, self._line, deadline)
+        self._feed = feed
+
+    def supply(self, feed: Feed) -> None:
+        """Set the source of stdin for a command that was started without one."""
         self._feed = feed
 
     @property
@@ -263,12 +268,17 @@ class SshCommand:
     def _end_group(self, group: int) -> bool:
         output = Capture()
         command = Command(
-            shell.kill_script(group), become=self._become, label=f"kill process group {group}"
+            shell.kill_script(group),
+            become=self._become,
+            sudo=self._sudo,
+            label=f"kill process group {group}",
         )
         try:
             self._run_ending(command, output)
         except (Broken, Refused, TimeoutError) as error:
             self._link.wire.abort(str(error) or "the host did not answer in time")
+        except (TaskError, OSError):  # sudo did not accept the password
+            return False
         return output.value() == b"gone\n"
 
     def _run_ending(self, command: Command, output: Capture) -> None:
@@ -280,7 +290,10 @@ class SshCommand:
         response_deadline = Deadline.after(RESPONSE_TIMEOUT, _CLOCK)
         ending = SshCommand(self._link, command, output, response_deadline, spare=True)
         try:
-            ending.start(BytesFeed(b""), response_deadline)
+            ending.start(None, response_deadline)
+            if self._sudo:
+                self._sudo.answer(ending, deadline)
+            ending.supply(BytesFeed(b""))
             if not ending.drive(deadline):
                 raise TimeoutError("timed out killing a command")
         finally:

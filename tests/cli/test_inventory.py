@@ -173,7 +173,7 @@ def test_output_can_be_written_to_a_file(project: Path, capsys: pytest.CaptureFi
         (["--graph", "towm"], "did you mean town?"),
         ([], "exactly one of"),
         (["--list", "--graph"], "exactly one of"),
-        (["--list", "--ask-vault-pass"], "vaults are not supported"),
+        (["--list", "--vault-password-file=absent"], "cannot read the vault password file"),
         (["--list", "--toml"], "--yaml"),
     ],
 )

@@ -247,12 +247,6 @@ def test_a_list_with_an_unknown_limit_is_refused(
 @pytest.mark.parametrize(
     ("option", "hint"),
     [
-        ("-K", "NOPASSWD"),
-        ("--become-password-file=x", "NOPASSWD"),
-        ("-k", "SSH agent"),
-        ("--ask-vault-pass", "-e @FILE"),
-        ("--vault-id=dev@prompt", "-e @FILE"),
-        ("--vault-password-file=x", "-e @FILE"),
         ("--scp-extra-args=-l", "--ssh-common-args"),
         ("--step", "--start-at-task"),
         ("-M=/usr/share", "ANSIBLE_LIBRARY"),

@@ -21,8 +21,7 @@ if TYPE_CHECKING:
 @pytest.mark.parametrize(
     ("name", "warning"),
     [
-        ("ansible_become_pass", "sudo passwords are not supported"),
-        ("ansible_become_flags", "`sudo -n`"),
+        ("ansible_become_flags", "its own options"),
         ("ansible_conection", "did you mean ansible_connection?"),
         ("ansible_hosts", "did you mean ansible_host?"),
         ("ansible_becom_user", "did you mean ansible_become_user?"),

@@ -12,6 +12,7 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
+from raftfleet.cluster.supervisors.external import user_with_sudo
 from raftfleet.cluster.supervisors.external_container import ExternalContainer, program_inside
 from raftfleet.errors import UsageError
 from raftfleet.journal.values import Port
@@ -86,7 +87,8 @@ class HostQueries:
         if not isinstance(question, ProgramQuery) or not self._variables.get(_CONTAINER):
             return question
         program = program_inside(self._variables, question.program, question.user)
-        return replace(question, program=program, user="")
+        user = user_with_sudo(self._transport.host, self._variables)
+        return replace(question, program=program, user=user or "")
 
     def _dialogue(self, questions: Sequence[Query]) -> Dialogue:
         """Return the connection to the host's helper process for these queries; start it if needed.

@@ -10,13 +10,15 @@ from typing import TYPE_CHECKING, ClassVar
 
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.record import Record
+from raftfleet.transport.passwords import SUDO_PASSWORD_VARIABLES, password_from
+from raftfleet.transport.sudo import ROOT_IF_PASSWORD
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from raftfleet.systems.protocol import Node, System
 
-__all__ = ["ExternalSupervisor", "OutputLine", "by_sudo"]
+__all__ = ["ExternalSupervisor", "OutputLine", "by_sudo", "user_with_sudo"]
 
 _COMMON = "".join(
     Path(__file__).with_name(name).read_text(encoding="utf-8")
@@ -50,12 +52,23 @@ def by_sudo(variables: Mapping[str, object]) -> bool:
     return bool(as_boolean(become))
 
 
+def user_with_sudo(host: str, variables: Mapping[str, object]) -> str | None:
+    """Return the `become` user for a script that calls `sudo -n`. None is the login user.
+
+    If sudo needs a password, the whole script runs as root. Its undo can then run without the
+    controller, and the password is not kept on the host.
+    """
+    has_password = password_from(host, variables, SUDO_PASSWORD_VARIABLES)
+    return ROOT_IF_PASSWORD if has_password and by_sudo(variables) else None
+
+
 class ExternalSupervisor:
     """Stops and starts an externally managed node, for example with `systemctl` or `podman`.
 
     The node's setup is never changed. raftfleet's scripts run as the login user. Only individual
     commands run through sudo (``ansible_become``), so that a sudoers file can list them.
-    `cluster/privileges.py` checks that they are permitted.
+    `cluster/privileges.py` checks that they are permitted. If sudo needs a password, the scripts
+    run as root instead.
 
     Attributes:
         variable: The inventory variable that selects this supervisor.

@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
 from raftfleet.errors import TaskError
 from raftfleet.modules.base import (
     ATTRIBUTES,
@@ -18,7 +20,7 @@ from raftfleet.playbook.module import Argument, Result
 
 from .files.attributes import Attributes
 from .files.backup_and_validate import SAFEGUARDS, BackupAndValidate
-from .files.content import Content, HostFile, refuse_encrypted
+from .files.content import Content, HostFile, decrypted
 from .files.copy_tree import copy_tree, local_tree, remote_tree
 from .files.remote_file import stat_path
 from .files.selinux import sets_context
@@ -54,8 +56,8 @@ class Copy(TaskModule):
         ``local_follow`` (bool, default true): follow symlinks in a source directory instead of
             copying them as links.
         ``checksum``: the SHA-1 that the source must have.
-        ``decrypt`` (bool, default true): fail if the source is encrypted with ansible-vault, which
-            is not supported. If false, the source is used unchanged.
+        ``decrypt`` (bool, default true): decrypt a source that is encrypted with ansible-vault.
+            If false, the source is used unchanged.
 
     Returns: dest, src, checksum (SHA-1), backup_file, state, mode, owner, group, uid, gid, size.
     For a directory: dest, src and files (the number of files).
@@ -109,12 +111,13 @@ def _copy_local(host: OnHost, arguments: Mapping[str, Any]) -> Result:
     source = host.context.find("files", arguments["src"])
     if source.is_dir():
         tree = local_tree(source, follow=arguments["local_follow"])
-        for content in tree.files.values():
-            refuse_encrypted(content, decrypt=arguments["decrypt"])
-        return copy_tree(host, tree, arguments)
-    refuse_encrypted(source, decrypt=arguments["decrypt"])
+        files = {
+            name: decrypted(source / name, decrypt=arguments["decrypt"]) for name in tree.files
+        }
+        return copy_tree(host, replace(tree, files=files), arguments)
+    content = decrypted(source, decrypt=arguments["decrypt"])
     wanted = {**arguments, **_mode_of(Attributes.of(arguments).like(source))}
-    return _with_source(_write(host, source, source.name, wanted), str(source))
+    return _with_source(_write(host, content, source.name, wanted), str(source))
 
 
 def _copy_remote(host: OnHost, arguments: Mapping[str, Any]) -> Result:

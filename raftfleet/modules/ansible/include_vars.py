@@ -8,9 +8,9 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import TaskError
-from raftfleet.inventory import load_yaml
 from raftfleet.inventory.hash_behaviour import merged, replaced
 from raftfleet.inventory.marked import MarkedDict
+from raftfleet.inventory.yaml_loader import load_variables_file
 from raftfleet.modules.base import TaskModule
 from raftfleet.playbook.module import Argument, Result
 
@@ -119,7 +119,7 @@ def _expression(text: str | None) -> re.Pattern[str] | None:
 
 
 def _mapping(file: Path) -> Mapping[str, Any]:
-    value = load_yaml(file)
+    value = load_variables_file(file)
     if value is not None and not isinstance(value, MarkedDict):
         raise TaskError(f"{file} must be a mapping of variables")
     return value or {}

@@ -13,7 +13,7 @@ from raftfleet.playbook.module import Argument, Result, Status
 
 from .commands.run import CONDITIONS, Invocation, run_command
 from .files.backup_and_validate import remote_temp_directory
-from .files.content import refuse_encrypted
+from .files.content import decrypted
 from .files.write_file import install_file
 
 if TYPE_CHECKING:
@@ -34,8 +34,8 @@ class Script(TaskModule):
         ``chdir``: the working directory.
         ``creates`` (path or glob): skip the command if this exists.
         ``removes`` (path or glob): skip the command unless this exists.
-        ``decrypt`` (bool, default true): fail if the source is encrypted with ansible-vault, which
-            is not supported. If false, the source is used unchanged.
+        ``decrypt`` (bool, default true): decrypt a source that is encrypted with ansible-vault.
+            If false, the source is used unchanged.
 
     Returns: cmd, rc, stdout and stderr (with trailing newlines), stdout_lines, stderr_lines, start,
     end, delta.
@@ -59,13 +59,13 @@ class Script(TaskModule):
         """Upload and run the script. A non-zero exit status fails the task."""
         name, words = _split(arguments["cmd"])
         source = context.find("files", name)
-        refuse_encrypted(source, decrypt=arguments["decrypt"])
+        content = decrypted(source, decrypt=arguments["decrypt"])
         host = OnHost(context)
         if context.check_mode:
             return run_command(host, _invocation("", arguments), arguments)
         with remote_temp_directory(host) as directory:
             target = f"{directory}/{source.name}"
-            install_file(host, source, target, 0o700)
+            install_file(host, content, target, 0o700)
             interpreter = shlex.split(arguments["executable"] or "")
             # As in Ansible, the shell evaluates the script's arguments.
             line = " ".join([*map(shlex.quote, [*interpreter, target]), words])

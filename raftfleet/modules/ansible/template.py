@@ -19,6 +19,7 @@ from raftfleet.playbook.templating import TemplateFile
 
 from .files.attributes import Attributes
 from .files.backup_and_validate import SAFEGUARDS, BackupAndValidate
+from .files.content import Plaintext, is_encrypted_file
 from .files.selinux import sets_context
 from .files.write_file import write_file
 
@@ -111,7 +112,7 @@ class Template(TaskModule):
             raise TaskError(f"{source} cannot be written in {encoding}: {error}") from error
         result = write_file(
             OnHost(context),
-            content,
+            Plaintext(content) if is_encrypted_file(source) else content,
             arguments["dest"],
             Attributes.of(arguments).like(source),
             name=source.name,

@@ -20,7 +20,7 @@ from .archives.repack import Selection, repacked
 from .commands.run import CONDITIONS
 from .files.attributes import Attributes, apply_to_many
 from .files.backup_and_validate import remote_temp_directory
-from .files.content import refuse_encrypted
+from .files.content import decrypted
 from .files.remote_file import RemoteFile, stat_path
 from .files.selinux import reject_recursive_context
 from .files.write_file import install_file
@@ -60,8 +60,8 @@ class Unarchive(TaskModule):
         ``keep_newer`` (bool): do not replace files that are newer than those in the archive.
         ``list_files`` (bool): return the list of files.
         ``validate_certs`` (bool, default true): verify the TLS certificate of a URL.
-        ``decrypt`` (bool, default true): fail if the source is encrypted with ansible-vault, which
-            is not supported. If false, the source is used unchanged.
+        ``decrypt`` (bool, default true): decrypt a source that is encrypted with ansible-vault.
+            If false, the source is used unchanged.
 
     Returns: dest, src, extracted (the number of members), files (with `list_files`), and the state,
     mode, owner, group, uid, gid and size of `dest`.
@@ -254,8 +254,11 @@ def _local_archive(host: OnHost, arguments: Mapping[str, Any], directory: Path) 
         return local_path
     if not arguments["remote_src"] and arguments["copy"] is not False:
         source = host.context.find("files", given)
-        refuse_encrypted(source, decrypt=arguments["decrypt"])
-        return source
+        content = decrypted(source, decrypt=arguments["decrypt"])
+        if isinstance(content, Path):
+            return content
+        local_path.write_bytes(content)
+        return local_path
     path = PurePosixPath(host.path(given))
     host.transport.get(path, local_path, timeout=host.left, become=host.context.become)
     return local_path

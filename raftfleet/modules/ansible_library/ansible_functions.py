@@ -19,9 +19,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import TaskError
 from raftfleet.playbook.engine.outcome import plain_data
+from raftfleet.redaction import conceal, secrets_in
 
 from .installed_ansible import INSTALL, ansible_playbook, missing_collection, redirected
 from .run_ansible import end, last_line, run_environment, write_json
+from .vault_arguments import vault_arguments
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -108,6 +110,8 @@ class AnsibleFunctions:
         succeeded, value = json.loads(self._process.evaluate(call))
         if not succeeded:
             raise TaskError(str(value))
+        if re.search(r"\bunvault\b", json.loads(call)[0]):
+            conceal(secrets_in(value, secret=True))
         return value
 
 
@@ -129,16 +133,28 @@ class _Process:
         write_json(self._folder / "play.json", [play])
         lookups = [str(_LOOKUPS), *filter(None, [environment.get("ANSIBLE_LOOKUP_PLUGINS")])]
         ours, theirs = socket.socketpair()
-        with theirs, (self._folder / "output").open("wb") as output:
+        with (
+            theirs,
+            (self._folder / "output").open("wb") as output,
+            vault_arguments() as (vault, pipes),
+        ):
             self._process = subprocess.Popen(
-                [*command, "-i", "localhost,", "-c", "local", str(self._folder / "play.json")],
+                [
+                    *command,
+                    *vault,
+                    "-i",
+                    "localhost,",
+                    "-c",
+                    "local",
+                    str(self._folder / "play.json"),
+                ],
                 env={
                     **run_environment(self._folder),
                     **environment,
                     "ANSIBLE_LOOKUP_PLUGINS": ":".join(lookups),
                     "RAFTFLEET_CALLS": str(theirs.fileno()),
                 },
-                pass_fds=[theirs.fileno()],
+                pass_fds=[theirs.fileno(), *pipes],
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import functools
 import importlib.util
 import os
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
     from raftfleet.inventory import Host
+    from raftfleet.transport.passwords import Password
 
 __all__ = [
     "COLLECTIONS",
@@ -57,9 +59,10 @@ def ansible_connection(known_hosts: Path, defaults: Mapping[str, object]) -> Ans
     def connection(host: Host) -> dict[str, Any]:
         variables = add_defaults(host.variables, defaults)
         options = options_from_variables(host.name, variables, project_known_hosts=known_hosts)
+        passwords = _password_variable("ansible_become_password", options.sudo_password)
         if isinstance(options, LocalOptions):
             python = variables.get(_PYTHON) or "{{ ansible_playbook_python }}"
-            return {"ansible_connection": "local", _PYTHON: python}
+            return {"ansible_connection": "local", _PYTHON: python, **passwords}
         user = variables.get("ansible_ssh_user") or variables.get("ansible_user")
         return {
             "ansible_connection": "ssh",
@@ -67,9 +70,17 @@ def ansible_connection(known_hosts: Path, defaults: Mapping[str, object]) -> Ans
             "ansible_ssh_args": shlex.join(ssh_words(options)),
             _PYTHON: variables.get(_PYTHON) or "auto_silent",
             **({"ansible_user": user} if user else {}),
+            **_password_variable("ansible_password", options.password),
+            **passwords,
         }
 
     return connection
+
+
+def _password_variable(name: str, password: Password) -> dict[str, str]:
+    """Return an inventory variable with a password, encoded so that it is not taken for a template."""
+    encoded = base64.b64encode(password.text.encode(errors="surrogateescape")).decode()
+    return {name: f"{{{{ '{encoded}' | b64decode }}}}"} if password else {}
 
 
 INSTALL: Final = f"{sys.executable} -m pip install ansible-core"

@@ -20,10 +20,15 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun, TaskError
+from raftfleet.inventory.vault import VaultPassword
+from raftfleet.inventory.vault_format import encrypt
 from raftfleet.playbook.module import Result, Status
+from raftfleet.redaction import anything_concealed
+from raftfleet.transport.protocol import Command
 
 from .installed_ansible import INSTALL, ansible_playbook
 from .task_variables import link_files, task_variables
+from .vault_arguments import vault_arguments
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -97,11 +102,11 @@ class AnsibleRun:
                         names, task_vars, hosts.values(), strict=True
                     )
                 }
-            write_json(directory / "inventory.json", {"all": {"hosts": hosts}})
+            keys = _write_inventory(directory / "inventory.json", hosts)
             is_async = any(context.leave_after or context.poll for context in contexts)
             write_json(directory / "play.json", [_play(self._module, background=is_async)])
             pending = set(range(len(calls)))
-            for line in self._lines(directory, contexts):
+            for line in self._lines(directory, contexts, keys):
                 host, status, values = json.loads(line)
                 number = names.index(host)
                 pending.remove(number)
@@ -111,8 +116,12 @@ class AnsibleRun:
                 yield number, Result(Status.FAILED, message)
 
     def _variables(self, arguments: Mapping[str, Any], context: ModuleContext) -> dict[str, Any]:
+        connection = self._connection(context.host)
+        if context.become is not None and "ansible_become_password" in connection:
+            # Ansible would send a wrong password again for every task, which can lock the account.
+            context.transport.run(Command("true", become=context.become), timeout=context.deadline)
         return {
-            **self._connection(context.host),
+            **connection,
             "ansible_become": context.become is not None,
             "ansible_become_method": "sudo",
             "ansible_become_user": context.become or "root",
@@ -132,10 +141,13 @@ class AnsibleRun:
             "ANSIBLE_NO_TARGET_SYSLOG": str(any(context.secret for context in contexts)),
         }
 
-    def _lines(self, directory: Path, contexts: Sequence[ModuleContext]) -> Iterator[str]:
+    def _lines(
+        self, directory: Path, contexts: Sequence[ModuleContext], keys: Sequence[VaultPassword]
+    ) -> Iterator[str]:
         """Run Ansible and yield the lines of its results file as they are written.
 
-        Ansible is stopped if the task times out or the run is interrupted.
+        ``keys`` decrypt the inventory. Ansible is stopped if the task times out or the run is
+        interrupted.
         """
         command = ansible_playbook()
         if command is None:
@@ -144,10 +156,17 @@ class AnsibleRun:
         seconds = min(c.deadline + (c.poll + _ASYNC_GRACE if c.poll else 0) for c in contexts)
         began = contexts[0].clock.monotonic()
         deadline = Deadline.after(seconds, contexts[0].clock)
-        with (directory / "output").open("wb") as output:
+        with (directory / "output").open("wb") as output, vault_arguments(*keys) as (vault, pipes):
             process = subprocess.Popen(
-                [*command, "-i", str(directory / "inventory.json"), str(directory / "play.json")],
+                [
+                    *command,
+                    *vault,
+                    "-i",
+                    str(directory / "inventory.json"),
+                    str(directory / "play.json"),
+                ],
                 env=self._environment(directory, contexts),
+                pass_fds=pipes,
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,
@@ -177,6 +196,17 @@ class AnsibleRun:
                 process.returncode,
                 elapsed,
             )
+
+
+def _write_inventory(path: Path, hosts: Mapping[str, Any]) -> list[VaultPassword]:
+    """Write an Ansible inventory, and return the vault passwords that are needed to read it.
+
+    If it could contain a secret, it is encrypted with a random password.
+    """
+    content = json.dumps({"all": {"hosts": hosts}}).encode()
+    keys = [VaultPassword(os.urandom(32).hex(), "raftfleet")] if anything_concealed() else []
+    path.write_bytes(encrypt(content, keys[0].read(), keys[0].label) if keys else content)
+    return keys
 
 
 def run_environment(directory: Path) -> dict[str, str]:

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
+from raftfleet.inventory.vault import EncryptedValue
 from raftfleet.inventory.yaml_loader import MarkedStr
 
 __all__ = ["link_files", "task_variables"]
@@ -36,6 +37,8 @@ def _for_inventory(value: Any) -> Any:
         return {str(key): _for_inventory(item) for key, item in value.items()}
     if isinstance(value, list | tuple):
         return [_for_inventory(item) for item in value]
+    if isinstance(value, EncryptedValue):
+        return {"__ansible_vault": value.ciphertext}
     if isinstance(value, MarkedStr):
         return str(value)
     if isinstance(value, str) and "{" in value:

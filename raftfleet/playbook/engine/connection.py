@@ -11,6 +11,7 @@ from raftfleet.playbook.syntax.argument_kinds import WrongKindError, to_flag
 from raftfleet.playbook.syntax.keywords import short_name
 from raftfleet.playbook.templating import Omit, is_text_template
 from raftfleet.transport import CONNECTION_VARIABLES
+from raftfleet.transport.passwords import SSH_PASSWORD_VARIABLES, SUDO_PASSWORD_VARIABLES
 
 if TYPE_CHECKING:
     from raftfleet.inventory import Host
@@ -23,6 +24,8 @@ __all__ = ["acting_host", "become_user", "environment", "flag", "number", "with_
 
 # The connection variables of a host. Each can be a template, and tasks can set them.
 _CONNECTION: Final = (*CONNECTION_VARIABLES, "ansible_python_interpreter")
+# A password that cannot be decrypted is an error only if a host asks for it.
+_PASSWORDS: Final = (*SSH_PASSWORD_VARIABLES, *SUDO_PASSWORD_VARIABLES)
 
 
 def flag(value: Any, scope: Scope, *, key: str) -> bool:
@@ -69,7 +72,8 @@ def with_connection(host: Host, inherited: Inherited, scope: Scope) -> Host:
         raw = scope.raw(name) if name in scope else None
         if raw is None or (raw is host.variables.get(name) and not is_text_template(raw)):
             continue
-        if not isinstance(value := scope.template(raw), Omit):
+        value = scope.template_or_unavailable(name) if name in _PASSWORDS else scope.template(raw)
+        if not isinstance(value, Omit):
             changed[name] = value
     if "ansible_host" not in host.variables and changed.get("ansible_host") == host.name:
         del changed["ansible_host"]
@@ -79,7 +83,7 @@ def with_connection(host: Host, inherited: Inherited, scope: Scope) -> Host:
     return replace(host, variables={**host.variables, **changed}) if changed else host
 
 
-_AS_SUDO = ("sudo", "su")  # equivalent here, because password prompts are not supported
+_AS_SUDO = ("sudo", "su")  # both are carried out with sudo
 
 
 def become_user(inherited: Inherited, scope: Scope) -> str | None:

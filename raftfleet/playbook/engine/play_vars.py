@@ -60,7 +60,7 @@ def _read_first(entry: Any, play: Play, scope: Scope, loader: Loader) -> Mapping
 
 
 def _read(path: Path, loader: Loader) -> Mapping[str, Any]:
-    value = loader.document(path)
+    value = loader.variables(path)
     if value is not None and not isinstance(value, MarkedDict):
         raise SourceError(
             "a variables file must contain a mapping", find_mark(value, Mark(str(path), 1, 1))

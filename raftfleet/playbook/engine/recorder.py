@@ -14,6 +14,7 @@ from raftfleet.journal.events import (
     TaskStarted,
 )
 from raftfleet.playbook.recap import Recap
+from raftfleet.redaction import mask_concealed
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -153,4 +154,5 @@ def _shown(outcome: Outcome) -> dict[str, Any]:
 def _label(item: str, *, secret: bool) -> str:
     if secret:
         return CENSORED
+    item = mask_concealed(item)  # a truncated secret would not be recognised
     return item if len(item) <= _LABEL else f"{item[:_LABEL]}..."

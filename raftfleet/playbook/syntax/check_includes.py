@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import SourceError
-from raftfleet.inventory.yaml_loader import MarkedDict, load_yaml
+from raftfleet.inventory.yaml_loader import MarkedDict, load_variables_file
 from raftfleet.playbook.templating.values import has_template
 from raftfleet.record import Record
 
@@ -139,7 +139,7 @@ def check_vars_files(play: Play, warnings: PlaybookWarnings) -> None:
             warning = f"vars_files: {name} was not found in vars or in the playbook's directory"
             warnings.add(warning, find_mark(name, play.mark))
         else:
-            value = load_yaml(path, file=short_path(path))
+            value = load_variables_file(path, short_path(path))
             if value is not None and not isinstance(value, MarkedDict):
                 message = "a variables file must contain a mapping"
                 raise SourceError(message, find_mark(value) or start_of_file(path))

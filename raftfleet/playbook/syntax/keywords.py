@@ -36,7 +36,7 @@ INHERITED: Final = frozenset({
 # Keywords that are accepted but have no effect, each with the reason.
 WITHOUT_EFFECT: Final[dict[str, str]] = {
     "become_exe": "raftfleet always runs sudo",
-    "become_flags": "sudo is called as `sudo -n`",
+    "become_flags": "raftfleet always runs `sudo` with its own options",
     "collections": "modules are looked up by the name in the task",
     "debugger": "there is no interactive debugger",
 }

@@ -6,6 +6,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.inventory import load_yaml
+from raftfleet.inventory.yaml_loader import load_variables_file
 
 from .available_modules import AvailableModules
 from .handlers import HandlerReader
@@ -52,6 +53,7 @@ class Loader:
             self.task_reader,
             self.handler_reader,
             self.document,
+            self.variables,
             role_paths,
             self.available,
         )
@@ -62,6 +64,12 @@ class Loader:
         """Return the parsed content of a YAML file."""
         if path not in self._documents:
             self._documents[path] = load_yaml(path, file=short_path(path))
+        return self._documents[path]
+
+    def variables(self, path: Path) -> Any:
+        """Return the parsed content of a variables file, which is empty if it cannot be decrypted."""
+        if path not in self._documents:
+            self._documents[path] = load_variables_file(path, short_path(path))
         return self._documents[path]
 
     def tasks(self, path: Path, location: Location) -> tuple[Node, ...]:

@@ -120,12 +120,14 @@ class RoleReader:
         tasks: TaskReader,
         handlers: HandlerReader,
         document: Callable[[Path], Any],
+        variables_file: Callable[[Path], Any],
         role_paths: Sequence[Path],
         available: AvailableModules,
     ) -> None:
         self._tasks = tasks
         self._handler_lists = handlers
         self._document = document
+        self._variables_file = variables_file
         self._role_paths = tuple(role_paths)
         self._available = available
         self._known: dict[tuple[str, Path, RoleFiles], Role] = {}
@@ -292,7 +294,7 @@ class RoleReader:
             _require_unless_main(folder, name, mark)
         merged: dict[str, Any] = {}
         for path in files:
-            value = self._document(path)
+            value = self._variables_file(path)
             if value is not None and not isinstance(value, MarkedDict):
                 raise SourceError(
                     f"{short_path(path)} must be a mapping of variables",

@@ -11,7 +11,7 @@ from raftfleet.errors import Mark, SourceError
 if TYPE_CHECKING:
     from typing import Self
 
-__all__ = ["TemplatingError", "mark_of_line"]
+__all__ = ["EncryptedValueError", "TemplatingError", "mark_of_line"]
 
 
 class TemplatingError(SourceError):
@@ -55,6 +55,10 @@ class TemplatingError(SourceError):
         return type(self)(
             self.message, mark, hint=self.hint, undefined=self.undefined, chain=self.chain
         )
+
+
+class EncryptedValueError(TemplatingError):
+    """A template needs a `!vault` value that could not be decrypted."""
 
 
 def _link(link: tuple[str, Mark | None]) -> str:

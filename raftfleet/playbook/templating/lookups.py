@@ -20,10 +20,12 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, cast
 
 from jinja2 import pass_context
 
-from raftfleet.errors import Mark, RaftfleetError, nearest
+from raftfleet.errors import DecryptedText, Mark, RaftfleetError, nearest
 from raftfleet.inventory import Group, Host, Inventory
+from raftfleet.inventory.vault import VAULT
 from raftfleet.inventory.yaml_loader import read_text
 from raftfleet.playbook.key_value import words_of
+from raftfleet.redaction import conceal
 
 from .errors import TemplatingError
 from .filters.lists import FILTERS as COLLECTIONS
@@ -283,9 +285,9 @@ def _data_text(scope: TemplateVariables, name: str, encoding: str) -> str:
     """Read a data file on the controller. A UTF-8 byte order mark is stripped."""
     path = scope.find("files", str(name))
     if encoding.lower() in {"utf-8", "utf8"}:
-        return read_text(path, str(path), any_size=True)
+        return _concealing(read_text(path, str(path), any_size=True))
     try:
-        return path.read_bytes().decode(encoding)
+        return VAULT.plaintext(path.read_bytes(), str(path)).decode(encoding)
     except (OSError, LookupError, UnicodeDecodeError) as error:
         raise TemplatingError(f"cannot read {path}: {error}", None) from error
 
@@ -294,7 +296,7 @@ _ABSENT = object()
 _NOT_SUPPORTED = {
     "url": "fetch it with the uri module",
     "config": "pass the value with -e",
-    "unvault": "vault is not supported: pass secrets with -e @FILE or lookup('env', ...)",
+    "unvault": "use the `file` lookup, which decrypts ansible-vault files too",
 }
 
 
@@ -533,7 +535,14 @@ def _flat(terms: list[Any]) -> list[Any]:
 
 def _text(scope: TemplateVariables, name: str) -> str:
     path = scope.find("files", name)
-    return read_text(path, str(path), exact=True, any_size=True)
+    return _concealing(read_text(path, str(path), exact=True, any_size=True))
+
+
+def _concealing(text: str) -> str:
+    """Return a file's text. If the file was encrypted, its text is masked in output from now on."""
+    if isinstance(text, DecryptedText):
+        conceal([text])
+    return str(text)
 
 
 def _stripped(text: str, options: dict[str, Any]) -> str:

@@ -19,10 +19,11 @@ from msgspec.structs import replace
 
 from raftfleet.errors import Mark, RaftfleetError, nearest
 from raftfleet.inventory import mark_of
+from raftfleet.inventory.vault import PASSWORD_HINT, VAULT, EncryptedValue
 from raftfleet.inventory.yaml_loader import read_text
 
 from .environment import RENDERING, LazyContext, compiled, environment_of, template_line
-from .errors import TemplatingError, mark_of_line
+from .errors import EncryptedValueError, TemplatingError, mark_of_line
 from .filters import NOT_SUPPORTED
 from .finalize import finalize, listed
 from .template_file import Syntax, TemplateFile, with_line_ends
@@ -59,6 +60,8 @@ def finished(
 
 
 def _render(text: str, scope: TemplateVariables, kind: str) -> Any:
+    if isinstance(text, EncryptedValue):
+        raise EncryptedValueError(text.problem.message, text.mark, hint=text.problem.hint)
     syntax: Syntax = ()
     if not text:
         return text
@@ -126,6 +129,8 @@ def _undefined(
     hint = f"did you mean {close}?" if close else None
     if not close and error.known and len(keys := ", ".join(error.known)) <= _SHOWN:
         hint = f"known: {keys}"
+    if error.known is None and VAULT.skipped:
+        hint = f"if it is defined in {' or '.join(VAULT.skipped.values())}, {PASSWORD_HINT}"
     return TemplatingError(str(error), mark, hint=hint, undefined=True)
 
 

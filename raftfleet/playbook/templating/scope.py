@@ -6,11 +6,13 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import SourceError, UsageError
 from raftfleet.inventory import mark_of
+from raftfleet.inventory.vault import VAULT
 from raftfleet.inventory.yaml_loader import MarkedDict, MarkedList
 from raftfleet.redaction import register_secrets
+from raftfleet.unavailable import Unavailable
 
-from .errors import TemplatingError
-from .values import TemplateVariables, is_text_template
+from .errors import EncryptedValueError, TemplatingError
+from .values import TemplateVariables, has_template, is_text_template
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -95,6 +97,19 @@ class Scope(TemplateVariables):
         if isinstance(value, MarkedList):
             return [self.template(item) for item in value]
         return self.evaluate(value) if is_text_template(value) else value
+
+    def template_or_unavailable(self, name: str) -> Any:
+        """Return a variable with its templates evaluated, or `Unavailable` if it stays encrypted.
+
+        An undefined variable counts as encrypted if an ansible-vault file had to be skipped.
+        """
+        raw = self.raw(name)
+        try:
+            return self.template(raw) if has_template(raw) else raw
+        except TemplatingError as error:
+            if isinstance(error, EncryptedValueError) or (error.undefined and VAULT.skipped):
+                return Unavailable(error.through(name, mark_of(raw)))
+            raise
 
     def evaluate(self, text: str, *, of_file: bool = False, condition: bool = False) -> Any:
         """Render a template. Raise `TemplatingError` if the result or any item in it is undefined.

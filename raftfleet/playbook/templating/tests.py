@@ -10,6 +10,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from raftfleet.inventory.vault import DecryptedValue
+
 from .address_tests import ADDRESS_TESTS
 from .filters.numbers import to_bool
 from .filters.text import flags
@@ -170,7 +172,7 @@ TESTS: dict[str, Callable[..., bool]] = {
     "unreachable": _unreachable,
     "uri": _uri,
     "url": lambda value, schemes=None: _uri(value, schemes, located=True),
-    "vault_encrypted": lambda _value: False,  # vault-encrypted values are never loaded
+    "vault_encrypted": lambda value: isinstance(value, DecryptedValue),
     **{f"ansible.utils.{name}": test for name, test in ADDRESS_TESTS.items()},
     "urn": lambda value: str(value).lower().startswith("urn:") and _uri(value),
 }

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.inventory.marked import MarkedDict, MarkedList, MarkedStr
+from raftfleet.inventory.vault import DecryptedValue
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -56,7 +57,7 @@ def trust_as_template(value: Any) -> Any:
     Use this only for input from the user, such as extra vars (`-e`), and never for output from a
     host.
     """
-    if isinstance(value, str) and not isinstance(value, MarkedStr):
+    if isinstance(value, str) and not isinstance(value, MarkedStr | DecryptedValue):
         return MarkedStr(value)
     if isinstance(value, dict) and not isinstance(value, MarkedDict):
         return MarkedDict({key: trust_as_template(item) for key, item in value.items()})

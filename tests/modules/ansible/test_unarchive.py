@@ -348,7 +348,7 @@ class TestWhereItIs:
                 ("script", {"cmd": "secret"}),
                 ("unarchive", {"src": "secret", "dest": str(tmp_path)}),
             ):
-                assert "encrypted with ansible-vault" in bench.failure(name, **given)
+                assert "not valid ansible-vault data" in bench.failure(name, **given)
             assert not (tmp_path / "out").exists()
         else:
             bench.run("copy", src="secret", dest=f"{tmp_path}/out", decrypt=False)

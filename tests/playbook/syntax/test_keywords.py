@@ -241,7 +241,7 @@ def test_an_import_cycle_in_a_role_is_rejected(stage: Stage) -> None:
         ("next_answer:", "3:7", "next_answer: the argument 'name' is missing", ""),
         ("import_tasks: mor.yml", "3:21", "the file mor.yml does not exist", "did you mean more.yml? looked in"),
         ("import_role: {name: rr}", "3:27", "the role 'rr' was not found", "did you mean r?"),
-        ("say: !vault x", "3:12", "vault-encrypted values are not supported", "lookup('env', 'NAME')"),
+        ("say: !vault x", "3:12", "must start with `$ANSIBLE_VAULT;`", "encrypt_string"),
         ("say: !!set {a, b}", "3:12", "the tag '!!set' is not known", "must be quoted"),
         ("say: x\nsay: y", "4:7", "the key say appears twice in one mapping; first at 3:7", "remove one"),
         ("say: {{ x }}", "3:12", "this value starts with an unquoted template", 'must be quoted: "{{ ... }}"'),
@@ -261,12 +261,6 @@ def test_a_wrong_task_says_what_to_write(
     assert message in error.message
     assert (error.mark and f"{error.mark.line}:{error.mark.column}") == place
     assert hint in (error.hint or "")
-
-
-def test_a_file_that_a_vault_encrypted_is_refused_by_name(stage: Stage) -> None:
-    stage.write("more.yml", "$ANSIBLE_VAULT;1.1;AES256\n6130\n")
-    with pytest.raises(SourceError, match=r"more.yml:1:1: vault-encrypted files are not supported"):
-        stage.load("- {hosts: e1, tasks: [{import_tasks: more.yml}]}")
 
 
 def test_values_that_were_merged_keep_their_places(stage: Stage) -> None:
@@ -294,7 +288,6 @@ def test_values_that_were_merged_keep_their_places(stage: Stage) -> None:
         ("- {hosts: e1, tasks: [{import_role: {name: r, tasks_from: '{{ x }}'}}]}", "tasks_from: the name cannot"),
         ("- import_playbook: a.b.c.d", "playbooks of collections are not supported: a.b.c.d"),
         ("- {hosts: e1, tasks: [{say: 1, loop: [1], loop_control: {loop_var: '{{ x }}'}}]}", "loop_var: the name"),
-        ("- {hosts: e1, tasks: [{say: !vault x}]}", "vault-encrypted values are not supported"),
         ("- {hosts: e1, vars: {a: !!binary aGk=}}", "the tag '!!binary' is not known"),
     ],
 )  # fmt: skip

@@ -7,7 +7,9 @@ import hashlib
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.errors import TaskError
+from raftfleet.errors import TaskError, UsageError
+from raftfleet.inventory.vault import VAULT
+from raftfleet.inventory.vault_format import HEADER_BYTES, is_encrypted
 from raftfleet.modules.on_host import word
 from raftfleet.record import Record
 
@@ -16,11 +18,19 @@ if TYPE_CHECKING:
 
     from .remote_file import RemoteFile
 
-__all__ = ["Content", "HostFile", "difference", "digest", "refuse_encrypted", "small"]
+__all__ = [
+    "Content",
+    "HostFile",
+    "Plaintext",
+    "decrypted",
+    "difference",
+    "digest",
+    "is_encrypted_file",
+    "small",
+]
 
 _MAX_DIFF_BYTES: Final = 256 * 1024
 _SMALL: Final = 64 * 1024
-_VAULT: Final = b"$ANSIBLE_VAULT;"
 
 
 class HostFile(Record, frozen=True):
@@ -54,23 +64,30 @@ def _file_digest(path: Path, _changed_ns: int, _inode: int) -> str:
         return hashlib.file_digest(file, "sha1").hexdigest()
 
 
-def refuse_encrypted(content: Content, *, decrypt: bool) -> None:
-    """Raise `TaskError` if a task would have to decrypt an ansible-vault file.
+def is_encrypted_file(path: Path) -> bool:
+    """Return whether a file on the controller is encrypted with ansible-vault."""
+    with path.open("rb") as file:
+        return is_encrypted(file.read(HEADER_BYTES))
 
-    raftfleet cannot decrypt such files. If ``decrypt`` is false, an encrypted file is accepted.
+
+def decrypted(source: Path, *, decrypt: bool) -> Path | bytes:
+    """Return the plaintext of a file that ansible-vault has encrypted, or else its path.
+
+    If ``decrypt`` is false, the path is always returned. Raises `TaskError` if the file cannot be
+    read or decrypted.
     """
-    if not decrypt or not isinstance(content, Path):
-        return
     try:
-        with content.open("rb") as file:
-            encrypted = file.read(len(_VAULT)) == _VAULT
+        if not (decrypt and is_encrypted_file(source)):
+            return source
+        return Plaintext(VAULT.decrypt(source.read_bytes(), str(source)))
     except OSError as error:
-        raise TaskError(f"cannot read {content}: {error.strerror}") from error
-    if encrypted:
-        raise TaskError(
-            f"{content} is encrypted with ansible-vault, which is not supported",
-            hint="decrypt: false copies it as it is",
-        )
+        raise TaskError(f"cannot read {source}: {error.strerror}") from error
+    except UsageError as error:
+        raise TaskError(error.message, hint=error.hint) from error
+
+
+class Plaintext(bytes):
+    """The content of a file that was encrypted with ansible-vault, which `--diff` does not show."""
 
 
 def small(content: Content, size: int) -> bytes | None:
@@ -85,6 +102,8 @@ def small(content: Content, size: int) -> bytes | None:
 
 def difference(host: OnHost, current: RemoteFile | None, content: Content) -> tuple[str, str]:
     """Return the old and the new text of a file for `--diff`."""
+    if isinstance(content, Plaintext):
+        return "", "(not shown: the source is encrypted with ansible-vault)\n"
     size = digest(content)[1]
     if size > _MAX_DIFF_BYTES or (current is not None and current.size > _MAX_DIFF_BYTES):
         return "", "(too large to be shown)\n"

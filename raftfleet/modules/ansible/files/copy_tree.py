@@ -41,7 +41,7 @@ class Tree(Record, frozen=True):
 
     name: str
     directories: tuple[str, ...]
-    files: Mapping[str, Path | HostFile]
+    files: Mapping[str, Path | bytes | HostFile]
     links: Mapping[str, str]
     modes: Mapping[str, int]
     on_host: bool = False

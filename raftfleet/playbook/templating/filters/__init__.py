@@ -38,6 +38,6 @@ FILTERS: dict[str, Callable[..., Any]] = {
 NOT_SUPPORTED: dict[str, str] = {
     "json_query": "write community.general.json_query",
     "password_hash": "hash it beforehand and keep the hash in a file that is not committed",
-    "vault": "vault is not supported: pass secrets with -e @FILE or lookup('env', ...)",
-    "unvault": "vault is not supported: pass secrets with -e @FILE or lookup('env', ...)",
+    "vault": "install ansible-core, which provides this filter",
+    "unvault": "install ansible-core, which provides this filter",
 }

@@ -1,0 +1,80 @@
+"""The command-line options for vault, SSH and sudo passwords, named as in Ansible."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+
+import click
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from raftfleet.session.ansible_cfg import AnsibleSettings
+    from raftfleet.session.passwords import Passwords
+
+__all__ = ["given_passwords", "password_options"]
+
+_Command = TypeVar("_Command", bound="Callable[..., Any]")
+
+_VALUES: Final = "raftfleet.password_options"
+_PASSWORDS: Final = "raftfleet.passwords"
+_FLAG: Final = {"is_flag": True}
+_FILE: Final = {"metavar": "FILE"}
+_OPTIONS: Final[tuple[tuple[str, dict[str, Any], str], ...]] = (
+    ("-k --ask-pass ask_pass", _FLAG, "Prompt for the SSH password."),
+    (
+        "--connection-password-file --conn-pass-file connection_password_file",
+        _FILE,
+        "Read the SSH password from a file or script.",
+    ),
+    ("-K --ask-become-pass ask_become_pass", _FLAG, "Prompt for the sudo password."),
+    (
+        "--become-password-file --become-pass-file become_password_file",
+        _FILE,
+        "Read the sudo password from a file or script.",
+    ),
+    (
+        "-J --ask-vault-pass --ask-vault-password ask_vault_pass",
+        _FLAG,
+        "Prompt for the ansible-vault password.",
+    ),
+    (
+        "--vault-password-file --vault-pass-file vault_password_files",
+        {**_FILE, "multiple": True},
+        "Read an ansible-vault password from a file or script. Repeatable.",
+    ),
+    (
+        "--vault-id vault_ids",
+        {"metavar": "LABEL@SOURCE", "multiple": True},
+        "An ansible-vault password with a label. SOURCE is a file, a script or `prompt`. Repeatable.",
+    ),
+)
+
+
+def password_options(command: _Command) -> _Command:
+    """Add options such as `-K` and `--vault-id` to a command. `given_passwords` evaluates them."""
+    for names, settings, text in reversed(_OPTIONS):
+        option = click.option(
+            *names.split(), **settings, help=text, expose_value=False, callback=_store
+        )
+        command = option(command)
+    return command
+
+
+def _store(context: click.Context, parameter: click.Parameter, value: Any) -> None:
+    context.meta.setdefault(_VALUES, {})[parameter.name] = value
+
+
+def given_passwords(ansible: AnsibleSettings) -> Passwords:
+    """Read and activate the passwords of the running command. The user is prompted only once."""
+    from raftfleet.inventory.vault import VAULT
+    from raftfleet.session.passwords import read_passwords
+
+    context = click.get_current_context()
+    if _PASSWORDS not in context.meta:
+        VAULT.clear()
+        context.call_on_close(VAULT.clear)
+        context.meta[_PASSWORDS] = read_passwords(ansible, **context.meta.get(_VALUES, {}))
+    passwords: Passwords = context.meta[_PASSWORDS]
+    passwords.activate()
+    return passwords

@@ -1,0 +1,231 @@
+"""Decrypts ansible-vault files and values with the vault passwords that this process was given.
+
+The passwords are process-wide, as in Ansible, because any file that a playbook reads can be
+encrypted.
+"""
+
+from __future__ import annotations
+
+import threading
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, Final
+
+from msgspec.structs import replace
+
+from raftfleet.errors import DecryptedText, SourceError, UsageError
+from raftfleet.redaction import conceal, is_secret_name
+
+from .marked import MarkedStr
+from .vault_format import is_encrypted, parse_envelope
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator
+    from pathlib import Path
+
+    from raftfleet.errors import Mark
+
+__all__ = [
+    "PASSWORD_HINT",
+    "VAULT",
+    "DecryptedValue",
+    "EncryptedValue",
+    "NoVaultPasswordError",
+    "Vault",
+    "VaultPassword",
+    "conceal_variables",
+    "quoting_nothing_of",
+]
+
+PASSWORD_HINT: Final = "pass `--vault-password-file FILE`, `--vault-id` or `--ask-vault-pass`"  # noqa: S105
+# These variables describe the cluster, so journals and reports have to show their values.
+_DESCRIPTIVE: Final = ("ansible_", "raft_", "api_")
+
+
+class NoVaultPasswordError(UsageError):
+    """Data is encrypted with ansible-vault, and no password for it was given."""
+
+
+class VaultPassword:
+    """An ansible-vault password and its label (vault ID).
+
+    ``source`` is the password, or a function that reads it. The function is called once, when the
+    password is first needed, and can raise `UsageError`.
+    """
+
+    def __init__(self, source: bytes | str | Callable[[], bytes], label: str = "default") -> None:
+        self.label = label
+        self._source = source
+        self._result: bytes | UsageError | None = None
+        self._lock = threading.Lock()
+
+    def read(self) -> bytes:
+        """Return the password. Raises `UsageError` if it cannot be read."""
+        with self._lock:
+            if self._result is None:
+                try:
+                    password = self._source() if callable(self._source) else self._source
+                    self._result = password.encode() if isinstance(password, str) else password
+                    if callable(self._source):
+                        conceal([self._result.decode(errors="replace")])
+                except UsageError as error:
+                    self._result = error
+        if isinstance(self._result, UsageError):
+            raise self._result
+        return self._result
+
+
+class EncryptedValue(MarkedStr):
+    """A `!vault` value that could not be decrypted. Evaluating it raises an error.
+
+    Its text is a template, so that it is evaluated wherever templates are. ``problem`` is the
+    reason why decryption failed.
+    """
+
+    __slots__ = ("ciphertext", "problem")
+    ciphertext: str
+    problem: UsageError
+
+
+class Vault:
+    """A set of ansible-vault passwords, which decrypts files and values.
+
+    ``skipped`` maps each variables file that was ignored for lack of a password to its name.
+    """
+
+    def __init__(self) -> None:
+        self.clear()
+
+    def clear(self) -> None:
+        """Forget all passwords and skipped files."""
+        self.passwords: tuple[VaultPassword, ...] = ()
+        self.skipped: dict[Path, str] = {}
+        self._match_labels = False
+        self._warn: Callable[[str], None] = lambda _: None
+
+    def add(
+        self, passwords: Iterable[VaultPassword], warn: Callable[[str], None], *, match: bool
+    ) -> None:
+        """Use these passwords from now on. ``warn`` receives a warning for each skipped file.
+
+        If ``match`` is true, only passwords with the label of the encrypted data are tried.
+        """
+        self.passwords = tuple(dict.fromkeys([*passwords, *self.passwords]))
+        self._warn, self._match_labels = warn, match
+
+    def decrypt(self, content: bytes, name: str) -> bytes:
+        """Decrypt the output of ansible-vault. ``name`` identifies it in errors.
+
+        Raises `NoVaultPasswordError` if no password was given for it, and `UsageError` if the
+        password is wrong or the content is damaged.
+        """
+        try:
+            envelope = parse_envelope(content)
+        except ValueError as error:
+            raise UsageError(
+                f"{name} is not valid ansible-vault data: {error}",
+                hint="restore it from version control, or encrypt it again with `ansible-vault`",
+            ) from None
+        label = envelope.label or "default"
+        tried, unreadable = set(), ""
+        for password in sorted(self.passwords, key=lambda password: password.label != label):
+            if self._match_labels and password.label != label:
+                break
+            try:
+                plaintext = envelope.decrypt(password.read())
+            except UsageError as error:
+                unreadable += f" ({error.message})"
+                continue
+            if plaintext is not None:
+                return plaintext
+            tried.add(password.label)
+        # Passwords that are labelled for other vaults are not wrong passwords for this one.
+        if tried & {label, "default"} or (tried and not envelope.label):
+            raise UsageError(
+                f"cannot decrypt {name}: the vault password is wrong{unreadable}",
+                hint=f"check the password with `ansible-vault view`, and {PASSWORD_HINT}",
+            )
+        wanted = f"password for the vault ID `{label}`" if envelope.label else "vault password"
+        raise NoVaultPasswordError(
+            f"{name} is encrypted with ansible-vault, and no {wanted} was given{unreadable}",
+            hint=PASSWORD_HINT,
+        )
+
+    def plaintext(self, content: bytes, name: str) -> bytes:
+        """Return a file's content, decrypted if ansible-vault has encrypted it."""
+        return self.decrypt(content, name) if is_encrypted(content) else content
+
+    def value(self, ciphertext: str, mark: Mark) -> str:
+        """Return the plaintext of a `!vault` value, or an `EncryptedValue` if decryption fails.
+
+        Raises `SourceError` if the value is not the output of ansible-vault.
+        """
+        content = ciphertext.encode(errors="replace")
+        if not is_encrypted(content):
+            raise SourceError(
+                "a `!vault` value must start with `$ANSIBLE_VAULT;`",
+                mark,
+                hint="paste the output of `ansible-vault encrypt_string`",
+            )
+        try:
+            text = self.decrypt(content, "this value").decode(errors="surrogateescape")
+        except UsageError as error:
+            value = EncryptedValue("{{ value_encrypted_with_ansible_vault }}", mark)
+            value.ciphertext, value.problem = ciphertext, error
+            return value
+        conceal([text])
+        return DecryptedValue(text, ciphertext)
+
+    def skip(self, path: Path, reason: NoVaultPasswordError) -> None:
+        """Record that an encrypted variables file is ignored, and warn about it once."""
+        if path.absolute() not in self.skipped:
+            self.skipped[path.absolute()] = str(path)
+            self._warn(f"{reason.message}, so the file is ignored. If it is needed, {reason.hint}")
+
+
+class DecryptedValue(str):
+    """The plaintext of a `!vault` value, which is never templated, and its ``ciphertext``."""
+
+    __slots__ = ("ciphertext",)
+    ciphertext: str
+
+    def __new__(cls, text: str = "", ciphertext: str = "") -> DecryptedValue:  # noqa: PYI034
+        """Create the string and attach its encrypted form."""
+        instance = super().__new__(cls, text)
+        instance.ciphertext = ciphertext
+        return instance
+
+
+VAULT: Final = Vault()
+"""The ansible-vault passwords of this process."""
+
+
+@contextmanager
+def quoting_nothing_of(text: str) -> Iterator[None]:
+    """Remove the details from a syntax error in a decrypted file, because they can quote secrets."""
+    try:
+        yield
+    except SourceError as error:
+        if not isinstance(text, DecryptedText):
+            raise
+        raise SourceError(
+            "the decrypted content is invalid at this position",
+            error.mark and replace(error.mark, source=None),
+            hint="correct it with `ansible-vault edit`",
+        ) from None
+
+
+def conceal_variables(variables: Any) -> None:
+    """Mask the values of variables from an encrypted file in all output from now on."""
+    conceal(_confidential(variables, ""))
+
+
+def _confidential(value: Any, name: str) -> Iterator[str]:
+    if isinstance(value, dict):
+        for key, item in value.items():
+            if is_secret_name(str(key)) or not str(key).startswith(_DESCRIPTIVE):
+                yield from _confidential(item, str(key))
+    elif isinstance(value, list):
+        for item in value:
+            yield from _confidential(item, name)
+    elif isinstance(value, str) or (is_secret_name(name) and isinstance(value, int | float)):
+        yield str(value)

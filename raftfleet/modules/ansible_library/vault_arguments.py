@@ -1,0 +1,37 @@
+"""Passes ansible-vault passwords to an Ansible subprocess, without arguments or files."""
+
+from __future__ import annotations
+
+import os
+from contextlib import ExitStack, contextmanager, suppress
+from typing import TYPE_CHECKING
+
+from raftfleet.errors import UsageError
+from raftfleet.inventory.vault import VAULT
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.inventory.vault import VaultPassword
+
+__all__ = ["vault_arguments"]
+
+
+@contextmanager
+def vault_arguments(*more: VaultPassword) -> Iterator[tuple[list[str], list[int]]]:
+    """Yield `--vault-id` arguments for Ansible, and the file descriptors that it has to inherit.
+
+    Each vault password of this process, and each in ``more``, is written to a separate pipe.
+    """
+    arguments, descriptors = [], []
+    with ExitStack() as cleanup:
+        for password in (*more, *VAULT.passwords):
+            with suppress(UsageError):
+                text = password.read()
+                reader, writer = os.pipe()
+                cleanup.callback(os.close, reader)
+                with os.fdopen(writer, "wb") as pipe:
+                    pipe.write(text)
+                arguments += ["--vault-id", f"{password.label}@/dev/fd/{reader}"]
+                descriptors.append(reader)
+        yield arguments, descriptors

@@ -1,0 +1,165 @@
+"""SSH and sudo passwords, and the limits that keep a wrong password from locking an account."""
+
+from __future__ import annotations
+
+import threading
+import time
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import UsageError
+from raftfleet.redaction import conceal
+from raftfleet.unavailable import Unavailable
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from raftfleet.clock import Deadline
+
+__all__ = [
+    "SSH_PASSWORD_VARIABLES",
+    "SUDO_PASSWORD_VARIABLES",
+    "Attempt",
+    "Password",
+    "PasswordWithheldError",
+    "password_attempt",
+    "password_from",
+]
+
+# If several are set, the first wins, as in Ansible.
+SSH_PASSWORD_VARIABLES: Final = ("ansible_ssh_password", "ansible_ssh_pass", "ansible_password")
+SUDO_PASSWORD_VARIABLES: Final = (
+    "ansible_sudo_pass",
+    "ansible_sudo_password",
+    "ansible_become_pass",
+    "ansible_become_password",
+)
+_PAUSE: Final = 900.0  # seconds; the interval in which pam_faillock counts failures by default
+_MOST_HOSTS: Final = 2  # pam_faillock locks an account after three failures by default
+
+
+@dataclass(frozen=True)
+class Password:
+    """A password for SSH or sudo. ``text`` is empty if there is none.
+
+    ``unavailable`` is the reason why a configured password cannot be read, for error messages.
+    """
+
+    text: str = field(default="", repr=False)
+    unavailable: str = ""
+
+    def __bool__(self) -> bool:
+        return bool(self.text)
+
+
+def password_from(host: str, variables: Mapping[str, object], names: tuple[str, ...]) -> Password:
+    """Return the password in the first of the inventory variables ``names`` that a host sets."""
+    for name in names:
+        value = variables.get(name)
+        if isinstance(value, Unavailable):
+            error = value.error
+            return Password(unavailable=f"`{name}` cannot be read ({error.message}): {error.hint}")
+        if value is None or value == "":
+            continue
+        if isinstance(value, bool) or not isinstance(value, str | int):
+            raise UsageError(
+                f"{host}: {name}: expected text, found {type(value).__name__}",
+                hint="put the password in quotes",
+            )
+        # A number such as 0123 keeps its spelling, and `encrypt_string` often adds a newline.
+        text = str(getattr(value, "text", value)).rstrip("\r\n")
+        if "\n" in text or "\r" in text:
+            raise UsageError(
+                f"{host}: {name}: a password cannot have several lines",
+                hint="remove the line break",
+            )
+        conceal([text])
+        return Password(text)
+    return Password()
+
+
+class PasswordWithheldError(Exception):
+    """A password was not sent, because earlier attempts with it failed. The message has details."""
+
+
+class _History:
+    """The results of all attempts with one password of one user, on any host."""
+
+    def __init__(self) -> None:
+        self.accepted: set[str] = set()
+        self.rejected: dict[str, float] = {}
+        self.unanswered: set[str] = set()
+        self.first_use = threading.Lock()
+        self.first_use_on: dict[str, threading.Lock] = {}
+
+    def check(self, place: str) -> None:
+        """Raise `PasswordWithheldError` if sending the password again could lock the account."""
+        now = time.monotonic()
+        recent = [name for name, at in dict(self.rejected).items() if now - at < _PAUSE]
+        if place in recent:
+            raise PasswordWithheldError("the password was rejected earlier, and was not sent again")
+        if not self.accepted and len(recent) >= _MOST_HOSTS:
+            raise PasswordWithheldError(
+                f"the password was rejected by {' and '.join(recent)}, and was not sent to "
+                "further hosts"
+            )
+
+
+class Attempt:
+    """Receives the result of sending a password to one host."""
+
+    def __init__(self) -> None:
+        self.sent = False
+        self.accepted: bool | None = None
+
+
+_histories: dict[tuple[str, str, Password], _History] = {}
+
+
+@contextmanager
+def password_attempt(
+    service: str, user: str, password: Password, place: str, deadline: Deadline
+) -> Iterator[Attempt]:
+    """Admit one attempt to authenticate to sshd or sudo (``service``) on the host ``place``.
+
+    Hosts can share an account, as with LDAP. Attempts therefore run one at a time until any host
+    has accepted the password. Raises `PasswordWithheldError` if this host has rejected the password
+    in the last 15 minutes, or if two hosts have and none has accepted it. Raises `TimeoutError` if
+    another attempt is still running at the deadline.
+    """
+    history = _histories.setdefault((service, user, password), _History())
+    lock = _turn(history, place, deadline)
+    attempt = Attempt()
+    try:
+        history.check(place)
+        yield attempt
+    finally:
+        if attempt.accepted:
+            history.accepted.add(place)
+            history.unanswered.discard(place)
+        elif attempt.accepted is False or (attempt.sent and place in history.unanswered):
+            history.accepted.discard(place)
+            history.rejected[place] = time.monotonic()
+        elif attempt.sent and place not in history.accepted:
+            history.unanswered.add(place)  # a rejection is slow, so a timeout can hide it
+        if lock is not None:
+            lock.release()
+
+
+def _turn(history: _History, place: str, deadline: Deadline) -> threading.Lock | None:
+    """Wait until an attempt on a host can begin, and return the lock that it holds, if any."""
+
+    def needed() -> threading.Lock | None:
+        if place in history.accepted:
+            return None
+        own = history.first_use_on.setdefault(place, threading.Lock())
+        return own if history.accepted else history.first_use
+
+    while (lock := needed()) is not None:
+        if not lock.acquire(timeout=min(deadline.left, threading.TIMEOUT_MAX)):
+            raise TimeoutError("timed out while the password was being checked elsewhere")
+        if lock is needed():
+            return lock
+        lock.release()
+    return None

@@ -1,0 +1,93 @@
+"""Answers the password prompt of sudo.
+
+sudo reads the password from the standard input that the command inherits. The password is therefore
+sent only after sudo has printed its prompt, and the command's own input only after the command has
+started.
+"""
+
+from __future__ import annotations
+
+import secrets
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import TaskError
+from raftfleet.transport.passwords import Password, PasswordWithheldError, password_attempt
+
+if TYPE_CHECKING:
+    from raftfleet.clock import Deadline
+    from raftfleet.transport.running_command import Running
+
+__all__ = ["ROOT_IF_PASSWORD", "SUDO_PASSWORD_HINT", "SudoDialogue", "needs_password_for_all"]
+
+ROOT_IF_PASSWORD: Final = "root, if sudo needs a password"  # noqa: S105 - a user, not a password
+"""A value for `Command.become`. It means root on hosts where the login user's general sudo rule
+needs a password, and the login user on all other hosts."""
+SUDO_PASSWORD_HINT: Final = (
+    "pass `-K` or `--become-password-file`, or set `ansible_become_password`"  # noqa: S105
+)
+
+
+class SudoDialogue:
+    """Supplies the sudo password of the login user ``user`` on the host ``host``.
+
+    ``place`` is the host's address, which several inventory names can share.
+    """
+
+    def __init__(self, host: str, place: str, user: str, password: Password) -> None:
+        self._host, self._place, self._user, self._password = host, place, user, password
+        # sudo prints %% as %, so a shell that echoes the command line does not print the prompt.
+        token = secrets.token_hex(8)
+        self.prompt_option = f"[raftfleet%%{token}]"
+        self.prompt = f"[raftfleet%{token}]"
+
+    def answer(self, running: Running, deadline: Deadline) -> None:
+        """Wait until a command under sudo starts or ends, and send the password if sudo asks.
+
+        Raises `TaskError` if the password is wrong, and `TimeoutError` at the deadline.
+        """
+        if not self._asks(running, deadline, times=1):
+            return
+        try:
+            with password_attempt(
+                "sudo", self._user, self._password, self._place, deadline
+            ) as attempt:
+                attempt.sent = True
+                running.send(self._password.text.encode(errors="surrogateescape") + b"\n", deadline)
+                asks_again = self._asks(running, deadline, times=2)
+                output = running.startup_output
+                if asks_again or (not running.started and "incorrect" in output.lower()):
+                    attempt.accepted = False
+                    raise self._wrong_password("the password was rejected")
+                attempt.accepted = running.started or None
+        except PasswordWithheldError as error:
+            raise self._wrong_password(str(error)) from None
+
+    def _asks(self, running: Running, deadline: Deadline, *, times: int) -> bool:
+        def prompted() -> bool:
+            return not running.started and running.startup_output.count(self.prompt) >= times
+
+        if not running.drive(deadline, lambda: running.started or prompted()):
+            raise TimeoutError("sudo did not start the command in time")
+        return prompted()
+
+    def _wrong_password(self, reason: str) -> TaskError:
+        """Return the error for a sudo password that a host does not accept."""
+        return TaskError(
+            f"{self._host}: wrong sudo password: {reason}",
+            hint="correct the password from `-K`, `--become-password-file` or "
+            "`ansible_become_password`. The variable takes precedence",
+        )
+
+
+def needs_password_for_all(listing: str) -> bool:
+    """Return whether the output of `sudo -l` permits all commands, but only with a password."""
+    needs = False
+    for line in listing.splitlines():
+        run_as, _, commands = line.strip().partition(") ")
+        free = False
+        for command in commands.split(", ") if run_as.startswith("(") else ():
+            *tags, name = command.split(": ")
+            free = "NOPASSWD" in tags or (free and "PASSWD" not in tags)
+            if name == "ALL" and ("ALL" in run_as or "root" in run_as):
+                needs = not free
+    return needs
