@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 
 __all__ = [
     "HIDDEN",
-    "anything_concealed",
     "conceal",
+    "concealed",
     "escape_controls",
     "has_concealed",
     "is_secret_name",
@@ -161,9 +161,9 @@ def conceal(values: Iterable[str]) -> None:
             _concealed.update(_encodings(text))
 
 
-def anything_concealed() -> bool:
-    """Return whether this process has seen a password or a decrypted ansible-vault value."""
-    return bool(_concealed)
+def concealed() -> tuple[str, ...]:
+    """Return the passwords and decrypted ansible-vault values that this process has seen."""
+    return tuple(_concealed)
 
 
 def has_concealed(command: str) -> bool:

@@ -58,6 +58,12 @@ class VaultPassword:
         self._result: bytes | UsageError | None = None
         self._lock = threading.Lock()
 
+    def __getstate__(self) -> dict[str, Any]:
+        return {name: value for name, value in vars(self).items() if name != "_lock"}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update(state, _lock=threading.Lock())
+
     def read(self) -> bytes:
         """Return the password. Raises `UsageError` if it cannot be read."""
         with self._lock:

@@ -6,7 +6,7 @@ from typing import Any, Final, TypeVar
 
 from msgspec.structs import replace
 
-from raftfleet.redaction import anything_concealed, mask_concealed
+from raftfleet.redaction import concealed, mask_concealed
 
 from .events import Event
 
@@ -25,7 +25,7 @@ _FREE_TEXT: Final = frozenset(
 
 def masked_event(event: E) -> E:
     """Return a journal event with passwords and decrypted values masked in its free text."""
-    if not anything_concealed():
+    if not concealed():
         return event
     names = _FREE_TEXT.intersection(event.__struct_fields__)
     return replace(event, **{name: _masked(getattr(event, name)) for name in names})

@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import getpass
-import json
 import os
-import socket
 import subprocess
 import sys
 import warnings
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import cache, partial
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -19,18 +17,17 @@ from raftfleet.encodings import marked_encoding
 from raftfleet.errors import UsageError
 from raftfleet.inventory.size_limit import read_input
 from raftfleet.inventory.vault import VAULT, VaultPassword
-from raftfleet.redaction import conceal
+from raftfleet.redaction import conceal, concealed
 
 from .messages import warn
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Sequence
 
     from .ansible_cfg import AnsibleSettings
 
 __all__ = ["Passwords", "VaultPassword", "read_passwords"]
 
-_INHERITED: Final = "RAFTFLEET_PASSWORDS_FD"
 _PROMPTS: Final = ("prompt", "prompt_ask_vault_pass")
 
 
@@ -54,37 +51,20 @@ class Passwords:
         variables = {"ansible_password": self.ssh, "ansible_become_password": self.sudo}
         return {name: value for name, value in variables.items() if value}
 
-    @contextmanager
-    def for_child(self, environment: Mapping[str, str] = os.environ) -> Iterator[dict[str, Any]]:
-        """Yield the `subprocess.Popen` arguments that pass these passwords to a raftfleet process.
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Pickle the passwords for a worker process, which activates them when it loads them.
 
-        The arguments are ``env``, which extends ``environment``, and ``pass_fds``. The child reads
-        the passwords from an inherited socket, and ignores its own password options and settings.
+        The worker also masks the values that this process has decrypted.
         """
-        vault = []
-        for password in self.vault:
-            with suppress(UsageError):
-                vault.append([password.label, password.read().hex()])
-        message = json.dumps([vault, self.ssh, self.sudo, self.match_vault_ids])
-        ours, theirs = socket.socketpair()
-        with theirs:
-            with ours:
-                ours.settimeout(1)  # fail instead of blocking if the socket's buffer is too small
-                ours.sendall(message.encode())
-            descriptor = theirs.fileno()
-            yield {"env": {**environment, _INHERITED: str(descriptor)}, "pass_fds": (descriptor,)}
+        return _restore, (vars(self), concealed(), VAULT.skipped)
 
 
-@cache
-def _inherited() -> Passwords | None:
-    """Return the passwords that the parent process passed with `Passwords.for_child`, if any."""
-    descriptor = os.environ.pop(_INHERITED, None)
-    if descriptor is None:
-        return None
-    with os.fdopen(int(descriptor), "rb") as stream:
-        vault, ssh, sudo, match = json.load(stream)
-    passwords = [VaultPassword(bytes.fromhex(password), label) for label, password in vault]
-    return Passwords(vault=passwords, ssh=ssh, sudo=sudo, match_vault_ids=match)
+def _restore(fields: dict[str, Any], secrets: Sequence[str], skipped: dict[Path, str]) -> Passwords:
+    passwords = Passwords(**fields)
+    passwords.activate()
+    conceal(secrets)
+    VAULT.skipped |= skipped
+    return passwords
 
 
 def read_passwords(
@@ -104,8 +84,6 @@ def read_passwords(
     password from the settings is read only when something has to be decrypted. An SSH or sudo
     password from the settings that cannot be read causes a warning.
     """
-    if inherited := _inherited():
-        return inherited
     settings = ansible.passwords
     ssh = _login_password("SSH", ask=ask_pass, file=connection_password_file)
     ssh = ssh or _configured("SSH", settings.get("ask_pass"), settings.get("ssh_file"))

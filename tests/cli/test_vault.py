@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+import pickle
 import subprocess
 import sys
 import tarfile
@@ -16,6 +17,9 @@ import pytest
 from raftfleet.cli import run
 from raftfleet.inventory.vault_format import encrypt, parse_envelope
 from raftfleet.session import Passwords, RunOptions, Session, VaultPassword
+from raftfleet.session.ansible_cfg import ansible_settings
+from raftfleet.session.extra_vars import extra_variables
+from raftfleet.session.passwords import read_passwords
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -284,11 +288,20 @@ def test_the_python_api_takes_passwords() -> None:
     assert "for s" not in repr(passwords)
 
 
-def test_a_child_process_inherits_passwords_without_a_prompt() -> None:
-    write("group_vars/all.yml", vault(f"secret: {SECRET}"))
-    command = [sys.executable, "-m", "raftfleet", *PLAY, "-J", "-K"]
-    with Passwords(vault=[VaultPassword(PASSWORD)]).for_child() as arguments:
-        assert PASSWORD not in str(arguments)
-        subprocess.run(
-            command, stdin=subprocess.DEVNULL, start_new_session=True, check=True, **arguments
-        )
+def test_pickled_options_carry_typed_passwords_to_a_worker(monkeypatch: pytest.MonkeyPatch) -> None:
+    write("group_vars/all.yml", vault("stored: in the inventory"))
+    write("secret.yml", vault(f"secret: {SECRET}"))
+    monkeypatch.setattr("getpass.getpass", lambda _: PASSWORD)
+    passwords = read_passwords(ansible_settings(), ask_vault_pass=True, ask_become_pass=True)
+    options = RunOptions(inventories=[Path("hosts.yml")], passwords=passwords)
+    options.extra_vars = extra_variables(["@secret.yml"])
+    worker = """if True:
+        import pickle, sys
+        from raftfleet.redaction import mask_concealed
+        from raftfleet.session import Session
+        session = Session(pickle.load(sys.stdin.buffer))
+        values = session.fleet.variables(session.inventory.hosts["n1"])
+        print(values["stored"], values["ansible_become_password"], mask_concealed(values["secret"]))
+    """
+    printed = subprocess.check_output([sys.executable, "-c", worker], input=pickle.dumps(options))
+    assert printed.decode() == f"in the inventory {PASSWORD} ********\n"

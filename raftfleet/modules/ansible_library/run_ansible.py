@@ -23,7 +23,7 @@ from raftfleet.errors import InterruptedRun, TaskError
 from raftfleet.inventory.vault import VaultPassword
 from raftfleet.inventory.vault_format import encrypt
 from raftfleet.playbook.module import Result, Status
-from raftfleet.redaction import anything_concealed
+from raftfleet.redaction import concealed
 from raftfleet.transport.protocol import Command
 
 from .installed_ansible import INSTALL, ansible_playbook
@@ -204,7 +204,7 @@ def _write_inventory(path: Path, hosts: Mapping[str, Any]) -> list[VaultPassword
     If it could contain a secret, it is encrypted with a random password.
     """
     content = json.dumps({"all": {"hosts": hosts}}).encode()
-    keys = [VaultPassword(os.urandom(32).hex(), "raftfleet")] if anything_concealed() else []
+    keys = [VaultPassword(os.urandom(32).hex(), "raftfleet")] if concealed() else []
     path.write_bytes(encrypt(content, keys[0].read(), keys[0].label) if keys else content)
     return keys
 
