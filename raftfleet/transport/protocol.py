@@ -8,13 +8,13 @@ are in seconds, and a call returns soon after its timeout expires.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Protocol, Self
+from typing import TYPE_CHECKING, Any, Protocol, Self
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
     from pathlib import Path, PurePosixPath
 
-    from raftfleet.transport.sudo import SudoDialogue
+    from raftfleet.clock import Deadline
 
 __all__ = [
     "Command",
@@ -30,6 +30,16 @@ __all__ = [
     "Transport",
     "Tunnel",
 ]
+
+
+class SudoPrompt(Protocol):
+    """Answers sudo's password prompt. ``prompt_option`` is the argument for `sudo -p`."""
+
+    prompt_option: str
+
+    def answer(self, running: Any, deadline: Deadline) -> None:
+        """Wait until the command ``running`` starts, and send the password if sudo asks for it."""
+        ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +72,7 @@ class Command:
     may_leave_children: bool = False
     keeps_input: bool = False
     label: str = field(default="", compare=False)
-    sudo: SudoDialogue | None = field(default=None, compare=False, repr=False)
+    sudo: SudoPrompt | None = field(default=None, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -96,7 +96,10 @@ def ansible_playbook() -> tuple[str, ...] | None:
     if (
         spec is not None and spec.origin is not None
     ):  # a plain directory named "ansible" has no origin
-        return (sys.executable, "-P", "-m", "ansible", "playbook")
+        # For an SSH password, Ansible has ssh run `sys.argv[0]`, which must be a script.
+        script = Path(sys.executable).with_name("ansible-playbook")
+        entry = (str(script),) if script.is_file() else ("-m", "ansible", "playbook")
+        return (sys.executable, "-P", *entry)
     binary = shutil.which("ansible-playbook")
     return None if binary is None else (binary,)
 
