@@ -14,6 +14,7 @@
     stop_grace: 25
   drill:
     id: a-remove
+    suite: {level: quick, vars: {victim: leader}}
     expects:
       - exits-graceful
       - leader-moves

@@ -16,6 +16,8 @@
     seconds: 20
   drill:
     id: busy-leader
+    suite: {level: thorough}
+    requires: [separate-controller]
     expects:
       - converges
       - membership-agrees

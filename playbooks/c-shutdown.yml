@@ -9,6 +9,7 @@
     stop_grace: 25
   drill:
     id: c-shutdown
+    suite: {level: thorough}
     expects:
       - exits-graceful
       - membership-unchanged

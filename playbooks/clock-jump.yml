@@ -14,6 +14,7 @@
     seconds: 20
   drill:
     id: clock-jump
+    suite: {level: thorough}
     expects:
       - converges
       - membership-agrees

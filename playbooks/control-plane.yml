@@ -10,6 +10,7 @@
     victim: leader
   drill:
     id: control-plane
+    suite: {level: standard}
     expects:
       - leader-moves
       - failover-in-interval

@@ -20,6 +20,7 @@
     stop_grace: 25
   drill:
     id: crash-in-snapshot
+    requires: [known-log-size]
     expects:
       - exits-graceful
       - starts

@@ -10,6 +10,7 @@
     victim: leader
   drill:
     id: crash-new-leader
+    suite: {level: thorough}
     allow_quorum_loss: true
     expects:
       - leader-moves

@@ -13,6 +13,7 @@
     process: "{{ omit }}"
   drill:
     id: crash-process
+    suite: {level: standard}
     expects:
       - converges
       - membership-agrees

@@ -8,6 +8,7 @@
     victim: leader
   drill:
     id: crash
+    suite: {level: quick}
     expects:
       - leader-moves
       - failover-in-interval

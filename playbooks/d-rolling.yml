@@ -12,6 +12,7 @@
     stop_grace: 25
   drill:
     id: d-rolling
+    suite: {level: standard}
     expects:
       - exits-graceful
       - leader-moves

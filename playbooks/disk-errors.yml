@@ -15,6 +15,8 @@
     catch_up: 20
   drill:
     id: disk-errors
+    suite: {level: thorough, opt_in: [damage-data]}
+    requires: [frequent-syncs]
     expects:
       - starts
       - converges

@@ -19,6 +19,8 @@
     catch_up: 20
   drill:
     id: disk-full
+    suite: {level: thorough, opt_in: [damage-data]}
+    requires: [data-disk]
     expects:
       - starts
       - converges

@@ -14,6 +14,7 @@
     stop_grace: 25
   drill:
     id: e-stress
+    suite: {level: thorough, vars: {rounds: 2}}
     expects:
       - exits-graceful
       - leader-moves

@@ -18,6 +18,7 @@
     stop_grace: 25
   drill:
     id: f-state-machine
+    suite: {level: thorough, vars: {rounds: 2}}
     expects:
       - exits-graceful
       - leader-moves

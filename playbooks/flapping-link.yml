@@ -15,6 +15,7 @@
     seconds: 2
   drill:
     id: flapping-link
+    suite: {level: thorough}
     expects:
       - leader-undisturbed
       - converges

@@ -12,6 +12,7 @@
     seconds: ""
   drill:
     id: freeze-leader
+    suite: {level: standard}
     expects:
       - leader-moves
       - failover-in-interval

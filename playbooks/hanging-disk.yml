@@ -12,6 +12,8 @@
     seconds: ""
   drill:
     id: hanging-disk
+    suite: {level: thorough}
+    requires: [frequent-syncs]
     expects:
       - converges
       - membership-agrees

@@ -7,6 +7,7 @@
   gather_facts: false
   drill:
     id: host-reset-all
+    suite: {level: thorough, opt_in: [reset-hosts]}
     expects:
       - starts
       - rejoins

@@ -11,6 +11,7 @@
     victim: leader
   drill:
     id: host-reset
+    suite: {level: standard, opt_in: [reset-hosts]}
     expects:
       - leader-moves
       - failover-in-interval

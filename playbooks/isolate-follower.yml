@@ -14,6 +14,7 @@
     seconds: 10
   drill:
     id: isolate-follower
+    suite: {level: standard}
     expects:
       - leader-moves
       - leader-undisturbed

@@ -10,6 +10,7 @@
     victim: leader
   drill:
     id: isolate-leader
+    suite: {level: quick}
     expects:
       - leader-moves
       - failover-in-interval

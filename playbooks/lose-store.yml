@@ -11,6 +11,7 @@
     victim: leader
   drill:
     id: lose-store
+    suite: {level: standard}
     expects:
       - leader-moves
       - failover-in-interval

@@ -15,6 +15,8 @@
     stop_grace: 25
   drill:
     id: member-change
+    suite: {level: thorough, opt_in: [wipe-data]}
+    requires: [membership-changes]
     expects:
       - exits-graceful
       - starts

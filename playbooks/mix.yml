@@ -18,6 +18,7 @@
     root_disk: false
   drill:
     id: mix
+    suite: {level: thorough, vars: {kinds: [freeze, cut off, deaf, mute, kill]}}
     expects:                     # starts and rejoins are omitted, because a mix does not always stop a node
       - leader-undisturbed
       - converges

@@ -10,6 +10,7 @@
     direction: out
   drill:
     id: one-way-partition
+    suite: {level: standard}
     expects:
       - leader-moves
       - failover-in-interval

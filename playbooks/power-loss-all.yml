@@ -7,6 +7,7 @@
   gather_facts: false
   drill:
     id: power-loss-all
+    suite: {level: thorough, opt_in: [damage-data]}
     expects:
       - starts
       - rejoins

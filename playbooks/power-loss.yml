@@ -10,6 +10,7 @@
     victim: leader
   drill:
     id: power-loss
+    suite: {level: thorough, opt_in: [damage-data]}
     expects:
       - leader-moves
       - failover-in-interval

@@ -12,6 +12,8 @@
     stop_grace: 25
   drill:
     id: quorum-loss
+    suite: {level: standard}
+    requires: [replicated-writes]
     expects:
       - exits-graceful
       - starts

@@ -15,6 +15,8 @@
     stop_grace: 25
   drill:
     id: replace-member
+    suite: {level: standard, opt_in: [wipe-data]}
+    requires: [membership-changes]
     expects:
       - exits-graceful
       - starts

@@ -14,6 +14,8 @@
     seconds: 20
   drill:
     id: slow-disk
+    suite: {level: thorough}
+    requires: [frequent-syncs]
     expects:
       - converges
       - membership-agrees

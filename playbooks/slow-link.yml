@@ -18,6 +18,7 @@
     seconds: 20
   drill:
     id: slow-link
+    suite: {level: thorough}
     expects:
       - converges
       - membership-agrees

@@ -18,6 +18,8 @@
     stop_grace: 25
   drill:
     id: snapshot-rejoin
+    suite: {level: thorough}
+    requires: [known-log-size]
     expects:
       - exits-graceful
       - starts

@@ -11,6 +11,7 @@
     seconds: 60
   drill:
     id: store-outage
+    suite: {level: thorough}
     expects:
       - converges
       - membership-agrees

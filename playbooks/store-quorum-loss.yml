@@ -11,6 +11,8 @@
     seconds: 60
   drill:
     id: store-quorum-loss
+    suite: {level: standard}
+    requires: [dcs-hosts]
     expects:
       - converges
       - membership-agrees

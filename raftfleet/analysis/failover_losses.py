@@ -32,12 +32,19 @@ class FailoverLoss(Record, frozen=True):
         oldest: The age of the oldest lost write when the old leader failed, in seconds. It is 0 if
             all lost writes were acknowledged later.
         allowed: Whether the system's configuration allows a write of that age to be lost.
+        span: The seconds from the first lost write until the old leader failed, or until the last
+            lost write if that came later. This is the data loss that an RPO limits.
     """
 
     takeover: Takeover
     count: int
     oldest: float
     allowed: bool
+    span: float = 0.0
+
+
+def _span(takeover: Takeover, times: Collection[float]) -> float:
+    return max(takeover.lost.lo, *times) - min(times)
 
 
 def failover_losses(
@@ -62,7 +69,8 @@ def failover_losses(
         return
     for cut in losses.power_cuts:
         if times := [write.t for write in gone if losses.lost_with(write) is cut]:
-            yield FailoverLoss(cut, len(times), max(0.0, cut.lost.lo - min(times)), allowed=True)
+            oldest = max(0.0, cut.lost.lo - min(times))
+            yield FailoverLoss(cut, len(times), oldest, allowed=True, span=_span(cut, times))
     kept = _kept(window, gone, recovered)
     counted = {*reported, *map(_identity, gone)}
     for takeover in losses.takeovers:
@@ -75,7 +83,9 @@ def failover_losses(
                 times.append(write.t)
         if times:
             oldest = max(0.0, takeover.lost.lo - min(times))
-            yield FailoverLoss(takeover, len(times), oldest, oldest <= losses.limit)
+            yield FailoverLoss(
+                takeover, len(times), oldest, oldest <= losses.limit, _span(takeover, times)
+            )
 
 
 def discarded_and_overwritten(

@@ -339,7 +339,8 @@ def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
 def _no_expected_range(window: DrillFacts) -> Iterator[Finding]:
     cluster, drill = window.cluster, window.drill
     compared = {"failover-in-interval", "progress"}.intersection((*drill.expects, *drill.forbids))
-    if cluster and cluster.timing is None and compared and not drill.budget:
+    limited = drill.budget.keys() & {"failover", "outage"}
+    if cluster and cluster.timing is None and compared and not limited:
         why = cluster.why_lacking.get("timing")
         text = "failovers and outages are only measured, because there is no expected range and no limit"
         yield Finding(_NAME, Severity.NOTE, f"{text}: {why}" if why else text)

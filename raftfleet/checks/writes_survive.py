@@ -2,7 +2,8 @@
 
 A write that got no definite response is allowed to be either present or absent. However, once a
 read has returned its value, that write must not disappear either. If the system's configuration
-allows a failover to lose writes, such a loss is only a warning.
+allows a failover to lose writes, such a loss is only a warning, unless it exceeds the user's limit
+(`max_data_loss`).
 """
 
 from __future__ import annotations
@@ -46,6 +47,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         text = f"{_how_many([loss], window)}{_lag([loss])}; {most} at most {losses.limit:g} s"
         new, t = loss.takeover.new, loss.takeover.t
         yield Finding(_NAME, Severity.VIOLATION, text, new, t=t, hint=_HINT_LAG)
+    yield from _beyond_objective(window)
     if lost := [loss for loss in stores.allowed if loss.takeover.new]:
         text = f"{_how_many(lost, window)}, as the configuration allows: {losses.why}{_lag(lost)}"
         yield Finding(_NAME, Severity.WARNING, text, hint=_HINT_REPLICAS)
@@ -60,6 +62,19 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         hint = "run writers during the drill, so that there are writes to verify"
         yield Finding(_NAME, Severity.GAP, text, hint=hint)
     yield from _followed_up(window.run.writes, window.read_rounds)
+
+
+def _beyond_objective(window: DrillFacts) -> Iterator[Finding]:
+    """Yield a violation for each loss that the configuration allows but `max_data_loss` does not."""
+    limit = window.drill.budget.get("data_loss")
+    for loss in window.stores_checked.allowed:
+        if limit is not None and (limit == 0 or loss.span > limit):
+            source = window.drill.stated.get("data_loss", f"budget {limit:g} s")
+            text = f"{_how_many([loss], window)}: {loss.span:.1f} s of data was lost ({source})"
+            hint = _HINT_REPLICAS if loss.takeover.new else _HINT_SYNC
+            yield Finding(
+                _NAME, Severity.VIOLATION, text, t=loss.takeover.t, stated=True, hint=hint
+            )
 
 
 def _how_many(lost: Sequence[FailoverLoss], window: DrillFacts) -> str:

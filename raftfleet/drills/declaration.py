@@ -18,10 +18,11 @@ from raftfleet.record import Record
 from raftfleet.workload.traffic import Rates
 from raftfleet.workload.verification import Verification
 
-from .time_limits import EXAMPLES, LIMITS, limit
+from .suite import BREAK_QUORUM, LEVELS, OPT_INS, REQUIREMENTS, Suite
+from .time_limits import EXAMPLES, LIMITS, named_limit
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Callable, Collection, Iterable, Mapping
 
     from raftfleet.errors import Mark
 
@@ -29,7 +30,19 @@ if TYPE_CHECKING:
 
 __all__ = ["Declaration", "parse_declaration", "resolved", "with_limits"]
 
-_KEYS = ("id", "expects", "forbids", "evidence", "budget", "watch", "leaves", "allow_quorum_loss")
+_KEYS = (
+    "id",
+    "expects",
+    "forbids",
+    "evidence",
+    "budget",
+    "watch",
+    "leaves",
+    "allow_quorum_loss",
+    "requires",
+    "suite",
+)
+_SUITE_KEYS = ("level", "opt_in", "vars", "exclusive")
 _LEAVES = ("running", "down")
 _CHECKS_OF_WRITES = frozenset(
     {
@@ -57,7 +70,7 @@ class Declaration(Record, frozen=True):
     evidence: Mapping[str, Any] = field(default_factory=dict)
     """Minimum count per kind of evidence. A count can be a template until `resolved` is called."""
     budget: Mapping[str, float] = field(default_factory=dict)
-    """Limits in seconds on a write stall (``outage``) and on a leader failover (``failover``)."""
+    """Limits in seconds on a write stall (``outage``), a ``failover`` and the ``data_loss``."""
     stated: Mapping[str, str] = field(default_factory=dict)
     """Where each limit in ``budget`` was set, as text for messages. `with_limits` fills it in."""
     watch: float | None = None
@@ -71,6 +84,9 @@ class Declaration(Record, frozen=True):
     """How the writes are read back and the nodes' data is compared; from the play's variables."""
     keep_data: bool = False
     """Whether the drill's keys stay in the cluster afterwards (the variable ``keep_data``)."""
+    requires: tuple[str, ...] = ()
+    """The conditions that a cluster must meet for the drill to apply, such as ``frequent-syncs``."""
+    suite: Suite = field(default_factory=Suite)
 
     @property
     def writes(self) -> bool:
@@ -113,7 +129,44 @@ def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
         watch=_seconds(value, "watch"),
         leaves=_leaves(value),
         allow_quorum_loss=_flag(value, "allow_quorum_loss"),
+        requires=_words(value, "requires", REQUIREMENTS),
+        suite=_suite(value),
     )
+
+
+def _suite(drill: Mapping[str, Any]) -> Suite:
+    suite = drill.get("suite") or {}
+    mark = mark_of(suite) or mark_of(drill)
+    if not isinstance(suite, dict) or not isinstance(suite.get("vars", {}), dict):
+        raise SourceError(
+            "`suite` and its key `vars` must be mappings",
+            mark,
+            hint="for example suite: {level: standard, vars: {victim: leader}}",
+        )
+    for key in suite:
+        _check_word(str(key), _SUITE_KEYS, "key of suite:", mark_of(key) or mark)
+    if "level" in suite:
+        _check_word(str(suite["level"]), LEVELS, "level", mark_of(suite["level"]) or mark)
+    implied = [BREAK_QUORUM] if drill.get("allow_quorum_loss") else []
+    return Suite(
+        level=str(suite.get("level", "")),
+        opt_in=tuple(dict.fromkeys([*_words(suite, "opt_in", OPT_INS), *implied])),
+        variables=suite.get("vars", {}),
+        exclusive=_flag(suite, "exclusive"),
+    )
+
+
+def _words(value: Mapping[str, Any], key: str, known: Collection[str]) -> tuple[str, ...]:
+    words = value.get(key) or ()
+    if not isinstance(words, list | tuple):
+        raise SourceError(
+            f"{key}: must be a list",
+            mark_of(words) or mark_of(value),
+            hint=f"known: {', '.join(known)}",
+        )
+    for word in words:
+        _check_word(str(word), known, f"valid value of {key}:", mark_of(word) or mark_of(value))
+    return tuple(map(str, words))
 
 
 def _check_word(word: str, known: Iterable[str], noun: str, mark: Mark | None) -> None:
@@ -261,7 +314,7 @@ def with_limits(
     commanded: Mapping[str, TimeLimit],
     project: Mapping[str, TimeLimit],
 ) -> Declaration:
-    """Return the drill's settings with its limits on failover time and write outage filled in.
+    """Return the drill's settings with its limits on failover, outage and data loss filled in.
 
     Each limit is taken from the first of these places that sets it: the command line
     (``commanded``), the drill's `budget:` section, the inventory (``variables``), and
@@ -273,9 +326,9 @@ def with_limits(
         configured = commanded.get(name)
         if configured is None and key in budget:
             continue
-        if configured is None and variables.get(name) not in {None, ""}:
+        if configured is None and variables.get(name) not in (None, ""):
             value = variables[name]
-            configured = limit(value, f"{name}: {value} in the inventory")
+            configured = named_limit(name, value, f"{name}: {value} in the inventory")
         configured = configured or project.get(name)
         if configured is not None:
             budget[key], stated[key] = configured

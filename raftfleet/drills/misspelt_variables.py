@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 __all__ = ["check_settings", "refuse_misspelt"]
 
 _COMMON: Final = (
+    "accepted_failures",
     "allow_host_reset",
     "create_rate",
     "keep_data",

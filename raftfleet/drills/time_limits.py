@@ -1,4 +1,4 @@
-"""Parse the user's limits on the duration of a failover and of a write outage.
+"""Parse the user's limits on the duration of a failover, of a write outage and of data loss.
 
 In descending precedence, a limit comes from the command line, a drill's `budget:`, an inventory
 variable or the project settings. A limit on a percentile over repeated runs, such as "p95 10s", can
@@ -17,9 +17,9 @@ from raftfleet.errors import UsageError
 if TYPE_CHECKING:
     from raftfleet.checks.series import PercentileLimit
 
-__all__ = ["EXAMPLES", "LIMITS", "TimeLimit", "limit", "percentile_limit"]
+__all__ = ["EXAMPLES", "LIMITS", "TimeLimit", "limit", "named_limit", "percentile_limit"]
 
-LIMITS = {"failover": "max_failover", "outage": "max_outage"}
+LIMITS = {"failover": "max_failover", "outage": "max_outage", "data_loss": "max_data_loss"}
 """Maps each key of `budget:` to the equivalent inventory variable or project setting."""
 _NUMBER = re.compile(r"\d+(\.\d+)?")
 _PERCENTILE = re.compile(r"p(\d+(?:\.\d+)?)\s+(\S.*)", re.IGNORECASE)
@@ -44,6 +44,13 @@ def limit(value: Any, source: str) -> TimeLimit:
     if seconds is None or not 0 < seconds < math.inf:
         raise UsageError(f"{source}: the limit must be a positive duration", hint=EXAMPLES)
     return TimeLimit(seconds, source)
+
+
+def named_limit(name: str, value: Any, source: str) -> TimeLimit:
+    """Parse the value of `max_failover`, `max_outage` or `max_data_loss`. Only the last can be 0."""
+    if name == "max_data_loss" and seconds_in(value) == 0:
+        return TimeLimit(0.0, source)
+    return limit(value, source)
 
 
 def percentile_limit(what: str, value: str, source: str) -> PercentileLimit | None:

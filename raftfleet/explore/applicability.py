@@ -5,13 +5,11 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from raftfleet.clock import boot_id
-from raftfleet.errors import TaskError, UsageError
+from raftfleet.errors import UsageError
 from raftfleet.explore.sequences import KINDS, MAX_NODES, Limits
-from raftfleet.faults import FillDisk, RemoveMember, injected_by, stalls_nodes
 from raftfleet.redaction import is_secret_name
+from raftfleet.session.applicability import why_fault_inapplicable
 from raftfleet.session.session import without_secrets
-from raftfleet.transport import Command
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -22,8 +20,16 @@ __all__ = ["describe_settings", "exploration_limits"]
 
 _MAX_WRITES = 2000
 """The most writes in one ``write`` step. More would take minutes."""
-_TIMEOUT = 10.0
 _ELECTIONS = 2
+_REQUIRES = {
+    "busy host": ("separate-controller",),
+    "failing disk": ("frequent-syncs",),
+    "full disk": ("data-disk",),
+    "hanging disk": ("frequent-syncs",),
+    "replace": ("membership-changes",),
+    "slow disk": ("frequent-syncs",),
+}
+"""The requirements of fault kinds, with the names that a drill lists under `requires:`."""
 
 
 def exploration_limits(
@@ -55,6 +61,7 @@ def exploration_limits(
             f"a cluster of {nodes} node{'s' * (nodes > 1)} loses its quorum if any node fails",
             hint="pass --allow-quorum-loss to explore it anyway",
         )
+    control.cluster.settings.compare()
     unsupported = {kind: reason for kind in kinds if (reason := _why_unsupported(control, kind))}
     faults = tuple(kind for kind in kinds if kind not in unsupported)
     if not faults:
@@ -65,7 +72,6 @@ def exploration_limits(
     if not votes.elsewhere:
         unsupported.pop("lose store", None)  # Not worth a warning if the product has no DCS.
     writes = view.log_keeps * 13 // 10
-    control.cluster.settings.compare()
     failover = math.ceil(_ELECTIONS * control.reaction)
     limits = Limits(nodes, away, faults, writes if writes <= _MAX_WRITES else 0, failover)
     return limits, [
@@ -74,33 +80,7 @@ def exploration_limits(
 
 
 def _why_unsupported(control: Control, kind: str) -> str:
-    """Return why a fault kind cannot be injected into some node, or "" if all support it."""
-    reasons = (_why_unsupported_on(control, kind, node.name) for node in control.nodes)
-    return next(filter(None, reasons), "")
-
-
-def _why_unsupported_on(control: Control, kind: str, node: str) -> str:
-    if stalls_nodes([KINDS[kind][0]]):
-        try:
-            control.host_faults.check_watchdogs(kind, [node])
-        except TaskError as error:
-            return f"{error.message}; {error.hint}"
-    if kind == "replace":
-        if control.system.membership is None:
-            return f"raftfleet cannot change the membership of a {control.system.name} cluster"
-        return RemoveMember.cannot_put_back(control, node)
-    if kind == "full disk":
-        return FillDisk([node]).missing(control)
-    if kind == "busy host" and _is_this_machine(control, node):
-        return f"{node} runs on the controller, so loading its CPUs would stall raftfleet's own observation"
-    return next(
-        (fault.why_unsupported(control, node) for fault in injected_by([KINDS[kind][0]])), ""
-    )
-
-
-def _is_this_machine(control: Control, node: str) -> bool:
-    asked = Command("cat /proc/sys/kernel/random/boot_id")
-    return control.transport(node).run(asked, timeout=_TIMEOUT).stdout.strip() == boot_id().encode()
+    return why_fault_inapplicable(control, KINDS[kind][0], _REQUIRES.get(kind, ()))
 
 
 def describe_settings(control: Control) -> str:

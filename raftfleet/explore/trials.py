@@ -91,6 +91,7 @@ def read_plan(folder: Path) -> Plan:
 def _drill_of_mix() -> dict[str, Any]:
     mix = yaml.safe_load(shipped("playbooks", "mix.yml").read_text(encoding="utf-8"))
     drill = {**mix[0]["drill"], "id": "explore"}
+    del drill["suite"]
     # A short sequence, or one that breaks the quorum, cannot collect this evidence.
     too_much = ("acknowledged_during", "log_lines")
     evidence = {kind: count for kind, count in drill["evidence"].items() if kind not in too_much}

@@ -60,7 +60,8 @@ def drill_samples(
     yield from _findings(drill, labels)
     yield from _evidence(drill, labels)
     for key, seconds in started.budget.items() if isinstance(started, DrillStarted) else ():
-        yield Sample(f"raftfleet_{key}_budget_seconds", labels, seconds)
+        if key in {"failover", "outage"}:
+            yield Sample(f"raftfleet_{key}_budget_seconds", labels, seconds)
 
 
 def _outcome(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[Sample]:

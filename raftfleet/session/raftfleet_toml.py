@@ -6,9 +6,11 @@ import os
 import re
 import stat
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.drills.time_limits import LIMITS, TimeLimit, limit
+from msgspec import field
+
+from raftfleet.drills.time_limits import LIMITS, TimeLimit, named_limit
 from raftfleet.errors import SourceError, UsageError, nearest
 from raftfleet.inventory.positions import mark_at
 from raftfleet.inventory.yaml_errors import name_character
@@ -16,14 +18,27 @@ from raftfleet.inventory.yaml_loader import read_text
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
     from raftfleet.errors import Mark
 
     from .ansible_cfg import AnsibleSettings
 
-__all__ = ["SETTINGS", "Settings", "default_inventories", "project_settings"]
+__all__ = ["SETTINGS", "ClusterSettings", "Settings", "default_inventories", "project_settings"]
 
 SETTINGS: Final = "raftfleet.toml"
 _AT: Final = re.compile(r" \(at (?:line (\d+), column (\d+)|end of document)\)$")
+
+
+class ClusterSettings(Record, frozen=True):
+    """The table `[clusters.NAME]` of `raftfleet.toml`, which holds the objectives of one cluster.
+
+    ``mark`` is the table's position in the file. ``accepted_failures`` is not validated here.
+    """
+
+    mark: Mark
+    limits: Mapping[str, TimeLimit]
+    accepted_failures: Any = ()
 
 
 class Settings(Record, frozen=True, kw_only=True):
@@ -35,6 +50,8 @@ class Settings(Record, frozen=True, kw_only=True):
         runs: The default for `--runs`.
         max_failover: The failover limit, if neither the command line nor the inventory sets it.
         max_outage: The write outage limit, if neither the command line nor the inventory sets it.
+        max_data_loss: The data loss limit, if neither the command line nor the inventory sets it.
+        clusters: The settings of individual clusters, by cluster name.
     """
 
     modules: tuple[Path, ...] = ()
@@ -42,12 +59,21 @@ class Settings(Record, frozen=True, kw_only=True):
     runs: Path | None = None
     max_failover: TimeLimit | None = None
     max_outage: TimeLimit | None = None
+    max_data_loss: TimeLimit | None = None
+    clusters: Mapping[str, ClusterSettings] = field(default_factory=dict)
 
     @property
     def limits(self) -> dict[str, TimeLimit]:
-        """The values of `max_failover` and `max_outage` by name, if they are set."""
+        """The limits for all clusters that are set, such as `max_failover`, by name."""
         limits = {name: getattr(self, name) for name in LIMITS.values()}
         return {name: value for name, value in limits.items() if value is not None}
+
+    def limits_of(self, cluster: str) -> dict[str, TimeLimit]:
+        """Return the limits for a cluster. Its own table overrides the limits for all clusters."""
+        return {
+            **self.limits,
+            **(self.clusters[cluster].limits if cluster in self.clusters else {}),
+        }
 
 
 def default_inventories(ansible: AnsibleSettings) -> tuple[Path, ...]:
@@ -78,19 +104,46 @@ def project_settings(folder: Path) -> Settings:
         raise SourceError(
             "arrays or tables are nested too deeply to parse", mark_at(str(path), text, 0)
         ) from None
-    known = list(Settings.__struct_fields__)
-    for word in settings:
-        if word not in known:
-            close = nearest(word, known)
-            hint = f"did you mean {close}?" if close else f"settings: {', '.join(known)}"
-            raise SourceError(f"unknown setting {word!r}", _mark(path, text, word), hint=hint)
-    limits = {n: _limit(n, settings[n], path, text) for n in LIMITS.values() if n in settings}
+    _refuse_unknown(settings, Settings.__struct_fields__, path, text)
     return Settings(
         modules=_folders(settings.get("modules", []), folder, path, text),
         inventory=_inventory(settings.get("inventory", []), folder, path, text),
         runs=_runs(settings.get("runs"), folder, path, text),
-        **limits,
+        clusters=_clusters(settings.get("clusters", {}), path, text),
+        **_limits(settings, path, text),
     )
+
+
+def _refuse_unknown(table: Mapping[str, Any], known: Sequence[str], path: Path, text: str) -> None:
+    for word in table:
+        if word not in known:
+            close = nearest(word, known)
+            hint = f"did you mean {close}?" if close else f"settings: {', '.join(known)}"
+            raise SourceError(f"unknown setting {word!r}", _mark(path, text, word), hint=hint)
+
+
+def _clusters(tables: object, path: Path, text: str) -> dict[str, ClusterSettings]:
+    if not isinstance(tables, dict) or not all(isinstance(t, dict) for t in tables.values()):
+        raise SourceError(
+            "`clusters` must have one table per cluster",
+            _mark(path, text, "clusters"),
+            hint='write [clusters.NAME], followed by settings such as max_failover = "10s"',
+        )
+    clusters = {}
+    for name, table in tables.items():
+        _refuse_unknown(table, (*LIMITS.values(), "accepted_failures"), path, text)
+        clusters[name] = ClusterSettings(
+            _mark(path, text, "clusters", name),
+            _limits(table, path, text),
+            table.get("accepted_failures", ()),
+        )
+    return clusters
+
+
+def _limits(table: Mapping[str, Any], path: Path, text: str) -> dict[str, TimeLimit]:
+    return {
+        name: _limit(name, table[name], path, text) for name in LIMITS.values() if name in table
+    }
 
 
 def _refuse_writable_by_others(path: Path) -> None:
@@ -137,7 +190,7 @@ def _mark(path: Path, text: str, word: str, value: str = "") -> Mark:
 
 def _limit(name: str, value: object, path: Path, text: str) -> TimeLimit:
     try:
-        return limit(value, f"{name} = {value} in {SETTINGS}")
+        return named_limit(name, value, f"{name} = {value} in {SETTINGS}")
     except UsageError as error:
         raise SourceError(
             f"{name} must be a duration above 0", _mark(path, text, name), hint=error.hint

@@ -24,7 +24,7 @@ from raftfleet.clock import SystemClock
 from raftfleet.debug_log import internal_error_text, run_log
 from raftfleet.drills import DrillExtension
 from raftfleet.drills.misspelt_variables import check_settings, refuse_misspelt
-from raftfleet.drills.time_limits import LIMITS, limit
+from raftfleet.drills.time_limits import LIMITS, named_limit
 from raftfleet.errors import (
     ExitCode,
     InterruptedRun,
@@ -716,18 +716,19 @@ class Session:
 
     @cached_property
     def limits(self) -> tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]]:
-        """The `max_failover` and `max_outage` limits, as a pair of mappings by name.
+        """The limits such as `max_failover`, as a pair of mappings by name.
 
         The first mapping comes from the command line. The second holds the defaults from
         raftfleet.toml.
         """
-        extra_vars = self.options.extra_vars
+        extra_vars, project = self.options.extra_vars, project_settings(Path())
         stated = {
-            n: limit(extra_vars[n], f"-e {n}={extra_vars[n]}")
+            n: named_limit(n, extra_vars[n], f"-e {n}={extra_vars[n]}")
             for n in LIMITS.values()
             if n in extra_vars
         }
-        return {**stated, **self.options.limits}, project_settings(Path()).limits
+        cluster = self.fleet.cluster.name if self.fleet.cluster else self.fleet.group
+        return {**stated, **self.options.limits}, project.limits_of(cluster)
 
 
 def _is_shipped(playbook: Playbook) -> bool:

@@ -66,6 +66,21 @@ def test_an_allowed_loss_is_a_warning_with_its_count(ask: Ask) -> None:
     assert table_cells(glance.drills[0])["lost"] == "2 as configured"
 
 
+@pytest.mark.parametrize(("limit", "exceeded"), [(0, True), (2, True), (4, False)])
+def test_an_allowed_loss_fails_the_drill_if_it_exceeds_max_data_loss(
+    ask: Ask, limit: float, *, exceeded: bool
+) -> None:
+    def limited(event: ev.Event) -> ev.Event:
+        if isinstance(event, ev.DrillStarted):
+            return replace(event, budget={"data_loss": limit}, stated={"data_loss": "the RPO"})
+        return event
+
+    journal = with_changes(configured(failover("a", before=3)), limited)
+    violations = [f.message for f in ask("writes-survive", journal) if f.severity == "violation"]
+    assert len(violations) == exceeded
+    assert all(re.search(r"3\.\d s of data was lost \(the RPO\)", text) for text in violations)
+
+
 def test_created_keys_that_a_reader_missed_are_judged_by_when_they_were_written(ask: Ask) -> None:
     def by_name(event: ev.Event) -> ev.Event:
         if isinstance(event, ev.StoreRead):

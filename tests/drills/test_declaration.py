@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from raftfleet.drills.declaration import Declaration, parse_declaration, resolved
+from raftfleet.drills.suite import Suite
 from raftfleet.errors import SourceError, UsageError
 from raftfleet.inventory import load_yaml
 from raftfleet.workload.traffic import Rates
@@ -24,6 +25,8 @@ def test_every_key_is_read() -> None:
         "watch: 2.5\n"
         "leaves: down\n"
         "allow_quorum_loss: true\n"
+        "requires: [frequent-syncs]\n"
+        "suite: {level: quick, opt_in: [wipe-data], vars: {victim: leader}, exclusive: true}\n"
     )
     assert drill == Declaration(
         id="a-remove",
@@ -34,6 +37,8 @@ def test_every_key_is_read() -> None:
         watch=2.5,
         leaves="down",
         allow_quorum_loss=True,
+        requires=("frequent-syncs",),
+        suite=Suite("quick", ("wipe-data", "break-quorum"), {"victim": "leader"}, exclusive=True),
     )
 
 
@@ -43,6 +48,10 @@ def test_every_key_is_read() -> None:
         ("id: a\nexpect: [starts]\n", "play.yml:2:1", "expects"),
         ("id: a\nexpects: [start]\n", "play.yml:2:11", "starts"),
         ("id: a\nexpects: []\n", "play.yml:1:1", "no checks"),
+        ("id: a\nexpects: [starts]\nsuite: {level: quik}\n", "play.yml:3:16", "quick"),
+        ("id: a\nexpects: [starts]\nsuite: quick\n", "play.yml:3:8", "mappings"),
+        ("id: a\nexpects: [starts]\nsuite: {opt_in: [wipe]}\n", "play.yml:3:18", "wipe-data"),
+        ("id: a\nexpects: [starts]\nrequires: [dcs-host]\n", "play.yml:3:12", "dcs-hosts"),
         ("expects: [starts]\n", "play.yml:1:1", "needs an id"),
         ("id: a\nexpects: starts\n", "play.yml:2:10", "list"),
         ("id: a\nexpects: [starts]\nevidence: {stop: 1}\n", "play.yml:3:12", "stops"),

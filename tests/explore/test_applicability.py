@@ -12,7 +12,7 @@ from raftfleet.cluster.watchdogs import Watchdog, refuse_host_reset
 from raftfleet.errors import UsageError
 from raftfleet.explore.applicability import describe_settings, exploration_limits
 from raftfleet.explore.sequences import Step
-from raftfleet.journal.values import Chooser, Votes
+from raftfleet.journal.values import Chooser, MayLose, Votes
 
 
 def control(nodes: int = 3, *, boot: str = "another", **variables: object) -> Any:
@@ -28,8 +28,12 @@ def control(nodes: int = 3, *, boot: str = "another", **variables: object) -> An
         host_faults=SimpleNamespace(
             missing_prerequisites=lambda _: "", check_watchdogs=lambda *_: None
         ),
-        system=SimpleNamespace(name="toy", membership=None, votes=lambda _: Votes()),
-        cluster=SimpleNamespace(settings=SimpleNamespace(compare=tuple, nodes=made)),
+        system=SimpleNamespace(
+            name="toy", membership=None, votes=lambda _: Votes(), may_forget=lambda _: None
+        ),
+        cluster=SimpleNamespace(
+            names=[node.name for node in made], settings=SimpleNamespace(compare=tuple, nodes=made)
+        ),
     )
 
 
@@ -48,6 +52,19 @@ def test_faults_after_which_a_watchdog_resets_the_host_are_left_out() -> None:
     limits, left_out = exploration_limits(cluster, ["stop", "kill", "freeze"], beyond_quorum=False)
     assert limits.faults == ("stop",)
     assert ["allow_host_reset=true" in reason for reason in left_out] == [True, True]
+
+
+@pytest.mark.parametrize(("seconds", "usable"), [(2, True), (125, False), (None, False)])
+def test_disk_faults_are_left_out_if_the_product_rarely_syncs(
+    seconds: float | None, *, usable: bool
+) -> None:
+    cluster, kinds = control(), ("kill", "hanging disk", "slow disk", "failing disk")
+    cluster.system.may_forget = lambda _: MayLose("it syncs on a timer", seconds)
+    limits, left_out = exploration_limits(cluster, kinds, beyond_quorum=False)
+    assert limits.faults == (kinds if usable else ("kill",))
+    assert ["it syncs on a timer" in reason for reason in left_out] == (
+        [] if usable else [True] * 3
+    )
 
 
 def test_hosts_on_this_machine_are_not_kept_busy() -> None:

@@ -1,0 +1,54 @@
+"""The data with which a drill declares where it applies and which validation suites include it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final
+
+from msgspec import field
+
+from raftfleet.record import Record
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+__all__ = ["BREAK_QUORUM", "LEVELS", "OPT_INS", "REQUIREMENTS", "Suite"]
+
+LEVELS: Final = ("quick", "standard", "thorough")
+"""The levels of `raftfleet validate`. Each level includes the drills of the levels before it."""
+
+BREAK_QUORUM: Final = "break-quorum"
+OPT_INS: Final = {
+    BREAK_QUORUM: "breaks the quorum",
+    "wipe-data": "wipes a node's data",
+    "damage-data": "can damage a node's data",
+    "reset-hosts": "reboots hosts",
+}
+"""The values of `raftfleet validate --allow`, each with the risk of the drills that it permits."""
+
+REQUIREMENTS: Final = (
+    "data-disk",
+    "dcs-hosts",
+    "frequent-syncs",
+    "known-log-size",
+    "membership-changes",
+    "replicated-writes",
+    "separate-controller",
+)
+"""The values of a drill's `requires:` list. `raftfleet.session.applicability` evaluates them."""
+
+
+class Suite(Record, frozen=True):
+    """A drill's membership in the suites of `raftfleet validate`, from `suite:` under `drill:`.
+
+    Attributes:
+        level: The lowest level that includes the drill. Empty if no level includes it.
+        opt_in: The values that `--allow` must include before the drill runs.
+        variables: The extra variables with which a validation runs the drill.
+        exclusive: Whether the drill affects other clusters, so that no other drill is allowed to
+            run at the same time.
+    """
+
+    level: str = ""
+    opt_in: tuple[str, ...] = ()
+    variables: Mapping[str, Any] = field(default_factory=dict)
+    exclusive: bool = False

@@ -1,0 +1,192 @@
+"""Determines whether a drill or a fault applies to a cluster, and if not, why.
+
+`raftfleet validate`, `raftfleet drill --list -i` and `raftfleet explore` all use this module. A
+drill applies if the cluster meets the requirements under its `requires:` key, if the login user has
+the privileges for it, and if a dry run on a healthy cluster of this size carries out all its tasks.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from raftfleet.clock import boot_id
+from raftfleet.drills.declaration import Declaration
+from raftfleet.errors import TaskError
+from raftfleet.faults import FillDisk, RemoveMember, injected_by, stalls_nodes
+from raftfleet.journal import phrases
+from raftfleet.plan.dry_run import dry_run
+from raftfleet.plan.dry_run_cluster import fresh_view
+from raftfleet.plan.impact import impact_of
+from raftfleet.record import Record
+from raftfleet.transport import Command
+
+from .privileges import by_reason
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+
+    from raftfleet.cluster import Control
+    from raftfleet.plan.dry_run import DryRun
+    from raftfleet.playbook import Playbook
+
+    from .session import Session
+    from .shipped_drills import Step
+
+__all__ = ["Applicability", "assess", "declarations", "why_fault_inapplicable"]
+
+_TIMEOUT: Final = 10.0
+_RARE_SYNCS: Final = 10.0
+"""A disk fault of a few seconds has no effect on a node that syncs less often than this."""
+
+
+class Applicability(Record, frozen=True):
+    """Whether a drill applies to a cluster, and how long it is expected to take there.
+
+    ``reason`` explains why the drill does not apply. It is empty if the drill applies.
+    """
+
+    reason: str = ""
+    seconds: float = 0.0
+
+
+def declarations(playbook: Playbook) -> list[Declaration]:
+    """Return the settings under `drill:` of each play in a playbook that has this keyword."""
+    parsed = (play.extensions.get("drill") for play in playbook.plays)
+    return [drill for drill in parsed if isinstance(drill, Declaration)]
+
+
+def assess(session: Session, drills: Sequence[tuple[Step, Playbook]]) -> Iterator[Applicability]:
+    """Yield the applicability of each drill to the session's cluster, without changing any host.
+
+    The result depends on the product, the topology and the hosts, but not on which node is
+    currently the leader. A fault therefore has to be supported on every node.
+    """
+    control = session.control()
+    control.cluster.settings.compare()
+    playbooks = [playbook for _, playbook in drills]
+    unsupported = _on_every_node(session.unsupported_faults(playbooks), control.cluster.names)
+    unprivileged = any(p.use != "read" for p in session.privileges_missing_for(playbooks))
+    session.check_watchdogs(playbooks)
+    healthy = fresh_view(control.system, control.nodes)
+    healthy = replace(healthy, log_keeps=control.view.log_keeps)
+    for step, playbook in drills:
+        required = [name for drill in declarations(playbook) for name in drill.requires]
+        reason = _why_unmet(control, required)
+        if not reason and unprivileged:
+            missing = session.privileges_missing_for([playbook])
+            reason = next((f"{p}; {p.hint}" for p in missing if p.use != "read"), "")
+        if reason:
+            yield Applicability(reason)
+            continue
+        (plan,) = dry_run(session, [step], healthy, unsupported, supervised=True)
+        yield Applicability(_why_incomplete(plan), impact_of(plan.actions).seconds)
+
+
+def why_fault_inapplicable(control: Control, module: str, requirements: Iterable[str]) -> str:
+    """Return why a task module cannot inject its fault into every node, or "" if it can.
+
+    ``requirements`` are further conditions, with the names that a drill lists under `requires:`.
+    """
+    names = control.cluster.names
+    if stalls_nodes([module]):
+        try:
+            control.host_faults.check_watchdogs(module.removeprefix("raft_"), names)
+        except TaskError as error:
+            return f"{error.message}; {error.hint}"
+    return _why_unmet(control, requirements) or _first(
+        fault.why_unsupported(control, node) for fault in injected_by([module]) for node in names
+    )
+
+
+def _first(reasons: Iterable[str]) -> str:
+    return next(filter(None, reasons), "")
+
+
+def _on_every_node(
+    unsupported: Mapping[tuple[str, str], str], nodes: Sequence[str]
+) -> dict[tuple[str, str], str]:
+    """Mark a fault kind as unsupported on all nodes if it is unsupported on any node."""
+    everywhere: dict[tuple[str, str], str] = {}
+    for kind in {kind for kind, _ in unsupported}:
+        reasons = {key: why for key, why in unsupported.items() if key[0] == kind}
+        reason = by_reason(reasons)[0].removeprefix(f"{', '.join(nodes)}: ")
+        everywhere |= {(kind, node): reason for node in nodes}
+    return everywhere
+
+
+def _why_incomplete(plan: DryRun) -> str:
+    """Return why a dry run skipped or failed a task, or "" if it carried out all tasks."""
+    skipped = (reason.partition(phrases.SKIPPED)[2] or reason for reason in plan.given_up)
+    reason = _first([*skipped, *plan.failures]).replace("\nhint: ", "; ")
+    return "; ".join(dict.fromkeys(reason.split("; ")))  # a reason is repeated for each target node
+
+
+# --- the requirements that a drill can list under `requires:` ----------------------------------
+
+
+def _why_unmet(control: Control, requirements: Iterable[str]) -> str:
+    return _first(_REQUIREMENTS[name](control) for name in requirements)
+
+
+def _data_disk(control: Control) -> str:
+    return _first(FillDisk([node]).missing(control) for node in control.cluster.names)
+
+
+def _dcs_hosts(control: Control) -> str:
+    system = control.system
+    if not system.votes(control.nodes[0]).elsewhere:
+        return f"{system.name} does not use a DCS or other coordinator to choose its leader"
+    if control.dependent_nodes.neighbour() is None:
+        return "the inventory does not list the DCS members; set `store_group` to their inventory group"
+    return ""
+
+
+def _frequent_syncs(control: Control) -> str:
+    for node in control.cluster.settings.nodes:
+        unsynced = control.system.may_forget(node)
+        if unsynced and (unsynced.seconds is None or unsynced.seconds > _RARE_SYNCS):
+            return f"{node.name} rarely syncs its data, so the fault has no effect ({unsynced.why})"
+    return ""
+
+
+def _known_log_size(control: Control) -> str:
+    system = control.system
+    if system.writes and system.writes.log_keeps:
+        return ""
+    return f"the number of writes that forces a snapshot transfer in {system.name} is unknown"
+
+
+def _membership_changes(control: Control) -> str:
+    if control.system.membership is None:
+        return f"raftfleet cannot change the membership of a {control.system.name} cluster"
+    return _first(RemoveMember.cannot_put_back(control, node) for node in control.cluster.names)
+
+
+def _replicated_writes(control: Control) -> str:
+    votes = control.system.votes(control.cluster.settings.nodes[0])
+    if votes.to_go_on(len(control.nodes)) > 1:
+        return ""
+    return "a single node of this cluster is allowed to accept writes, so it has no quorum to lose"
+
+
+def _separate_controller(control: Control) -> str:
+    query = Command("cat /proc/sys/kernel/random/boot_id")
+    for node in control.cluster.names:
+        host_boot = control.transport(node).run(query, timeout=_TIMEOUT).stdout.strip()
+        if host_boot and host_boot == boot_id().encode():
+            return f"{node} runs on the controller, so the fault would also affect raftfleet itself"
+    return ""
+
+
+_REQUIREMENTS: Final[Mapping[str, Callable[[Control], str]]] = {
+    "data-disk": _data_disk,
+    "dcs-hosts": _dcs_hosts,
+    "frequent-syncs": _frequent_syncs,
+    "known-log-size": _known_log_size,
+    "membership-changes": _membership_changes,
+    "replicated-writes": _replicated_writes,
+    "separate-controller": _separate_controller,
+}
+"""For each requirement, a function that returns why the cluster does not meet it, or ""."""
