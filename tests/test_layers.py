@@ -26,7 +26,7 @@ LAYERS = (
     ("drills", "modules"),
     ("plan",),
     ("session",),
-    ("serve", "discovery", "explore", "one_drill"),
+    ("serve", "discovery", "explore", "validate", "one_drill"),
     ("cli",),
     ("__main__",),
 )
@@ -55,6 +55,7 @@ PRODUCT_FREE = (
     "explore",
     "plan",
     "workload",
+    "validate",
 )
 PRODUCTS = (
     "robustmq",

@@ -124,6 +124,7 @@ class Series(Record, frozen=True):
             (*self.findings, *findings),
             tuple(exit_ for judgement in judged for exit_ in judgement.exits),
             tuple(sorted({node for run in judged for node in run.simulated})),
+            judged[-1].cluster if judged else "",
         )
 
     @property

@@ -40,6 +40,7 @@ def judgement_json(judgement: Judgement) -> json.Summary:
     rows.sort(key=lambda row: _WEIGHT.index(row["severity"]))
     return {
         "run": judgement.run,
+        "cluster": judgement.cluster,
         "verdict": judgement.verdict,
         "simulated": list(judgement.simulated),
         "drills": [_drill(drill) for drill in judgement.drills],

@@ -270,10 +270,11 @@ class Summary(TypedDict):
     """The outcome of a run, or of all runs of a repeated drill.
 
     ``simulated`` names the nodes that ran a simulator. If there are any, the measurements are not
-    those of the real product.
+    those of the real product. ``cluster`` is the name of the tested cluster.
     """
 
     run: str
+    cluster: NotRequired[str]
     verdict: Verdict
     simulated: NotRequired[list[str]]
     drills: list[Drill]

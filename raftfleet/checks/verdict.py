@@ -145,7 +145,8 @@ class Judgement(Record, frozen=True):
     """The results of a run: those of each drill, and the findings about the run as a whole.
 
     ``exits`` holds every exit of a node's process, during and between drills. ``simulated`` names
-    the nodes that ran a simulator instead of the real product.
+    the nodes that ran a simulator instead of the real product. ``cluster`` is the name of the
+    tested cluster, or "" if the journal does not record it.
     """
 
     run: str
@@ -153,6 +154,7 @@ class Judgement(Record, frozen=True):
     findings: tuple[Finding, ...]
     exits: tuple[Exit, ...]
     simulated: tuple[str, ...] = ()
+    cluster: str = ""
 
     @property
     def verdict(self) -> Verdict:
@@ -186,9 +188,15 @@ def judge(journal: Journal) -> Judgement:
     with _without_garbage_collection():
         run = Run(journal)
         drills = _drills(run)
-    simulated = {node for cluster in journal.of(ClusterDescribed) for node in cluster.simulated}
+    clusters = journal.of(ClusterDescribed)
+    simulated = {node for cluster in clusters for node in cluster.simulated}
     return Judgement(
-        journal.run, drills, tuple(damage(journal)), tuple(run.exits), tuple(sorted(simulated))
+        journal.run,
+        drills,
+        tuple(damage(journal)),
+        tuple(run.exits),
+        tuple(sorted(simulated)),
+        clusters[-1].cluster if clusters else "",
     )
 
 

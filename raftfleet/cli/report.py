@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 @RUNS
 @output_options
 def command(run: str, runs: Path, verbose: int, output: OutputOptions) -> int:
-    """Show a stored run or series again, and regenerate its report.html.
+    """Show a stored run, series or validation again, and regenerate its report.html.
 
     RUN is the path or name of a run directory, or `latest`. By default the output is the same as
     during the run. Use -v for more detail, --junit for a CI server, or --output jsonl for events,
@@ -33,10 +33,14 @@ def command(run: str, runs: Path, verbose: int, output: OutputOptions) -> int:
     from raftfleet.errors import ExitCode
     from raftfleet.journal import find_run, is_series, read_journal
     from raftfleet.journal.events import RunEnded
+    from raftfleet.journal.run_folder import is_validation
     from raftfleet.report import show_end
     from raftfleet.session.exports import write_index, write_junit, write_report
 
     folder = find_run(run, runs)
+    if is_validation(folder):
+        _report_validation(folder.resolve() if folder.is_symlink() else folder, output)
+        return ExitCode.PASSED
     if is_series(folder):
         from raftfleet.session.exports import write_series_page
         from raftfleet.session.series import read_series
@@ -68,3 +72,15 @@ def command(run: str, runs: Path, verbose: int, output: OutputOptions) -> int:
                 console(event)
         show_end(judgement, journal, folder, output.terminal(), verbose=verbose)
     return ExitCode.PASSED
+
+
+def _report_validation(folder: Path, output: OutputOptions) -> None:
+    from raftfleet.validate.record import read_validation
+    from raftfleet.validate.result import Attempts, result_of
+
+    from .validate import show_validation
+
+    result = result_of(folder.resolve().name, read_validation(folder), Attempts(folder))
+    show_validation(result, folder, output, {})
+    if output.lines is not None:
+        output.lines.finish(result.exit_code)

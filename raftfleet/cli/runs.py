@@ -23,9 +23,10 @@ _ABANDONED_AFTER: Final = 3600.0
 
 @click.group("runs", invoke_without_command=True)
 @click.option("--all", "everything", is_flag=True, help="Also list runs that contain no drill.")
+@click.option("--cluster", metavar="NAME", help="List only the runs on this cluster.")
 @RUNS
 @click.pass_context
-def command(context: click.Context, runs: Path, *, everything: bool) -> None:
+def command(context: click.Context, runs: Path, cluster: str | None, *, everything: bool) -> None:
     """List the stored drills, newest last, with their verdict and longest failover."""
     context.obj = runs
     if context.invoked_subcommand:
@@ -33,6 +34,13 @@ def command(context: click.Context, runs: Path, *, everything: bool) -> None:
     from raftfleet.report.run_list import run_rows, run_table
 
     rows = run_rows(runs)
+    known = sorted({row.cluster for row in rows} - {""})
+    if cluster is not None and cluster not in known:
+        raise UsageError(
+            f"there is no run on the cluster {cluster!r} in {runs}",
+            hint=f"its runs are on {', '.join(known)}" if known else "leave out `--cluster`",
+        )
+    rows = [row for row in rows if cluster in {None, row.cluster}]
     shown = [row for row in rows if row.verdict or everything]
     if shown:
         click.echo("\n".join(run_table(shown)))
@@ -116,7 +124,7 @@ def _needed(runs: Path, folders: Sequence[Path]) -> Iterator[tuple[str, str]]:
 def _journal(folder: Path) -> Path:
     """Return the path of the journal in a run directory.
 
-    If ``folder`` holds a series of repeated runs, the journal of the latest run is returned.
+    If ``folder`` holds a series or a validation, the journal of the latest run is returned.
     """
     from raftfleet.journal import runs_of
     from raftfleet.journal.reader import JOURNAL

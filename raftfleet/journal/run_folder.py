@@ -27,9 +27,11 @@ __all__ = [
     "REPORT",
     "SERIES",
     "SUMMARY",
+    "VALIDATION",
     "find_run",
     "has_drill",
     "is_series",
+    "is_validation",
     "list_runs",
     "make_run_folder",
     "runs_of",
@@ -44,6 +46,8 @@ REPORT = "report.html"
 INDEX = "index.html"
 SERIES = "series.json"
 """The file whose presence shows that a directory holds the runs of a repeated drill."""
+VALIDATION = "validation.json"
+"""The file whose presence shows that a directory holds the runs of `raftfleet validate`."""
 _ATTEMPTS = 100
 
 
@@ -92,7 +96,7 @@ def has_drill(folder: Path) -> bool:
     """Return whether a directory holds the results of a drill, including a repeated drill."""
     import mmap  # noqa: PLC0415 - few commands need it
 
-    if is_series(folder):
+    if _holds_runs(folder):
         return True
     with (
         suppress(OSError, ValueError),  # An empty file raises ValueError.
@@ -106,12 +110,12 @@ def has_drill(folder: Path) -> bool:
 def find_run(name: str | Path, runs: Path) -> Path:
     """Return the run directory that ``name`` refers to: a path, a run's name or ``latest``.
 
-    A name is looked up in ``runs`` and in the directories of repeated drills below it. Raises
+    A name is looked up in ``runs`` and in the directories of series and validations below it. Raises
     `JournalError`, suggesting the closest name, if there is no such run.
     """
     folders = list_runs(runs)
-    of_series = [folder / name for folder in folders if is_series(folder)]
-    for folder in (Path(name), runs / name, *of_series):
+    nested = [folder / name for folder in folders if _holds_runs(folder)]
+    for folder in (Path(name), runs / name, *nested):
         if folder.exists():
             return folder
     known = [folder.name for folder in folders]
@@ -134,12 +138,21 @@ def is_series(folder: Path) -> bool:
     return (folder / SERIES).exists()
 
 
+def is_validation(folder: Path) -> bool:
+    """Return whether a directory holds the record and the runs of `raftfleet validate`."""
+    return (folder / VALIDATION).exists()
+
+
+def _holds_runs(folder: Path) -> bool:
+    return is_series(folder) or is_validation(folder)
+
+
 def runs_of(folder: Path) -> list[Path]:
-    """Return the run directories in the directory of a repeated drill, oldest first.
+    """Return the run directories in the directory of a series or a validation, oldest first.
 
     For any other directory, return ``[folder]``.
     """
-    return list_runs(folder) if is_series(folder) else [folder]
+    return list_runs(folder) if _holds_runs(folder) else [folder]
 
 
 def write_summary(folder: Path, summary: Mapping[str, object]) -> Path:

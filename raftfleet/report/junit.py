@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from raftfleet.checks.series import Series
     from raftfleet.journal import Journal
 
-__all__ = ["junit_xml", "series_junit_xml"]
+__all__ = ["Case", "Suite", "junit_xml", "series_junit_xml", "suites_xml"]
 
 _NO_XML: Final = re.compile("[\ufffe\uffff]")  # not escaped by `plain`, but invalid in XML
 _BAD: Final = {
@@ -42,7 +42,7 @@ _BAD: Final = {
 }
 
 
-class _Case(Record, frozen=True):
+class Case(Record, frozen=True):
     """A JUnit test case. ``kind`` is "failure", "error", "skipped", or "" if it passed.
 
     The ``text`` of a passed case is written as its `system-out`.
@@ -57,12 +57,14 @@ class _Case(Record, frozen=True):
     type: str = ""
 
 
-class _Suite(Record):
+class Suite(Record):
+    """A JUnit test suite. ``began`` and ``ended`` are monotonic, and ``wall`` is its Unix time."""
+
     name: str
     began: float
     wall: float
     ended: float = 0.0
-    cases: list[_Case] = field(default_factory=list)
+    cases: list[Case] = field(default_factory=list)
 
     def count(self, kind: str) -> int:
         """Return the number of test cases of this kind, such as "failure"."""
@@ -77,14 +79,14 @@ class _Suite(Record):
 def junit_xml(journal: Journal) -> str:
     """Return the run as JUnit XML."""
     judgement = judge(journal)
-    return _xml(_suites(journal, judgement), list(_properties(journal)), judgement.simulated)
+    return suites_xml(_suites(journal, judgement), list(_properties(journal)), judgement.simulated)
 
 
 def series_junit_xml(series: Series) -> str:
     """Return a repeated drill as JUnit XML, with a test case per run and one for the whole series."""
     judged = [run.judgement for run in series.runs]
     began = next((drill.ended_at for judgement in judged for drill in judgement.drills), 0.0)
-    suite = _Suite(f"series {series.name}", 0.0, began)
+    suite = Suite(f"series {series.name}", 0.0, began)
     for judgement in judged:
         seconds = sum(drill.end - drill.start for drill in judgement.drills)
         findings = [
@@ -95,12 +97,13 @@ def series_junit_xml(series: Series) -> str:
         suite.ended += seconds
     together = Verdict.of(series.findings)
     suite.cases.append(_judged_case("all runs together", 0.0, together, series.findings))
-    return _xml([suite], [("run", series.name)], series.judgement().simulated)
+    return suites_xml([suite], [("run", series.name)], series.judgement().simulated)
 
 
-def _xml(
-    suites: Sequence[_Suite], properties: Sequence[tuple[str, str]], simulated: Sequence[str]
+def suites_xml(
+    suites: Sequence[Suite], properties: Sequence[tuple[str, str]], simulated: Sequence[str]
 ) -> str:
+    """Return test suites as JUnit XML. ``simulated`` names the nodes that ran a simulator."""
     name = "raftfleet (simulated nodes)" if simulated else "raftfleet"
     root = ET.Element("testsuites", {"name": name, **_counts(suites)})
     if simulated:
@@ -111,7 +114,7 @@ def _xml(
     return f'<?xml version="1.0" encoding="UTF-8"?>\n{ET.tostring(root, encoding="unicode")}\n'
 
 
-def _counts(suites: Sequence[_Suite]) -> dict[str, str]:
+def _counts(suites: Sequence[Suite]) -> dict[str, str]:
     return {
         "tests": str(sum(len(suite.cases) for suite in suites)),
         "failures": str(sum(suite.count("failure") for suite in suites)),
@@ -121,7 +124,7 @@ def _counts(suites: Sequence[_Suite]) -> dict[str, str]:
 
 
 def _add_suite(
-    root: ET.Element, suite: _Suite, number: int, run_properties: Sequence[tuple[str, str]]
+    root: ET.Element, suite: Suite, number: int, run_properties: Sequence[tuple[str, str]]
 ) -> None:
     stamp = dt.datetime.fromtimestamp(suite.wall, tz=dt.UTC)
     attributes = {
@@ -150,7 +153,7 @@ def _properties(journal: Journal) -> Iterator[tuple[str, str]]:
         yield "exit_code", str(int(ended.exit_code))
 
 
-def _add_case(suite: ET.Element, case: _Case) -> None:
+def _add_case(suite: ET.Element, case: Case) -> None:
     element = ET.SubElement(
         suite,
         "testcase",
@@ -176,17 +179,17 @@ def _clean(text: str, *, lines: bool = False) -> str:
 # --- from the journal to suites ---------------------------------------------------------------
 
 
-def _suites(journal: Journal, judgement: Judgement) -> list[_Suite]:
+def _suites(journal: Journal, judgement: Judgement) -> list[Suite]:
     drills = {drill.start: drill for drill in judgement.drills}
-    suites: list[_Suite] = []
-    checks: list[_Suite] = []
-    wrong = _Suite("raftfleet", 0.0, _began(journal))
+    suites: list[Suite] = []
+    checks: list[Suite] = []
+    wrong = Suite("raftfleet", 0.0, _began(journal))
     tasks: dict[int, ev.TaskStarted] = {}
     items: dict[tuple[int, str], list[ev.TaskResult]] = {}
     for event in journal.events:
         suite = suites[-1] if suites else wrong
         if isinstance(event, ev.PlayStarted):
-            suites.append(_Suite(event.play, event.t, event.wall, event.t))
+            suites.append(Suite(event.play, event.t, event.wall, event.t))
         elif isinstance(event, ev.PlayEnded):
             suite.ended = event.t
         elif isinstance(event, ev.TaskStarted):
@@ -203,7 +206,7 @@ def _suites(journal: Journal, judgement: Judgement) -> list[_Suite]:
             wrong.cases.append(_error_case(event))
     if journal.cut_short:
         message = "the run was cut short: its journal does not record the end of the run"
-        wrong.cases.append(_Case("run", "raftfleet", 0.0, "error", message, message, "cut-short"))
+        wrong.cases.append(Case("run", "raftfleet", 0.0, "error", message, message, "cut-short"))
     return [*suites, *([wrong] if wrong.cases else []), *checks]
 
 
@@ -211,43 +214,43 @@ def _began(journal: Journal) -> float:
     return journal.events[0].wall if journal.events else 0.0
 
 
-def _error_case(event: ev.RunError) -> _Case:
+def _error_case(event: ev.RunError) -> Case:
     text = "\n".join(filter(None, (event.message, event.hint and f"hint: {event.hint}")))
-    return _Case("run", event.where or "raftfleet", 0.0, "error", event.message, text, "run-error")
+    return Case("run", event.where or "raftfleet", 0.0, "error", event.message, text, "run-error")
 
 
 def _task_case(
     result: ev.TaskResult, task: ev.TaskStarted | None, items: Sequence[ev.TaskResult]
-) -> _Case:
+) -> Case:
     name = f"[{result.host}] {task.name if task else 'task'}"
     where = task.where if task and task.where else "task"
     values = result.result
     message = str(values.get("msg") or values.get("censored") or result.status)
     if result.status == "skipped":
         reason = str(values.get("skip_reason") or message)
-        return _Case(name, where, result.seconds, "skipped", reason)
+        return Case(name, where, result.seconds, "skipped", reason)
     if outcome(result) == "timed_out":
-        return _Case(name, where, result.seconds, "skipped", f"timed out: {message}")
+        return Case(name, where, result.seconds, "skipped", f"timed out: {message}")
     if result.status not in {"failed", "unreachable"} or result.ignored or result.rescued:
-        return _Case(name, where, result.seconds)
+        return Case(name, where, result.seconds)
     kind = "failure" if result.status == "failed" else "error"
     failed = [item for item in items if item.status == result.status] or [result]
     text = "\n".join(line for item in failed for line in result_lines(item))
-    return _Case(name, where, result.seconds, kind, message, text, result.status)
+    return Case(name, where, result.seconds, kind, message, text, result.status)
 
 
-def _drill_case(drill: DrillJudgement, started: ev.DrillStarted) -> _Case:
+def _drill_case(drill: DrillJudgement, started: ev.DrillStarted) -> Case:
     name, seconds = f"verdict: {drill.drill}", drill.end - drill.start
     if drill.verdict not in _BAD:
         words = format_verdict(summarize_drill(drill, started))
         text = "" if words == str(drill.verdict).upper() else words
-        return _Case(name, "raftfleet.drill", seconds, text=text)
+        return Case(name, "raftfleet.drill", seconds, text=text)
     return _judged_case(name, seconds, drill.verdict, drill.findings)
 
 
-def _judged_case(name: str, seconds: float, verdict: Verdict, findings: Sequence[Finding]) -> _Case:
+def _judged_case(name: str, seconds: float, verdict: Verdict, findings: Sequence[Finding]) -> Case:
     if verdict not in _BAD:
-        return _Case(name, "raftfleet.drill", seconds)
+        return Case(name, "raftfleet.drill", seconds)
     kind, severity = _BAD[verdict]
     reported = [f"{f.check}: {f.message}" for f in findings if f.severity is severity]
     rest = [
@@ -257,16 +260,16 @@ def _judged_case(name: str, seconds: float, verdict: Verdict, findings: Sequence
     ]
     message = reported[0] if reported else str(verdict)
     text = "\n".join([*reported, *rest])
-    return _Case(name, "raftfleet.drill", seconds, kind, message, text, str(verdict))
+    return Case(name, "raftfleet.drill", seconds, kind, message, text, str(verdict))
 
 
-def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> _Suite:
+def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
     """Return a drill's JUnit test suite, with a test case for each check.
 
     Every check listed under the drill's `expects:` or `forbids:` is included. Any other check is
     included only if it failed or was inconclusive.
     """
-    suite = _Suite(f"drill {drill.drill}", drill.start, started.wall, drill.end)
+    suite = Suite(f"drill {drill.drill}", drill.start, started.wall, drill.end)
     kinds = {severity: (kind, verdict) for verdict, (kind, severity) in _BAD.items()}
     not_passed = [finding.check for finding in drill.findings if finding.severity in kinds]
     for check in dict.fromkeys([*started.expects, *started.forbids, *not_passed]):
@@ -277,10 +280,10 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> _Suite:
         ]
         where = f"raftfleet.drill.{drill.drill}"
         if not bad:
-            suite.cases.append(_Case(check, where, 0.0))
+            suite.cases.append(Case(check, where, 0.0))
             continue
         worst = min(bad, key=lambda finding: list(kinds).index(finding.severity))
         kind, verdict = kinds[worst.severity]
         text = "\n".join(finding.message for finding in bad)
-        suite.cases.append(_Case(check, where, 0.0, kind, worst.message, text, str(verdict)))
+        suite.cases.append(Case(check, where, 0.0, kind, worst.message, text, str(verdict)))
     return suite

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from .verdict_summary import VerdictSummary
 
-__all__ = ["markdown"]
+__all__ = ["escaped", "markdown"]
 
 _SPECIAL: Final = re.compile(r"([\\`*_\[\]<>|#~])")
 _MOST: Final = 5
@@ -28,12 +28,13 @@ def markdown(summary: VerdictSummary) -> str:
     return "\n".join(_lines(summary)) + "\n"
 
 
-def _text(value: str) -> str:
+def escaped(value: str) -> str:
+    """Return text as one line of Markdown, in which markup and @-mentions have no effect."""
     return _SPECIAL.sub(r"\\\1", one_line(value)).replace("@", "&#64;")
 
 
 def _lines(summary: VerdictSummary) -> Iterator[str]:
-    yield f"### {_text(headline(summary))}"
+    yield f"### {escaped(headline(summary))}"
     yield ""
     if len(summary.drills) > 1:
         rows = [table_cells(drill) for drill in summary.drills]
@@ -44,8 +45,8 @@ def _lines(summary: VerdictSummary) -> Iterator[str]:
         ["", ""], [[answer.about, answer.text] for answer in answers], [m for m, _ in marked]
     )
     for finding in summary.whole.look_at[:_MOST]:
-        hint = f" Next: {_text(finding.hint)}" if finding.hint else ""
-        yield f"- {finding.severity}, {finding.check}: {_text(finding.message)}{hint}"
+        hint = f" Next: {escaped(finding.hint)}" if finding.hint else ""
+        yield f"- {finding.severity}, {finding.check}: {escaped(finding.message)}{hint}"
     if len(summary.whole.look_at) > _MOST:
         yield f"- and {len(summary.whole.look_at) - _MOST} more"
     if summary.whole.look_at:
@@ -66,7 +67,7 @@ def _table(
     yield f"| {' | '.join(head)} |"
     yield f"|{'---|' * len(head)}"
     for number, row in enumerate(rows):
-        *first, last = map(_text, row)
+        *first, last = map(escaped, row)
         mark = marks[number] if marks else ""
         yield f"| {' | '.join([*first, f'{mark}{last}{mark}'])} |"
     yield ""

@@ -7,8 +7,10 @@ import math
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
 from raftfleet.journal import has_drill, list_runs
-from raftfleet.journal.run_folder import SUMMARY
+from raftfleet.journal.run_folder import SUMMARY, is_validation
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
@@ -27,7 +29,8 @@ class RunRow(Record, frozen=True):
     """One row of the list of runs: the verdict, and the slowest failover with its Raft group.
 
     ``verdict`` is empty if the run had no drill. ``simulated`` is true if any node ran a
-    simulator instead of the real product.
+    simulator instead of the real product. ``cluster`` is empty if the run's summary does not name it.
+    ``validation`` names the directory of the validation to which the run belongs, if any.
     """
 
     folder: Path
@@ -35,11 +38,22 @@ class RunRow(Record, frozen=True):
     failover: Interval | None = None
     group: str = ""
     simulated: bool = False
+    cluster: str = ""
+    validation: str = ""
 
 
 def run_rows(runs: Path) -> list[RunRow]:
-    """Return a row for each run in the directory ``runs``, oldest first."""
-    return [_row(folder) for folder in list_runs(runs)]
+    """Return a row for each run in the directory ``runs``, oldest first.
+
+    The runs of a validation are listed individually, whereas a series has a single row.
+    """
+    rows = []
+    for folder in list_runs(runs):
+        if is_validation(folder):
+            rows += [replace(_row(run), validation=folder.name) for run in list_runs(folder)]
+        else:
+            rows.append(_row(folder))
+    return rows
 
 
 def _row(folder: Path) -> RunRow:
@@ -56,7 +70,8 @@ def _row(folder: Path) -> RunRow:
         for low, high in [failover["seconds_after_exit"]]
     ]
     slowest, group = max(measured, key=lambda pair: pair[0].hi, default=(None, ""))
-    return RunRow(folder, str(summary["verdict"]), slowest, group, bool(summary.get("simulated")))
+    simulated, cluster = bool(summary.get("simulated")), str(summary.get("cluster", ""))
+    return RunRow(folder, str(summary["verdict"]), slowest, group, simulated, cluster)
 
 
 def run_table(rows: Sequence[RunRow]) -> list[str]:

@@ -29,7 +29,8 @@ class _Run(Record, frozen=True):
     """One run in the index.
 
     ``began`` is in Unix time. ``what`` names the drills. ``page`` is the relative path of the
-    run's report, or "" if it has none.
+    run's report, or "" if it has none. ``validation`` is the relative path of the report of the
+    validation to which the run belongs, or "".
     """
 
     name: str
@@ -40,6 +41,8 @@ class _Run(Record, frozen=True):
     group: str
     page: str
     simulated: bool
+    cluster: str
+    validation: str
 
     @property
     def when(self) -> str:
@@ -60,6 +63,8 @@ def _run(row: RunRow) -> _Run:
     else:  # the directory was renamed
         stamp = folder.stat().st_mtime
     drills = named[2] if named else folder.name
+    parent = f"{row.validation}/" if row.validation else ""
+    drills = drills.removeprefix(f"{row.cluster}-") if row.validation else drills
     return _Run(
         name=folder.name,
         what=f"{drills} (simulated)" if row.simulated else drills,
@@ -67,6 +72,8 @@ def _run(row: RunRow) -> _Run:
         verdict=row.verdict,
         failover=row.failover,
         group=row.group,
-        page=f"{folder.name}/{REPORT}" if (folder / REPORT).is_file() else "",
+        page=f"{parent}{folder.name}/{REPORT}" if (folder / REPORT).is_file() else "",
         simulated=row.simulated,
+        cluster=row.cluster,
+        validation=f"{parent}{REPORT}" if parent and (folder.parent / REPORT).is_file() else "",
     )

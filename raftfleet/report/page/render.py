@@ -14,18 +14,18 @@ from raftfleet.report.text import seconds
 __all__ = ["render"]
 
 
-def render(template: str, script: str, **values: object) -> str:
+def render(template: str, script: str | None, **values: object) -> str:
     """Return an HTML page rendered from a Jinja template, with ``values`` HTML-escaped.
 
     The style sheet, the D3 library and the JavaScript file named ``script`` are embedded in the
-    page.
+    page. A page without a script gets only the style sheet.
     """
     environment = Environment(loader=FunctionLoader(_asset), autoescape=True)
     environment.filters |= {"allowed": _allowed, "seconds": seconds}
     environment.policies["json.dumps_function"] = _json
-    return environment.get_template(template).render(
-        style=_asset("style.css"), library=_asset("d3.min.js"), script=_asset(script), **values
-    )
+    if script is not None:
+        values |= {"library": _asset("d3.min.js"), "script": _asset(script)}
+    return environment.get_template(template).render(style=_asset("style.css"), **values)
 
 
 def _asset(name: str) -> str:

@@ -2,12 +2,14 @@
 // Draws the slowest failover of each run against the date of the run.
 (() => {
   const all = JSON.parse(document.getElementById("runs").textContent);
-  const svg = d3.select("#history"), filter = document.getElementById("what");
+  const svg = d3.select("#history");
+  const filters = ["cluster", "what"].map((id) => document.getElementById(id));
+  const selected = (run) => filters.every(({ id, value }) => !value || run[id] === value);
   const HEIGHT = 260, LEFT = 48, BELOW = 24, TOP = 10;
 
   function draw() {
     const width = svg.node().parentElement.clientWidth - 34;
-    const runs = all.filter((run) => run.failover && (!filter.value || run.what === filter.value));
+    const runs = all.filter((run) => run.failover && selected(run));
     const dates = runs.map((run) => new Date(run.began * 1000));
     const [first, last] = dates.length ? d3.extent(dates) : [new Date(), new Date()];
     const around = Math.max(3.6e6, (last - first) * 0.03);
@@ -30,11 +32,14 @@
     marks.append("title").text(({ name, failover: [lo, hi], group, simulated }) =>
       `${name}${simulated ? " (simulated)" : ""}: ${hi === null ? `more than ${lo.toFixed(2)}` : `${lo.toFixed(2)}–${hi.toFixed(2)}`} s, ${group}`);
     for (const row of document.querySelectorAll("tr[data-what]")) {
-      row.hidden = Boolean(filter.value) && row.dataset.what !== filter.value;
+      row.hidden = !selected(row.dataset);
     }
   }
 
-  for (const what of new Set(all.map((run) => run.what))) filter.add(new Option(what, what));
-  filter.addEventListener("change", draw);
+  for (const filter of filters) {
+    const values = new Set(all.map((run) => run[filter.id]).filter(Boolean));
+    for (const value of values) filter.add(new Option(value, value));
+    filter.addEventListener("change", draw);
+  }
   new ResizeObserver(draw).observe(svg.node().parentElement);
 })();

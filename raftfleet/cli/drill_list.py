@@ -1,0 +1,48 @@
+"""`raftfleet drill --list`: describes the built-in drills, and whether they apply to a cluster."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from raftfleet.report import Terminal
+from raftfleet.report.text import one_line, wrapped
+from raftfleet.session import Session, Step
+from raftfleet.session.applicability import assess
+from raftfleet.session.shipped_drills import FULL, UPGRADE, drills, playbook_of
+
+if TYPE_CHECKING:
+    from raftfleet.session import RunOptions
+
+__all__ = ["list_applicability", "list_drills"]
+
+
+def list_drills() -> None:
+    """Print the name and the description of each built-in drill."""
+    known = {**drills(), FULL: "Run drills A, B, D, E, C and F in that sequence, as a single run."}
+    width = max(map(len, known))
+    for name, line in known.items():
+        click.echo(f"{name:<{width}}  {line}")
+
+
+def list_applicability(options: RunOptions) -> None:
+    """Print whether each built-in drill applies to the selected cluster, and if not, why."""
+    names = [name for name in drills() if name != UPGRADE]
+    with Session(options) as session:
+        prepared = session.prepare([Step(playbook_of(name)) for name in names])
+        for error in session.control().look_at_reachable().values():
+            raise error
+        statuses = {
+            name: f"not applicable: {found.reason}"
+            if found.reason
+            else f"applies, about {found.seconds:.0f} s"
+            for name, found in zip(names, assess(session, prepared), strict=True)
+        }
+    statuses[UPGRADE] = "depends on the new version; see `raftfleet drill upgrade --plan`"
+    terminal, width = Terminal(), max(map(len, statuses))
+    for name, status in statuses.items():
+        lines = wrapped(one_line(status), max(terminal.width - width - 2, 20), most=6)
+        for number, line in enumerate(lines):
+            style = "dim" if status.startswith("not ") else ""
+            terminal.line(f"{'' if number else name:<{width}}  {line}", style)

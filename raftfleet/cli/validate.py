@@ -1,0 +1,210 @@
+"""`raftfleet validate`: runs a suite of drills on every cluster of an inventory."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from raftfleet.drills.suite import LEVELS, OPT_INS
+from raftfleet.errors import ExitCode, UsageError, nearest
+
+from .completion import drill_names
+from .options import export_options, limit_options, shared_options
+from .output import output_options
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from raftfleet.drills.time_limits import TimeLimit
+    from raftfleet.session import ExportOptions
+    from raftfleet.validate.outcomes import Result
+
+    from .options import SharedOptions
+    from .output import OutputOptions
+
+__all__ = ["command", "show_validation"]
+
+_FILE = click.Path(path_type=Path, dir_okay=False)
+
+
+def _opt_ins(_: click.Context, __: click.Parameter, values: tuple[str, ...]) -> tuple[str, ...]:
+    words = {word.strip() for value in values for word in value.split(",")}
+    for word in sorted(words - {*OPT_INS, "all"}):
+        close = nearest(word, OPT_INS)
+        raise UsageError(
+            f"`--allow`: unknown value {word!r}",
+            hint=f"did you mean {close}?" if close else f"choose from {', '.join(OPT_INS)}, all",
+        )
+    return tuple(name for name in OPT_INS if words & {name, "all"})
+
+
+def _report_file(_: click.Context, option: click.Parameter, path: Path | None) -> Path | None:
+    """Check that a report can be written, so that a wrong path is noticed before the drills run."""
+    if path is not None:
+        try:
+            path.parent.mkdir(parents=True, exist_ok=True)
+        except OSError as error:
+            raise UsageError(f"`{option.opts[0]}`: cannot write {path}: {error.strerror}") from None
+        if not os.access(path if path.exists() else path.parent, os.W_OK):
+            raise UsageError(f"`{option.opts[0]}`: cannot write {path}: Permission denied")
+    return path
+
+
+@click.command("validate")
+@shared_options
+@click.option(
+    "--level",
+    type=click.Choice(LEVELS),
+    default="standard",
+    show_default=True,
+    help="The suite of drills to run. Each level includes the drills of the lower levels.",
+)
+@click.option(
+    "--allow",
+    "allowed",
+    metavar="RISKS",
+    multiple=True,
+    callback=_opt_ins,
+    help=f"Also run the drills with these comma-separated risks: {', '.join(OPT_INS)}, or all.",
+)
+@click.option(
+    "--drill",
+    "only",
+    metavar="DRILL",
+    multiple=True,
+    shell_complete=drill_names,
+    help="Run this built-in drill or playbook instead of the level's drills. Repeatable.",
+)
+@click.option(
+    "--skip",
+    "skipped",
+    metavar="DRILL",
+    multiple=True,
+    shell_complete=drill_names,
+    help="Leave this drill out. Repeatable.",
+)
+@click.option(
+    "--plan",
+    is_flag=True,
+    help="Show which drills would run, why the others would not, and the expected duration.",
+)
+@click.option(
+    "--continue",
+    "resume",
+    is_flag=True,
+    help="Resume the latest validation, and run the drills that have no outcome yet.",
+)
+@click.option(
+    "--parallel",
+    type=click.IntRange(min=1),
+    metavar="CLUSTERS",
+    help="The most clusters to drill at the same time. [default: twice the number of CPUs]",
+)
+@click.option(
+    "--baseline",
+    type=click.Path(path_type=Path),
+    help="Report what regressed since the validation in this directory or JSON file.",
+)
+@click.option(
+    "--json",
+    "json_file",
+    type=_FILE,
+    callback=_report_file,
+    help="Write the result to this file as JSON.",
+)
+@click.option(
+    "--markdown",
+    type=_FILE,
+    callback=_report_file,
+    help="Write the result to this file as Markdown, for a CI summary.",
+)
+@output_options
+@export_options
+@limit_options
+def command(
+    shared: SharedOptions,
+    output: OutputOptions,
+    *,
+    level: str,
+    allowed: tuple[str, ...],
+    only: tuple[str, ...],
+    skipped: tuple[str, ...],
+    plan: bool,
+    resume: bool,
+    parallel: int | None,
+    baseline: Path | None,
+    json_file: Path | None,
+    markdown: Path | None,
+    exports: ExportOptions,
+    limits: Mapping[str, TimeLimit],
+) -> int:
+    """Run a suite of drills on every cluster of the inventory, and give one result.
+
+    The drills are chosen from each cluster's product, its topology and the available privileges.
+    Clusters that share no host and no dependency are drilled in parallel. An inconclusive drill is
+    retried once. The clusters are left running.
+    """
+    from raftfleet.validate.screen import ProgressDisplay
+    from raftfleet.validate.validator import Request, Validator
+
+    from .drill import series_options
+    from .run_and_show import show_notices
+
+    if shared.limit:
+        raise UsageError(
+            "`--limit` cannot be used with validate, because a drill can target any node",
+            hint="to validate one cluster, use `--cluster NAME`",
+        )
+    if plan and resume:
+        raise UsageError("`--plan` cannot be used with `--continue`", hint="leave out one of them")
+    options = shared.for_session("validate", exports=exports, limits=limits)
+    show_notices(options)
+    request = Request(
+        level=level,
+        allowed=allowed,
+        only=only,
+        skipped=skipped,
+        parallel=parallel,
+        baseline=baseline,
+        options=series_options(options),
+        extra_vars=shared.extra_vars,
+    )
+    terminal = output.terminal()
+    validator = Validator(
+        options, request, ProgressDisplay(terminal, output.lines, quiet=output.quiet)
+    )
+    if plan:
+        return (
+            ExitCode.PASSED
+            if validator.show_plan(terminal, output.lines)
+            else ExitCode.INCONCLUSIVE
+        )
+    folder, result = validator.validate(resume=resume)
+    show_validation(result, folder, output, {"--json": json_file, "--markdown": markdown})
+    return result.exit_code
+
+
+def show_validation(
+    result: Result, folder: Path, output: OutputOptions, copies: Mapping[str, Path | None]
+) -> None:
+    """Print the result of a validation, and write its reports.
+
+    ``copies`` maps options such as `--json` to the files that receive a copy of the result.
+    """
+    import msgspec
+
+    from raftfleet.session.exports import write_index
+    from raftfleet.validate.reports import write_reports
+    from raftfleet.validate.screen import show_result
+
+    try:
+        write_reports(result, folder, {"--junit": output.junit, **copies})
+        write_index(folder.parent)
+    finally:
+        if output.lines is None:
+            show_result(output.terminal(), result, folder)
+        else:
+            output.lines.more("validation.ended", **msgspec.to_builtins(result))

@@ -1,0 +1,1 @@
+"""`raftfleet validate`: runs a suite of drills on every cluster of an inventory."""

@@ -1,0 +1,113 @@
+"""Compares the result of a validation with an earlier result, for `--baseline`.
+
+Each drill runs once, and election timeouts are random. A duration therefore counts as changed only
+if the difference is large, and only if the slower value is outside the failover range that the
+faster run's configuration leads to expect. `raftfleet compare` detects smaller changes in series.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from raftfleet.errors import UsageError
+
+from .outcomes import Change, Outcome, Result
+from .record import latest_validation
+from .wording import measured
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+    from pathlib import Path
+
+    from .outcomes import AttemptResult, Bounds, ClusterResult, DrillResult
+
+__all__ = ["NOT_COMPARED", "REGRESSED", "RESULT", "changes_since", "read_baseline"]
+
+RESULT: Final = "result.json"
+"""The file in a validation's directory that holds its result."""
+REGRESSED: Final = "regressed"
+IMPROVED: Final = "improved"
+NOT_COMPARED: Final = "not compared"
+_KINDS: Final = (REGRESSED, IMPROVED, NOT_COMPARED)
+_FACTOR: Final = 1.5
+_SECONDS: Final = 1.0
+_BEST_FIRST: Final = (Outcome.PASSED, Outcome.INCONCLUSIVE, Outcome.FAILED)
+
+
+def read_baseline(path: Path) -> Result:
+    """Read an earlier result, given its JSON file, its directory or the parent of that directory."""
+    file = path
+    if path.is_dir():
+        folder = path if (path / RESULT).exists() else latest_validation(path)
+        file = (folder or path) / RESULT
+    try:
+        return msgspec.json.decode(file.read_bytes(), type=Result)
+    except (OSError, msgspec.MsgspecError) as error:
+        why = error.strerror if isinstance(error, OSError) else error
+        raise UsageError(
+            f"`--baseline {path}`: cannot read the result of a validation from {file}: {why}",
+            hint="pass the directory of an earlier validation, or a file that `--json` wrote",
+        ) from None
+
+
+def changes_since(old: Sequence[ClusterResult], new: Sequence[ClusterResult]) -> list[Change]:
+    """Return the differences between two results for the same clusters, regressions first."""
+    before = {cluster.name: cluster for cluster in old}
+    changes = []
+    for cluster in new:
+        if (earlier := before.pop(cluster.name, None)) is None:
+            changes.append(
+                Change(NOT_COMPARED, cluster.name, "", "the baseline does not include it")
+            )
+            continue
+        drills = {drill.drill: drill for drill in earlier.drills}
+        for drill in cluster.drills:
+            found = _drill_changes(drills.pop(drill.drill, None), drill)
+            changes += [Change(kind, cluster.name, drill.drill, text) for kind, text in found]
+        if dropped := [name for name, drill in drills.items() if drill.final]:
+            text = f"only the baseline includes {', '.join(dropped)}"
+            changes.append(Change(NOT_COMPARED, cluster.name, "", text))
+    changes += [Change(NOT_COMPARED, name, "", "only the baseline includes it") for name in before]
+    return sorted(changes, key=lambda change: _KINDS.index(change.kind))
+
+
+def _drill_changes(old: DrillResult | None, new: DrillResult) -> Iterator[tuple[str, str]]:
+    if old is None or old.final is None:
+        if new.final:
+            yield NOT_COMPARED, "it did not run in the baseline"
+        return
+    if new.final is None:
+        kind = REGRESSED if new.outcome is Outcome.NOT_APPLICABLE else NOT_COMPARED
+        yield kind, f"{new.outcome}, was {old.outcome}"
+        return
+    if old.outcome is not new.outcome:
+        worse = _BEST_FIRST.index(new.outcome) > _BEST_FIRST.index(old.outcome)
+        better = IMPROVED if new.outcome is Outcome.PASSED else NOT_COMPARED
+        yield REGRESSED if worse else better, f"{new.outcome}, was {old.outcome}"
+    elif checks := sorted(new.final.violated - old.final.violated):
+        yield REGRESSED, f"now also violates {', '.join(checks)}"
+    if Outcome.INCONCLUSIVE not in {old.outcome, new.outcome}:
+        yield from _figure_changes(old.final, new.final)
+
+
+def _figure_changes(old: AttemptResult, new: AttemptResult) -> Iterator[tuple[str, str]]:
+    for name, was, now in (
+        ("failover", old.failover, new.failover),
+        ("outage", old.outage, new.outage),
+    ):
+        text = f"{name} {measured(now)}, was {measured(was)}"
+        if _is_slower(now, was, old.expected_failover):
+            yield REGRESSED, text
+        elif _is_slower(was, now, new.expected_failover):
+            yield IMPROVED, text
+    if old.data_loss and new.data_loss and bool(old.lost_writes) != bool(new.lost_writes):
+        text = f"lost writes {new.lost_writes}, was {old.lost_writes}"
+        yield REGRESSED if new.lost_writes else IMPROVED, text
+
+
+def _is_slower(slow: Bounds | None, fast: Bounds | None, expected: float | None) -> bool:
+    if slow is None or fast is None or fast[1] is None:
+        return False
+    return slow[0] > max(fast[1] * _FACTOR, fast[1] + _SECONDS, expected or 0.0)

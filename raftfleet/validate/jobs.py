@@ -1,0 +1,191 @@
+"""The jobs that the worker processes of a validation carry out, each on one cluster."""
+
+from __future__ import annotations
+
+import ipaddress
+import sys
+import threading
+from contextlib import ExitStack
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final, Protocol
+
+from raftfleet.errors import ExitCode, RaftfleetError, TaskError, UnreachableError
+from raftfleet.journal.events import DrillStarted
+from raftfleet.record import Record
+from raftfleet.report import LiveConsole, Terminal
+from raftfleet.session import ExportOptions, Session, Step
+from raftfleet.session.applicability import assess
+from raftfleet.session.heal import heal
+from raftfleet.session.messages import say
+from raftfleet.session.shipped_drills import drills
+from raftfleet.shipped import shipped
+
+from .objectives import accepted_failures, limits_of
+from .record import ClusterPlan, PlannedDrill
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from raftfleet.session import InventoryCluster, RunOptions
+
+    from .suite import SuiteDrill
+
+__all__ = ["Context", "Drill", "Job", "Recover", "Survey"]
+
+_OVERHEAD: Final = 2.0
+"""The seconds that a drill takes to connect to the hosts and to evaluate its journal."""
+
+
+class Context(Record, frozen=True):
+    """A job's connection to the process that started it.
+
+    ``stop`` is set when the user interrupts the validation. ``announce`` reports the name of a new
+    run directory.
+    """
+
+    stop: threading.Event
+    announce: Callable[[str], None]
+
+
+class Job(Protocol):
+    """A unit of work on one cluster. It is pickled and sent to a worker process."""
+
+    def run(self, options: RunOptions, context: Context) -> object:
+        """Carry out the job on the cluster that ``options`` selects, and return its result."""
+        ...
+
+
+class Survey(Record, frozen=True):
+    """A job that checks a cluster's health and plans its suite, without changing any host."""
+
+    cluster: InventoryCluster
+    drills: tuple[SuiteDrill, ...]
+
+    def run(self, options: RunOptions, context: Context) -> ClusterPlan:
+        """Return the cluster's plan. Its ``problem`` is set if the cluster cannot be drilled."""
+        del context
+        with _unsaved_session(replace(options, read_only=True)) as session:
+            known = {*drills(), *(drill.name for drill in self.drills)}
+            plan = ClusterPlan(
+                name=self.cluster.name,
+                product=self.cluster.system,
+                machines=self.cluster.hosts,
+                depends_on=self.cluster.depends_on,
+                limits=limits_of(session),
+                accepted=accepted_failures(session, sorted(known)),
+                drills=[
+                    PlannedDrill(name=d.name, exclusive=d.suite.exclusive) for d in self.drills
+                ],
+            )
+            try:
+                self._complete(plan, session)
+            except (TaskError, UnreachableError) as error:
+                plan.problem = _described(error)
+        return plan
+
+    def _complete(self, plan: ClusterPlan, session: Session) -> None:
+        prepared = session.prepare(
+            [drill.step(session.options.extra_vars) for drill in self.drills]
+        )
+        plan.machines = tuple(dict.fromkeys([*plan.machines, *_addresses(session)]))
+        trouble = _why_unhealthy(session)
+        if described := session.recorder.cluster_state.cluster:
+            plan.product = described.product
+        if trouble:
+            plan.problem = f"the cluster is not healthy: {trouble}"
+        for drill, applicability in zip(plan.drills, assess(session, prepared), strict=True):
+            drill.inapplicable = applicability.reason
+            drill.seconds = 0.0 if applicability.reason else applicability.seconds + _OVERHEAD
+        for refusal in session.refusals():
+            plan.problem = _described(refusal)
+        session.check_failover([playbook for _, playbook in prepared])
+
+
+class Drill(Record, frozen=True):
+    """A job that runs one drill and stores its run. ``argv`` is the equivalent command line."""
+
+    drill: SuiteDrill
+    argv: tuple[str, ...]
+
+    def run(self, options: RunOptions, context: Context) -> bool:
+        """Run the drill, and return whether it showed that the cluster is healthy afterwards."""
+        sys.argv = list(self.argv)  # recorded in the journal as the command that repeats the run
+        name = f"{options.cluster}-{self.drill.name}"
+        session = Session(
+            replace(options, name=name, keep=True, verbose=max(options.verbose - 1, 0))
+        )
+        session.signals.handled, session.signals.stop = (), context.stop
+        context.announce(session.run_name)
+
+        def wake_when_stopped() -> None:
+            context.stop.wait()
+            session.recorder.wake()
+
+        with session, ExitStack() as stack:
+            threading.Thread(target=wake_when_stopped, daemon=True).start()
+            if options.verbose:
+                console = LiveConsole(Terminal(colour=False), verbose=session.options.verbose)
+                session.recorder.subscribe(stack.enter_context(console))
+            result = session.run(session.prepare([self.drill.step(options.extra_vars)]))
+        left_down = any(drill.leaves == "down" for drill in result.journal.of(DrillStarted))
+        return result.exit_code is ExitCode.PASSED and not left_down
+
+
+class Recover(Record, frozen=True):
+    """A job that undoes the faults of earlier runs and starts the nodes that are down."""
+
+    def run(self, options: RunOptions, context: Context) -> str:
+        """Return why the cluster is still not healthy, or "" if it has recovered."""
+        del context
+        try:
+            with _unsaved_session(options) as session:
+                heal(session, say if options.verbose else lambda _: None)
+                down = session.control().view.down
+            if down:
+                with _unsaved_session(options) as session:
+                    session.run(session.prepare([Step(shipped("playbooks", "start.yml"))]))
+            with _unsaved_session(options) as session:
+                return _why_unhealthy(session)
+        except RaftfleetError as error:
+            return _described(error)
+
+
+def _unsaved_session(options: RunOptions) -> Session:
+    session = Session(replace(options, keep=False, exports=ExportOptions(), verbose=0))
+    session.signals.handled = ()
+    return session
+
+
+def _why_unhealthy(session: Session) -> str:
+    """Wait until the nodes agree, and return why the cluster is not healthy, or "" if it is.
+
+    Raises `UnreachableError` if a host does not respond.
+    """
+    control = session.control()
+    control.cluster.settings.compare()
+    control.cluster.describe()
+    for error in control.look_at_reachable().values():
+        raise error
+    if down := control.view.down:
+        return f"{', '.join(down)} not running"
+    with control.cluster.observing():
+        return control.waits.agreement() or control.waits.disagreement() or ""
+
+
+def _addresses(session: Session) -> Iterator[str]:
+    """Yield the SSH and service addresses of a cluster's nodes, and those of its Sentinels."""
+    for node in session.fleet.nodes:
+        yield node.identity.machine
+        addresses = (node.identity.address, *session.fleet.system.votes(node).hosts)
+        yield from (address for address in addresses if not _is_loopback(address))
+
+
+def _is_loopback(address: str) -> bool:
+    try:
+        return ipaddress.ip_address(address).is_loopback
+    except ValueError:
+        return address == "localhost"
+
+
+def _described(error: RaftfleetError) -> str:
+    return "; ".join(filter(None, (error.message, error.hint)))

@@ -1,0 +1,211 @@
+"""The result of a validation. These types are also the format of `result.json`."""
+
+from __future__ import annotations
+
+import datetime as dt
+import enum
+from collections import Counter
+from typing import TYPE_CHECKING, TypeAlias
+
+import msgspec
+
+from raftfleet.checks import Severity, Verdict
+from raftfleet.errors import ExitCode
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+__all__ = [
+    "Acceptance",
+    "AttemptResult",
+    "Bounds",
+    "Change",
+    "ClusterResult",
+    "DrillResult",
+    "Objective",
+    "Outcome",
+    "Problem",
+    "Result",
+    "tally",
+]
+
+Bounds: TypeAlias = tuple[float, float | None]
+"""The lower and upper bound of a duration in seconds. None means that there is no upper bound."""
+
+
+class Outcome(enum.StrEnum):
+    """What became of one drill on one cluster."""
+
+    PASSED = "passed"
+    FAILED = "failed"
+    INCONCLUSIVE = "inconclusive"
+    NOT_APPLICABLE = "not applicable"
+    NOT_RUN = "not run"
+
+
+class Acceptance(msgspec.Struct, frozen=True, kw_only=True):
+    """A known failure of a drill, which does not fail a validation until after the day ``expires``.
+
+    If ``check`` is empty, the violations of all checks are accepted.
+    """
+
+    drill: str
+    reason: str
+    expires: dt.date
+    check: str = ""
+
+
+class Problem(msgspec.Struct, frozen=True):
+    """A violation, a gap in the evidence or a warning that a check reported in a drill."""
+
+    check: str
+    severity: Severity
+    message: str
+    hint: str = ""
+
+
+class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
+    """The result of one run of a drill. An interrupted run without a violation is ``not run``.
+
+    Attributes:
+        run: The name of the run directory, or "" if the run ended before it had one.
+        report: The path of the run's timeline in the validation's directory, or "" if it has none.
+        reason: Why the run did not pass.
+        failover: The slowest failover, without the time in which the drill left no quorum.
+        expected_failover: The longest failover that the cluster's configuration leads to expect.
+        outage: The longest write outage, without the time in which the drill left no quorum.
+        data_loss: The longest period whose acknowledged writes were lost.
+        lost_writes: The number of acknowledged writes lost, including those lost as configured.
+    """
+
+    outcome: Outcome
+    run: str = ""
+    report: str = ""
+    reason: str = ""
+    hint: str = ""
+    seconds: float = 0.0
+    failover: Bounds | None = None
+    expected_failover: float | None = None
+    outage: Bounds | None = None
+    data_loss: Bounds | None = None
+    lost_writes: int = 0
+    problems: tuple[Problem, ...] = ()
+
+    @property
+    def violated(self) -> set[str]:
+        """The names of the checks that found a violation."""
+        return {p.check for p in self.problems if p.severity is Severity.VIOLATION}
+
+
+class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
+    """The outcome of one drill on one cluster, with all its attempts in order.
+
+    ``accepted`` holds the entries of `accepted_failures` that together cover the drill's failure.
+    ``note`` reports an entry that has expired or is no longer needed.
+    """
+
+    drill: str
+    outcome: Outcome
+    reason: str = ""
+    hint: str = ""
+    attempts: tuple[AttemptResult, ...] = ()
+    accepted: tuple[Acceptance, ...] = ()
+    note: str = ""
+
+    @property
+    def completed(self) -> list[AttemptResult]:
+        """The attempts that reached a verdict, rather than being interrupted."""
+        return [attempt for attempt in self.attempts if attempt.outcome is not Outcome.NOT_RUN]
+
+    @property
+    def final(self) -> AttemptResult | None:
+        """The attempt that determined the outcome, or None if no attempt reached a verdict."""
+        return next(reversed(self.completed), None)
+
+    @property
+    def label(self) -> str:
+        """The outcome for display, such as "failed (accepted)" or "passed (retried)"."""
+        remarks = ["accepted"] * bool(self.accepted) + ["retried"] * (len(self.completed) > 1)
+        return f"{self.outcome} ({', '.join(remarks)})" if remarks else str(self.outcome)
+
+
+class Objective(msgspec.Struct, frozen=True, kw_only=True):
+    """A cluster's limit in seconds, compared with the worst value that any drill measured.
+
+    ``name`` is ``failover``, ``outage`` or ``data_loss``. ``status`` is ``met``, ``missed`` or
+    ``unknown``. ``drill`` names the drill that measured the value ``worst``.
+    """
+
+    name: str
+    limit: float
+    status: str
+    worst: Bounds | None = None
+    drill: str = ""
+
+
+class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
+    """The results of the drills on one cluster.
+
+    ``problem`` explains why the cluster could not be drilled further, or why no drill ran.
+    """
+
+    name: str
+    product: str
+    verdict: Verdict
+    drills: tuple[DrillResult, ...]
+    objectives: tuple[Objective, ...] = ()
+    problem: str = ""
+
+
+class Change(msgspec.Struct, frozen=True):
+    """A difference from the baseline. ``drill`` is empty if it concerns the whole cluster.
+
+    ``kind`` is ``regressed``, ``improved`` or ``not compared``.
+    """
+
+    kind: str
+    cluster: str
+    drill: str
+    text: str
+
+
+class Result(msgspec.Struct, frozen=True, kw_only=True):
+    """The result of a validation.
+
+    Attributes:
+        name: The name of the validation's directory.
+        started: The start time as Unix time.
+        needs_opt_in: For each drill of the level that was left out, the missing `--allow` values.
+        baseline: The name of the validation with which ``changes`` compares, if there is one.
+    """
+
+    name: str
+    level: str
+    started: float
+    verdict: Verdict
+    clusters: tuple[ClusterResult, ...]
+    interrupted: bool = False
+    needs_opt_in: dict[str, tuple[str, ...]] = {}
+    baseline: str = ""
+    changes: tuple[Change, ...] = ()
+
+    @property
+    def exit_code(self) -> ExitCode:
+        """The exit code of `raftfleet validate`."""
+        if self.interrupted:
+            return ExitCode.INTERRUPTED
+        codes = {Verdict.PASS: ExitCode.PASSED, Verdict.FAIL: ExitCode.DRILL_FAILED}
+        return codes.get(self.verdict, ExitCode.INCONCLUSIVE)
+
+
+def tally(clusters: Iterable[ClusterResult]) -> str:
+    """Count the drills of these clusters by outcome, as in "7 passed, 1 failed (accepted)"."""
+    counts = Counter(
+        (drill.outcome, bool(drill.accepted)) for cluster in clusters for drill in cluster.drills
+    )
+    return ", ".join(
+        f"{count} {outcome}{' (accepted)' * accepted}"
+        for outcome in Outcome
+        for accepted in (False, True)
+        if (count := counts[outcome, accepted])
+    )

@@ -1,0 +1,141 @@
+"""The stored record of a validation: what was planned, and which runs belong to it.
+
+The record is the file `validation.json` in the validation's directory, next to the directories of
+its runs. It holds no verdicts, because those are computed from the runs' journals.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from raftfleet.errors import JournalError, UsageError
+from raftfleet.journal import list_runs, write_file
+from raftfleet.journal.run_folder import VALIDATION, is_validation
+
+from .outcomes import Acceptance, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from pathlib import Path
+
+__all__ = [
+    "Attempt",
+    "ClusterPlan",
+    "PlannedDrill",
+    "Validation",
+    "latest_validation",
+    "read_validation",
+    "resume_validation",
+    "write_validation",
+]
+
+
+class Attempt(msgspec.Struct):
+    """One run of a drill. ``run`` names its directory, and is empty if none was created.
+
+    ``error`` describes a failure that the run's journal may not record, such as a crash.
+    """
+
+    run: str = ""
+    error: str = ""
+
+
+class PlannedDrill(msgspec.Struct, kw_only=True):
+    """A drill in a cluster's suite, with the attempts made so far.
+
+    Attributes:
+        inapplicable: Why the drill does not apply to the cluster, or "" if it does.
+        seconds: The expected duration.
+        exclusive: Whether no other drill is allowed to run at the same time.
+    """
+
+    name: str
+    inapplicable: str = ""
+    seconds: float = 0.0
+    exclusive: bool = False
+    attempts: list[Attempt] = []
+
+
+class ClusterPlan(msgspec.Struct, kw_only=True):
+    """The suite and the objectives of one cluster.
+
+    Attributes:
+        product: The name of the product, with its version if that is known.
+        machines: The inventory names and the addresses of the cluster's hosts.
+        depends_on: The names of the clusters that elect this cluster's leader.
+        limits: The objectives in seconds, under ``failover``, ``outage`` and ``data_loss``.
+        problem: Why the cluster cannot be drilled (any further), or "" if it can.
+    """
+
+    name: str
+    product: str
+    machines: tuple[str, ...] = ()
+    depends_on: tuple[str, ...] = ()
+    limits: dict[str, float] = {}
+    accepted: tuple[Acceptance, ...] = ()
+    drills: list[PlannedDrill] = []
+    problem: str = ""
+
+
+class Validation(msgspec.Struct, kw_only=True):
+    """The content of `validation.json`.
+
+    Attributes:
+        started: The start time as Unix time. Accepted failures expire relative to this time.
+        options: The command-line options that `--continue` has to repeat, by name.
+        needs_opt_in: For each drill of the level that was left out, the missing `--allow` values.
+        baseline: The earlier result with which this validation is compared.
+    """
+
+    level: str
+    started: float
+    clusters: list[ClusterPlan]
+    options: dict[str, str] = {}
+    needs_opt_in: dict[str, tuple[str, ...]] = {}
+    interrupted: bool = False
+    baseline: Result | None = None
+
+
+def write_validation(folder: Path, validation: Validation) -> None:
+    """Store the record of a validation in its directory."""
+    write_file(folder / VALIDATION, msgspec.json.format(msgspec.json.encode(validation)) + b"\n")
+
+
+def read_validation(folder: Path) -> Validation:
+    """Read the record of a validation from its directory. Raise `JournalError` if it is damaged."""
+    path = folder / VALIDATION
+    try:
+        return msgspec.json.decode(path.read_bytes(), type=Validation)
+    except (OSError, msgspec.MsgspecError) as error:
+        raise JournalError(
+            f"cannot read {path}: {error}",
+            hint="run `raftfleet validate` to start a new validation",
+        ) from None
+
+
+def latest_validation(runs: Path) -> Path | None:
+    """Return the directory of the most recent validation in ``runs``, or None if there is none."""
+    return next(filter(is_validation, reversed(list_runs(runs))), None)
+
+
+def resume_validation(runs: Path, options: Mapping[str, str]) -> tuple[Path, Validation]:
+    """Return the directory and the record of the latest validation, for `--continue`.
+
+    Raises `UsageError` if there is none, or if it was started with other ``options``.
+    """
+    folder = latest_validation(runs)
+    if folder is None:
+        raise UsageError(
+            f"there is no validation in {runs} to continue", hint="leave out `--continue`"
+        )
+    validation = read_validation(folder)
+    for name in sorted(validation.options.keys() | options.keys()):
+        if (was := validation.options.get(name, "")) != options.get(name, ""):
+            raise UsageError(
+                f"cannot continue {folder.name}: it was started "
+                + (f"with `{name} {was}`" if was else f"without `{name}`"),
+                hint="use the same options, or leave out `--continue` to start a new validation",
+            )
+    return folder, validation

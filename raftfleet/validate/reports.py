@@ -1,0 +1,181 @@
+"""Writes the result of a validation as an HTML page, JSON, Markdown and JUnit XML."""
+
+from __future__ import annotations
+
+import datetime as dt
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from raftfleet.checks import Severity, judge
+from raftfleet.errors import UsageError
+from raftfleet.journal import read_journal, write_file
+from raftfleet.journal.run_folder import REPORT
+from raftfleet.report.junit import Case, Suite, suites_xml
+from raftfleet.report.markdown import escaped
+from raftfleet.report.page.render import render
+from raftfleet.session.exports import write_report
+
+from . import wording
+from .baseline import REGRESSED, RESULT
+from .outcomes import Outcome, tally
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping
+    from pathlib import Path
+
+    from .outcomes import ClusterResult, DrillResult, Result
+
+__all__ = ["FORMATS", "as_html", "as_json", "as_junit", "as_markdown", "write_reports"]
+
+_MARKDOWN: Final = "summary.md"
+
+
+def write_reports(result: Result, folder: Path, copies: Mapping[str, Path | None]) -> None:
+    """Write the reports into the validation's directory, and to the files that options name.
+
+    ``copies`` maps the options in `FORMATS` to their values.
+    """
+    for cluster in result.clusters:
+        for attempt in (attempt for drill in cluster.drills for attempt in drill.attempts):
+            if attempt.report and not (folder / attempt.report).exists():  # the run was killed
+                journal = read_journal(folder / attempt.run)
+                write_report(judge(journal), journal, folder / attempt.run)
+    for name, text in ((REPORT, as_html), (RESULT, as_json), (_MARKDOWN, as_markdown)):
+        write_file(folder / name, text(result).encode())
+    for option, path in copies.items():
+        try:
+            if path is not None:
+                path.write_text(FORMATS[option](result), encoding="utf-8")
+        except OSError as error:
+            raise UsageError(
+                f"`{option}`: cannot write {path}: {error.strerror}",
+                hint=f"the result is stored in {folder}",
+            ) from None
+
+
+def as_json(result: Result) -> str:
+    """Return the result of a validation as JSON."""
+    return msgspec.json.format(msgspec.json.encode(result)).decode() + "\n"
+
+
+def _matrix(result: Result) -> dict[str, list[DrillResult | None]]:
+    """Map each drill's name to its result on each cluster, or None where it is not in the suite."""
+    by_cluster = [{drill.drill: drill for drill in cluster.drills} for cluster in result.clusters]
+    names = dict.fromkeys(name for drills in by_cluster for name in drills)
+    return {name: [drills.get(name) for drills in by_cluster] for name in names}
+
+
+def as_html(result: Result) -> str:
+    """Return a page with the matrix of drills and clusters. Its links are relative to its directory."""
+    return render(
+        "validation.html",
+        None,
+        result=result,
+        matrix=_matrix(result),
+        started=dt.datetime.fromtimestamp(result.started, tz=dt.UTC).strftime("%Y-%m-%d %H:%M UTC"),
+        regressed={(c.cluster, c.drill) for c in result.changes if c.kind == REGRESSED},
+        wording=wording,
+    )
+
+
+# --- Markdown ----------------------------------------------------------------------------------
+
+
+def as_markdown(result: Result) -> str:
+    """Return the result of a validation as Markdown, for the summary of a CI job."""
+    return "\n".join(_markdown_lines(result)).rstrip() + "\n"
+
+
+def _markdown_lines(result: Result) -> Iterator[str]:
+    interrupted = ", interrupted" * result.interrupted
+    yield f"### Validation: {result.verdict.upper()} (level {result.level}{interrupted})\n"
+    yield f"{wording.headline(result)}\n"
+    yield f"| drill | {' | '.join(escaped(cluster.name) for cluster in result.clusters)} |"
+    yield f"|{'---|' * (len(result.clusters) + 1)}"
+    for name, drills in _matrix(result).items():
+        yield f"| {escaped(name)} | {' | '.join(map(_markdown_cell, drills))} |"
+    yield ""
+    if result.baseline:
+        yield f"#### Compared with {escaped(result.baseline)}\n"
+        if not any(change.kind == REGRESSED for change in result.changes):
+            yield "No regressions.\n"
+        for change in result.changes:
+            kind = f"**{change.kind}**" if change.kind == REGRESSED else change.kind
+            yield f"- {kind}: {escaped(wording.change_text(change))}"
+        yield ""
+    for cluster in result.clusters:
+        yield f"#### {escaped(f'{cluster.name} ({cluster.product})')}: {cluster.verdict.upper()}\n"
+        yield from (f"- {escaped(text)}" for text in _details(cluster))
+        yield ""
+    yield from (f"{escaped(line)}\n" for line in wording.opt_in_lines(result.needs_opt_in))
+
+
+def _markdown_cell(drill: DrillResult | None) -> str:
+    if drill is None:
+        return ""
+    fine = drill.outcome in {Outcome.PASSED, Outcome.NOT_APPLICABLE} or drill.accepted
+    label = drill.label if fine else f"**{drill.label}**"
+    if drill.final and drill.final.failover:
+        return f"{label}, failover {escaped(wording.measured(drill.final.failover))}"
+    return label
+
+
+def _details(cluster: ClusterResult) -> Iterator[str]:
+    yield cluster.problem or tally([cluster])
+    yield from (
+        f"objective: {wording.objective_text(objective)}" for objective in cluster.objectives
+    )
+    for drill in cluster.drills:
+        yield from (f"{drill.drill}, {label}: {text}" for label, text in wording.remarks(drill))
+    for drill in cluster.drills:
+        if drill.outcome is Outcome.NOT_APPLICABLE:
+            yield f"{drill.drill}, {drill.outcome}: {drill.reason}"
+
+
+# --- JUnit -------------------------------------------------------------------------------------
+
+
+def as_junit(result: Result) -> str:
+    """Return JUnit XML with a test suite per cluster and a test case per drill.
+
+    The XML has a failure or an error exactly if the validation did not pass.
+    """
+    suites = []
+    for cluster in result.clusters:
+        where = f"raftfleet.validate.{cluster.name}"
+        cases = [_junit_case(drill, where) for drill in cluster.drills]
+        if cluster.problem:
+            cases.append(
+                Case("cluster", where, 0.0, "error", cluster.problem, cluster.problem, "cluster")
+            )
+        seconds = sum(case.seconds for case in cases)
+        suites.append(
+            Suite(f"{cluster.name} ({cluster.product})", 0.0, result.started, seconds, cases)
+        )
+    return suites_xml(suites, [("run", result.name), ("level", result.level)], ())
+
+
+def _junit_case(drill: DrillResult, where: str) -> Case:
+    kinds = {Outcome.PASSED: "", Outcome.FAILED: "failure", Outcome.NOT_APPLICABLE: "skipped"}
+    kind, message = kinds.get(drill.outcome, "error"), f"{drill.outcome}: {drill.reason}"
+    if drill.accepted:
+        entry = drill.accepted[0]
+        kind, message = "skipped", f"accepted until {entry.expires} ({entry.reason}); {message}"
+    lines = [f"{label}: {text}" for label, text in wording.remarks(drill)]
+    if final := drill.final:
+        lines += [
+            f"{p.check}: {p.message}" for p in final.problems if p.severity is Severity.VIOLATION
+        ]
+        lines.append("failover {}, outage {}, lost writes {}".format(*wording.figures(final)))
+        lines += [f"run: {final.run}"] if final.run else []
+    seconds = sum(attempt.seconds for attempt in drill.attempts)
+    return Case(drill.drill, where, seconds, kind, message, "\n".join(lines), str(drill.outcome))
+
+
+FORMATS: Final[Mapping[str, Callable[[Result], str]]] = {
+    "--json": as_json,
+    "--junit": as_junit,
+    "--markdown": as_markdown,
+}
+"""The options that write a copy of the result to a file, each with the function that formats it."""

@@ -1,0 +1,244 @@
+"""Computes the result of a validation from its stored record and the journals of its runs."""
+
+from __future__ import annotations
+
+import datetime as dt
+import math
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.checks import Severity, Verdict, judge
+from raftfleet.errors import ExitCode, JournalError
+from raftfleet.journal import read_journal
+from raftfleet.journal.events import RunEnded, RunError
+from raftfleet.journal.run_folder import REPORT
+from raftfleet.report.verdict_summary import summarize_verdict
+
+from .baseline import changes_since
+from .outcomes import (
+    AttemptResult,
+    ClusterResult,
+    DrillResult,
+    Objective,
+    Outcome,
+    Problem,
+    Result,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+    from pathlib import Path
+
+    from raftfleet.checks import DrillJudgement
+    from raftfleet.journal import Journal
+    from raftfleet.journal.values import Interval
+
+    from .outcomes import Acceptance, Bounds
+    from .record import Attempt, ClusterPlan, PlannedDrill, Validation
+
+__all__ = ["Attempts", "attempt_result", "is_pending", "result_of"]
+
+_MAX_ATTEMPTS: Final = 2
+
+
+class Attempts:
+    """Evaluates the runs in a validation's directory, and reads each journal only once."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+        self._known: dict[tuple[str, str], AttemptResult] = {}
+
+    def __call__(self, attempt: Attempt) -> AttemptResult:
+        """Return the result of an attempt whose run has ended."""
+        key = attempt.run, attempt.error
+        if key not in self._known:
+            self._known[key] = self._read(attempt)
+        return self._known[key]
+
+    def _read(self, attempt: Attempt) -> AttemptResult:
+        try:
+            if attempt.run:
+                return attempt_result(read_journal(self._folder / attempt.run), attempt)
+            reason = "the run was interrupted"
+        except JournalError as error:
+            reason = error.message
+        outcome = Outcome.INCONCLUSIVE if attempt.error else Outcome.NOT_RUN
+        return AttemptResult(outcome=outcome, run=attempt.run, reason=attempt.error or reason)
+
+
+def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
+    """Evaluate the journal of one run of a drill. A violation counts even if the run was cut short."""
+    judgement = judge(journal)
+    summary = summarize_verdict(judgement, journal).whole
+    problems = tuple(Problem(f.check, f.severity, f.message, f.hint) for f in summary.look_at)
+    ended = journal.of(RunEnded)
+    code = ended[-1].exit_code if ended else ExitCode.INTERRUPTED
+    reasons = [(p.message, p.hint) for p in problems if p.severity is not Severity.WARNING]
+    errors = [(error.message, error.hint or "") for error in journal.of(RunError)]
+    errors += [(attempt.error, "")] if attempt.error else []
+    if judgement.verdict is Verdict.FAIL:
+        outcome = Outcome.FAILED
+    elif code == ExitCode.INTERRUPTED and not attempt.error:
+        outcome, reasons = Outcome.NOT_RUN, [("the run was interrupted", "")]
+    elif judgement.verdict is Verdict.PASS and code == ExitCode.PASSED:
+        outcome, reasons = Outcome.PASSED, [("", "")]
+    else:
+        outcome = Outcome.INCONCLUSIVE
+        reasons = [*errors, *reasons, (f"the run ended with exit code {int(code)}", "")]
+    drills = judgement.drills
+    expected = [failover.predicted.hi for failover in summary.failovers if failover.predicted]
+    losses = sum(loss.count for drill in drills for loss in drill.stores.failovers)
+    return AttemptResult(
+        outcome=outcome,
+        run=attempt.run,
+        report=f"{attempt.run}/{REPORT}" if drills else "",
+        reason=reasons[0][0],
+        hint=reasons[0][1],
+        seconds=round(journal.events[-1].t - journal.events[0].t, 3) if journal.events else 0.0,
+        failover=_worst([_bounds(drill.longest.get("failover")) for drill in drills]),
+        expected_failover=max(filter(math.isfinite, expected), default=None),
+        outage=_worst([_bounds(drill.longest.get("outage")) for drill in drills]),
+        data_loss=_worst([_data_loss(drill) for drill in drills]),
+        lost_writes=max(
+            [summary.lost_as_configured + max(summary.lost.values(), default=0), losses]
+        ),
+        problems=problems,
+    )
+
+
+def _bounds(interval: Interval | None) -> Bounds | None:
+    if interval is None:
+        return None
+    return round(interval.lo, 6), round(interval.hi, 6) if math.isfinite(interval.hi) else None
+
+
+def _severity(bounds: Bounds | None) -> tuple[float, float]:
+    if bounds is None:
+        return -1.0, -1.0
+    return math.inf if bounds[1] is None else bounds[1], bounds[0]
+
+
+def _worst(values: Sequence[Bounds | None]) -> Bounds | None:
+    return max(values, key=_severity, default=None)
+
+
+def _data_loss(drill: DrillJudgement) -> Bounds | None:
+    stores = drill.stores
+    if not stores.looked_for:
+        return None
+    span = round(max((loss.span for loss in stores.failovers), default=0.0), 6)
+    unbounded = any(stores.lost.values()) or stores.not_read
+    return span, None if unbounded else span
+
+
+def is_pending(drill: PlannedDrill, evaluate: Callable[[Attempt], AttemptResult]) -> bool:
+    """Return whether a drill has to run: for the first time, or again after it was inconclusive."""
+    outcomes = [evaluate(attempt).outcome for attempt in drill.attempts]
+    decided = Outcome.PASSED in outcomes or Outcome.FAILED in outcomes
+    return not (
+        drill.inapplicable or decided or outcomes.count(Outcome.INCONCLUSIVE) >= _MAX_ATTEMPTS
+    )
+
+
+def result_of(
+    name: str, validation: Validation, evaluate: Callable[[Attempt], AttemptResult]
+) -> Result:
+    """Return the result of the validation in the directory ``name``.
+
+    ``evaluate`` returns the result of one run. Nothing else is read, not even the current date.
+    """
+    today = dt.datetime.fromtimestamp(validation.started, tz=dt.UTC).date()
+    clusters = tuple(_cluster_result(plan, today, evaluate) for plan in validation.clusters)
+    baseline = validation.baseline
+    return Result(
+        name=name,
+        level=validation.level,
+        started=validation.started,
+        verdict=Verdict.worst(cluster.verdict for cluster in clusters),
+        clusters=clusters,
+        interrupted=validation.interrupted,
+        needs_opt_in=validation.needs_opt_in,
+        baseline=baseline.name if baseline else "",
+        changes=tuple(changes_since(baseline.clusters, clusters)) if baseline else (),
+    )
+
+
+def _cluster_result(
+    plan: ClusterPlan, today: dt.date, evaluate: Callable[[Attempt], AttemptResult]
+) -> ClusterResult:
+    drills = tuple(_drill_result(drill, plan, today, evaluate) for drill in plan.drills)
+    outcomes = {drill.outcome for drill in drills}
+    problem = plan.problem
+    if not problem and outcomes <= {Outcome.NOT_APPLICABLE}:
+        problem = "no drill of the suite applies to this cluster, so nothing was validated"
+    if any(drill.outcome is Outcome.FAILED and not drill.accepted for drill in drills):
+        verdict = Verdict.FAIL
+    elif problem or outcomes & {Outcome.INCONCLUSIVE, Outcome.NOT_RUN}:
+        verdict = Verdict.INCONCLUSIVE
+    else:
+        verdict = Verdict.PASS
+    return ClusterResult(
+        name=plan.name,
+        product=plan.product,
+        verdict=verdict,
+        drills=drills,
+        objectives=tuple(_objective(name, limit, drills) for name, limit in plan.limits.items()),
+        problem=problem,
+    )
+
+
+def _drill_result(
+    drill: PlannedDrill,
+    plan: ClusterPlan,
+    today: dt.date,
+    evaluate: Callable[[Attempt], AttemptResult],
+) -> DrillResult:
+    attempts = tuple(map(evaluate, drill.attempts))
+    final = next((a for a in reversed(attempts) if a.outcome is not Outcome.NOT_RUN), None)
+    if final is None:
+        outcome = Outcome.NOT_APPLICABLE if drill.inapplicable else Outcome.NOT_RUN
+        reason = drill.inapplicable or plan.problem or "the validation was interrupted"
+        return DrillResult(drill=drill.name, outcome=outcome, reason=reason, attempts=attempts)
+    entries = [entry for entry in plan.accepted if entry.drill == drill.name]
+    valid = [entry for entry in entries if entry.expires >= today]
+    uncovered = [
+        problem
+        for problem in final.problems
+        if problem.severity is Severity.VIOLATION and not _covering(valid, {problem.check})
+    ]
+    return DrillResult(
+        drill=drill.name,
+        outcome=final.outcome,
+        reason=uncovered[0].message if uncovered else final.reason,
+        hint=uncovered[0].hint if uncovered else final.hint,
+        attempts=attempts,
+        accepted=() if uncovered else _covering(valid, final.violated),
+        note=_acceptance_note(entries, final, {problem.check for problem in uncovered}),
+    )
+
+
+def _covering(entries: Sequence[Acceptance], checks: set[str]) -> tuple[Acceptance, ...]:
+    """Return the accepted failures that cover a violation of any of these checks."""
+    return tuple(entry for entry in entries if checks and entry.check in {"", *checks})
+
+
+def _acceptance_note(
+    entries: Sequence[Acceptance], final: AttemptResult, uncovered: set[str]
+) -> str:
+    if entries and final.outcome is Outcome.PASSED:
+        return "the drill passed, so its entry in `accepted_failures` may no longer be needed"
+    if expired := _covering(entries, uncovered):
+        return f"this failure was accepted only until {expired[0].expires}: {expired[0].reason}"
+    return ""
+
+
+def _objective(name: str, limit: float, drills: Sequence[DrillResult]) -> Objective:
+    measured: list[tuple[Bounds, str, bool]] = []
+    for drill in drills:
+        if drill.final and (bounds := getattr(drill.final, name)):
+            any_loss = name == "data_loss" and limit == 0 and drill.final.lost_writes > 0
+            measured.append((bounds, drill.drill, bounds[0] > limit or any_loss))
+    if not measured:
+        return Objective(name=name, limit=limit, status="unknown")
+    worst, drill_name, missed = max(measured, key=lambda entry: (entry[2], _severity(entry[0])))
+    status = "missed" if missed else "met" if _severity(worst)[0] <= limit else "unknown"
+    return Objective(name=name, limit=limit, status=status, worst=worst, drill=drill_name)

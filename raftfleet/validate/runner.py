@@ -1,0 +1,356 @@
+"""Runs a validation: plans each cluster's suite, and runs the drills in worker processes."""
+
+from __future__ import annotations
+
+import signal
+import threading
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, Final, Protocol
+
+from raftfleet.errors import ExitCode, UsageError
+from raftfleet.record import Record
+
+from .jobs import Drill, Recover, Survey
+from .record import Attempt, ClusterPlan, PlannedDrill, write_validation
+from .result import Attempts, is_pending
+from .schedule import Schedule
+from .worker import Failure, Finished, RunCreated
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from pathlib import Path
+
+    from raftfleet.clock import Clock
+    from raftfleet.session import InventoryCluster, RunOptions
+
+    from .jobs import Job
+    from .outcomes import AttemptResult
+    from .record import Validation
+    from .suite import SuiteDrill
+    from .workers import Workers
+
+__all__ = ["Listener", "Progress", "Runner"]
+
+_TICK: Final = 1.0
+_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+
+
+class Progress(Record, frozen=True):
+    """The state of a running validation. ``running`` maps each busy cluster to its activity."""
+
+    done: int
+    total: int
+    seconds_left: float
+    running: Mapping[str, str]
+
+
+class Listener(Protocol):
+    """Receives the events of a running validation, to show them to the user."""
+
+    def message(self, cluster: str, text: str) -> None:
+        """Show a line of text about a cluster, or about the validation if ``cluster`` is empty."""
+
+    def tick(self, progress: Progress) -> None:
+        """Update the display of the progress. This is called about once per second."""
+
+    def drill_ended(
+        self, cluster: str, drill: str, attempt: AttemptResult, progress: Progress
+    ) -> None:
+        """Show the result of one run of a drill."""
+
+
+class _Activity(Record):
+    """The drill that occupies a cluster, until the cluster is known to have recovered from it."""
+
+    cluster: ClusterPlan
+    drill: PlannedDrill
+    began: float
+    attempt: Attempt
+    recovering: bool = False
+
+
+class Runner:
+    """Coordinates the worker processes of a validation.
+
+    At most ``parallel`` clusters are worked on at the same time. ``drills`` is the suite.
+    """
+
+    def __init__(
+        self,
+        options: RunOptions,
+        drills: Sequence[SuiteDrill],
+        workers: Workers,
+        listener: Listener,
+        clock: Clock,
+        parallel: int,
+    ) -> None:
+        self._options = options
+        self._drills = {drill.name: drill for drill in drills}
+        self._workers = workers
+        self._listener = listener
+        self._clock = clock
+        self._parallel = parallel
+
+    def survey(self, clusters: Sequence[InventoryCluster]) -> list[ClusterPlan]:
+        """Check the clusters and plan their suites. Raise `UsageError` if a setting is invalid."""
+        drills = tuple(self._drills.values())
+        replies = self._on_each({c.name: Survey(c, drills) for c in clusters}, self._options)
+        plans = []
+        for cluster in clusters:
+            reply = replies[cluster.name]
+            if isinstance(reply, Failure) and reply.exit_code is ExitCode.USAGE:
+                raise UsageError(f"cluster {cluster.name}: {reply.message}")
+            plan = reply.result if isinstance(reply, Finished) else None
+            if not isinstance(plan, ClusterPlan):
+                plan = ClusterPlan(
+                    name=cluster.name,
+                    product=cluster.system,
+                    machines=cluster.hosts,
+                    depends_on=cluster.depends_on,
+                    drills=[PlannedDrill(name=name) for name in self._drills],
+                    problem=_text_of(reply),
+                )
+            plans.append(plan)
+        return plans
+
+    def resume(
+        self, folder: Path, validation: Validation, clusters: Sequence[InventoryCluster]
+    ) -> None:
+        """Prepare a stored validation for `--continue`, by planning its unfinished clusters again.
+
+        Faults and test keys that its earlier runs left on those clusters are removed first.
+        """
+        evaluate = Attempts(folder)
+        unfinished = {
+            plan.name: plan
+            for plan in validation.clusters
+            if plan.problem or any(is_pending(drill, evaluate) for drill in plan.drills)
+        }
+        if missing := unfinished.keys() - {cluster.name for cluster in clusters}:
+            raise UsageError(
+                f"cannot continue {folder.name}: the inventory no longer has the cluster {min(missing)}",
+                hint="leave out `--continue` to start a new validation",
+            )
+        for name, plan in unfinished.items():  # one at a time, because they may share hosts
+            if any(drill.attempts for drill in plan.drills):
+                self._on_each({name: Recover()}, replace(self._options, runs=folder))
+        for fresh in self.survey([cluster for cluster in clusters if cluster.name in unfinished]):
+            stored = unfinished[fresh.name]
+            if fresh.limits != stored.limits and any(drill.attempts for drill in stored.drills):
+                raise UsageError(
+                    f"cannot continue {folder.name}: the objectives of the cluster {fresh.name} have changed",
+                    hint="restore them, or leave out `--continue` to start a new validation",
+                )
+            attempted = {drill.name: drill for drill in stored.drills if drill.attempts}
+            fresh.drills = [attempted.pop(drill.name, drill) for drill in fresh.drills]
+            fresh.drills += [d for d in attempted.values() if not is_pending(d, evaluate)]
+            validation.clusters[validation.clusters.index(stored)] = fresh
+        validation.interrupted = False
+
+    def run(
+        self,
+        folder: Path,
+        validation: Validation,
+        evaluate: Callable[[Attempt], AttemptResult],
+        argv_of: Callable[[str, SuiteDrill], tuple[str, ...]],
+    ) -> None:
+        """Run the drills that are pending, and keep the record in ``folder`` up to date.
+
+        ``argv_of`` returns the `raftfleet drill` command line for a cluster and a drill. The first
+        Ctrl-C ends the running drills cleanly, and the second ends them immediately.
+        """
+        options = replace(self._options, runs=folder)
+
+        def start(cluster: str, drill: str | None) -> None:
+            suite = None if drill is None else self._drills[drill]
+            job = Recover() if suite is None else Drill(suite, argv_of(cluster, suite))
+            self._workers.start(cluster, job, options)
+
+        state = _Run(
+            validation, Schedule(validation.clusters, self._parallel), evaluate, self._clock, start
+        )
+        try:
+            with _counting_signals(self._workers.wake) as signals:
+                while len(signals) < 2:
+                    if signals and not validation.interrupted:
+                        self._interrupt(state, signals[0])
+                    state.start_drills()
+                    if not state.running:
+                        return
+                    self._listener.tick(state.progress())
+                    if received := self._workers.receive(_TICK):
+                        self._dispatch(state, *received)
+                        if not isinstance(received[1], str):
+                            write_validation(folder, validation)
+                validation.interrupted = True
+                self._listener.message(
+                    "", "exiting immediately. The hosts undo the drills' faults within 15 s"
+                )
+        finally:
+            self._workers.close()
+            write_validation(folder, validation)
+
+    def _interrupt(self, state: _Run, name: str) -> None:
+        state.validation.interrupted = True
+        self._listener.message(
+            "", f"{name}: undoing the faults of the running drills (repeat to exit immediately)"
+        )
+        for cluster, activity in state.running.items():
+            if not activity.recovering:
+                self._workers.stop(cluster)
+
+    def _dispatch(
+        self, state: _Run, cluster: str, message: str | RunCreated | Finished | Failure
+    ) -> None:
+        activity = state.running[cluster]
+        if isinstance(message, str):
+            self._listener.message(cluster, message)
+        elif isinstance(message, RunCreated):
+            activity.attempt.run = message.run
+        elif activity.recovering:
+            if problem := state.recovery_ended(activity, _text_of(message)):
+                self._listener.message(cluster, problem)
+        else:
+            result = state.drill_ended(activity, message)
+            self._listener.drill_ended(cluster, activity.drill.name, result, state.progress())
+
+    def _on_each(
+        self, jobs: Mapping[str, Job], options: RunOptions
+    ) -> dict[str, Finished | Failure]:
+        """Carry out one job per cluster, and return the last reply for each cluster."""
+        waiting, replies = list(jobs), dict[str, Finished | Failure]()
+        try:
+            while len(replies) < len(jobs):
+                while waiting and len(jobs) - len(waiting) - len(replies) < self._parallel:
+                    name = waiting.pop(0)
+                    self._workers.start(name, jobs[name], options)
+                cluster, message = self._workers.receive(_TICK) or ("", None)
+                if isinstance(message, str):
+                    self._listener.message(cluster, message)
+                elif isinstance(message, Finished | Failure):
+                    replies[cluster] = message
+        finally:
+            self._workers.close()
+        return replies
+
+
+class _Run:
+    """The drills of a validation that are waiting or running, and the rules for what comes next.
+
+    ``start`` starts the named drill on a cluster, or the cluster's recovery if the name is None.
+    """
+
+    def __init__(
+        self,
+        validation: Validation,
+        schedule: Schedule,
+        evaluate: Callable[[Attempt], AttemptResult],
+        clock: Clock,
+        start: Callable[[str, str | None], None],
+    ) -> None:
+        self.validation = validation
+        self.running: dict[str, _Activity] = {}
+        self._schedule = schedule
+        self._evaluate = evaluate
+        self._clock = clock
+        self._start = start
+        self._clusters = {cluster.name: cluster for cluster in validation.clusters}
+        self._queues = {
+            name: [drill for drill in cluster.drills if is_pending(drill, evaluate)]
+            for name, cluster in self._clusters.items()
+        }
+        self._expected = self._actual = 0.0
+        for cluster in validation.clusters:
+            if cluster.problem:
+                self._give_up(cluster, cluster.problem)
+
+    def start_drills(self) -> None:
+        """Start the next drill of every cluster that is free."""
+        if self.validation.interrupted:
+            return
+        waiting = {name: queue[0] for name, queue in self._queues.items() if queue}
+        running = {name: activity.drill for name, activity in self.running.items()}
+        for name in self._schedule.startable(waiting, running):
+            drill, attempt = waiting[name], Attempt()
+            drill.attempts.append(attempt)
+            self.running[name] = _Activity(
+                self._clusters[name], drill, self._clock.monotonic(), attempt
+            )
+            self._start(name, drill.name)
+
+    def drill_ended(self, activity: _Activity, reply: Finished | Failure) -> AttemptResult:
+        """Record the end of a drill's run, and start the cluster's recovery if it may be unhealthy."""
+        name = activity.cluster.name
+        if isinstance(reply, Failure) and reply.exit_code is not ExitCode.INTERRUPTED:
+            activity.attempt.error = reply.message
+        if not is_pending(activity.drill, self._evaluate):
+            self._queues[name].remove(activity.drill)
+        if isinstance(reply, Finished) and reply.result is True:
+            self._expected += activity.drill.seconds
+            self._actual += self._clock.monotonic() - activity.began
+            del self.running[name]
+        else:
+            activity.recovering = True
+            self._start(name, None)
+        return self._evaluate(activity.attempt)
+
+    def recovery_ended(self, activity: _Activity, trouble: str) -> str:
+        """Record the end of a cluster's recovery. Return the cluster's problem, if it has one."""
+        del self.running[activity.cluster.name]
+        if trouble:
+            problem = f"the cluster did not recover after {activity.drill.name}: {trouble}"
+            self._give_up(activity.cluster, problem)
+        return activity.cluster.problem
+
+    def _give_up(self, cluster: ClusterPlan, problem: str) -> None:
+        """Cancel the remaining drills of a cluster, and of the clusters that depend on it."""
+        cluster.problem, self._queues[cluster.name] = problem, []
+        for other in self._clusters.values():
+            if cluster.name in other.depends_on and self._queues[other.name] and not other.problem:
+                self._give_up(
+                    other, f"it depends on the cluster {cluster.name}, which is not healthy"
+                )
+
+    def progress(self) -> Progress:
+        """Count the drills, and predict the remaining time from the speed of those that passed."""
+        scale = self._actual / self._expected if self._expected else 1.0
+        now = self._clock.monotonic()
+        elapsed = {
+            name: (now - activity.began) / (scale or 1.0)
+            for name, activity in self.running.items()
+            if not activity.recovering
+        }
+        total = sum(not d.inapplicable for c in self.validation.clusters for d in c.drills)
+        return Progress(
+            done=total - sum(map(len, self._queues.values())),
+            total=total,
+            seconds_left=scale * self._schedule.seconds(self._queues, elapsed),
+            running={
+                name: "checking recovery" if activity.recovering else activity.drill.name
+                for name, activity in self.running.items()
+            },
+        )
+
+
+def _text_of(reply: Finished | Failure) -> str:
+    return reply.message if isinstance(reply, Failure) else str(reply.result)
+
+
+@contextmanager
+def _counting_signals(wake: Callable[[], None]) -> Iterator[list[str]]:
+    """Yield a list that collects the name of each SIGINT, SIGTERM and SIGHUP that arrives."""
+    received: list[str] = []
+
+    def handle(number: int, _: object) -> None:
+        received.append(signal.Signals(number).name)
+        wake()
+
+    before: dict[signal.Signals, Any] = {}
+    if threading.current_thread() is threading.main_thread():
+        before = {number: signal.signal(number, handle) for number in _SIGNALS}
+    try:
+        yield received
+    finally:
+        for number, handler in before.items():
+            signal.signal(number, handler)

@@ -1,0 +1,235 @@
+"""The terminal output of `raftfleet validate`: the plan, the progress and the result."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from raftfleet.checks import Verdict
+from raftfleet.journal.run_folder import REPORT
+from raftfleet.report.text import aligned, one_line, wrapped
+from raftfleet.session.messages import say
+
+from .baseline import REGRESSED
+from .outcomes import Outcome
+from .wording import (
+    OBJECTIVES,
+    change_text,
+    duration,
+    figures,
+    headline,
+    objective_text,
+    opt_in_lines,
+    remarks,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+    from pathlib import Path
+
+    from raftfleet.report import JsonLines, Terminal
+
+    from .outcomes import AttemptResult, ClusterResult, DrillResult, Result
+    from .record import ClusterPlan
+    from .runner import Progress
+    from .schedule import Schedule
+    from .suite import Selection
+
+__all__ = ["ProgressDisplay", "expected_seconds", "show_plan", "show_result", "show_wrapped"]
+
+_WIDEST: Final = 120
+_MOST_LINES: Final = 6
+_STYLES: Final[dict[str, str]] = {
+    Outcome.PASSED: "green",
+    Outcome.FAILED: "red",
+    Outcome.INCONCLUSIVE: "yellow",
+    Outcome.NOT_RUN: "yellow",
+    Verdict.PASS: "green",
+    Verdict.FAIL: "red",
+    REGRESSED: "red",
+    "missed": "red",
+}
+
+
+def show_wrapped(terminal: Terminal, text: str, indent: int = 0, style: str = "") -> None:
+    """Print a text wrapped to the terminal's width, with its further lines indented more."""
+    width = max(min(terminal.width, _WIDEST) - indent - 2, 20)
+    for number, line in enumerate(wrapped(one_line(text), width, most=_MOST_LINES)):
+        terminal.line(" " * (indent + 2 * bool(number)) + line, style)
+
+
+def _show_by_reason(terminal: Terminal, label: str, reasons: Iterable[tuple[str, str]]) -> None:
+    """Print one line for each distinct reason, with the drills that it concerns."""
+    drills: dict[str, list[str]] = {}
+    for drill, reason in reasons:
+        drills.setdefault(reason, []).append(drill)
+    for reason, names in drills.items():
+        because = f" ({reason})" if reason else ""
+        show_wrapped(
+            terminal, f"{label}: {', '.join(names)}{because}", 2, _STYLES.get(label, "dim")
+        )
+
+
+# --- the plan ----------------------------------------------------------------------------------
+
+
+def expected_seconds(plans: Sequence[ClusterPlan], schedule: Schedule) -> float:
+    """Predict the duration of all applicable drills on these clusters."""
+    return schedule.seconds({p.name: [d for d in p.drills if not d.inapplicable] for p in plans})
+
+
+def show_plan(
+    terminal: Terminal, plans: Sequence[ClusterPlan], selection: Selection, schedule: Schedule
+) -> None:
+    """Print which drills would run on each cluster, which would not and why, and the duration."""
+    for plan in plans:
+        drills = [drill for drill in plan.drills if not drill.inapplicable]
+        seconds = sum(drill.seconds for drill in drills)
+        about = f", about {duration(seconds)}" if seconds else ""
+        title = (
+            f"{plan.name} ({plan.product}): {len(drills)} drill{'s' * (len(drills) != 1)}{about}"
+        )
+        show_wrapped(terminal, title, style="bold")
+        for line in aligned([(d.name, duration(d.seconds) if d.seconds else "") for d in drills]):
+            terminal.line(f"  {line}")
+        inapplicable = [(d.name, d.inapplicable) for d in plan.drills if d.inapplicable]
+        _show_by_reason(terminal, Outcome.NOT_APPLICABLE, inapplicable)
+        if plan.limits:
+            limits = (f"{OBJECTIVES[name]} {limit:g} s" for name, limit in plan.limits.items())
+            show_wrapped(terminal, f"objectives: {', '.join(limits)}", 2)
+        for entry in plan.accepted:
+            failure = " ".join(filter(None, (entry.drill, entry.check)))
+            show_wrapped(terminal, f"accepted until {entry.expires}: {failure} ({entry.reason})", 2)
+        if conflicts := schedule.conflicts[plan.name]:
+            text = f"not in parallel with: {', '.join(conflicts)} (a shared host or a dependency)"
+            show_wrapped(terminal, text, 2)
+        if plan.problem or not drills:
+            show_wrapped(terminal, f"blocker: {plan.problem or 'no drill applies'}", 2, "red")
+        terminal.line()
+    for line in opt_in_lines(selection.needs_opt_in):
+        show_wrapped(terminal, line)
+    for level, names in selection.higher_levels.items():
+        show_wrapped(terminal, f"--level {level} adds {', '.join(names)}")
+    terminal.line(f"expected duration: about {duration(expected_seconds(plans, schedule))}", "bold")
+
+
+# --- the progress ------------------------------------------------------------------------------
+
+
+class ProgressDisplay:
+    """Shows a running validation: a line per finished drill, and a live line per busy cluster.
+
+    If ``lines`` is given, the finished drills are written there as JSON instead. If ``quiet`` is
+    true, the drills that passed are not shown.
+    """
+
+    def __init__(self, terminal: Terminal, lines: JsonLines | None, *, quiet: bool) -> None:
+        self._terminal = terminal
+        self._lines = lines
+        self._quiet = quiet
+        self._warnings: set[tuple[str, str]] = set()
+
+    def message(self, cluster: str, text: str) -> None:
+        """Print a line of text to standard error. A warning is printed only once per cluster."""
+        if (cluster, text) in self._warnings:
+            return
+        if text.startswith(("warning: ", "hint: ")):
+            self._warnings.add((cluster, text))
+        self._terminal.clear()
+        say(f"{cluster}: {text}" if cluster else text)
+
+    def tick(self, progress: Progress) -> None:
+        """Redraw the running drills and the remaining time, if the output is a terminal."""
+        if not (self._quiet or self._lines):
+            status = f"{progress.done} of {progress.total} drills done, {_left(progress)}"
+            self._terminal.below([*aligned(list(progress.running.items())), status])
+
+    def drill_ended(
+        self, cluster: str, drill: str, attempt: AttemptResult, progress: Progress
+    ) -> None:
+        """Print the outcome of one run of a drill."""
+        if self._lines is not None:
+            self._lines.more(
+                "validation.attempt",
+                cluster=cluster,
+                drill=drill,
+                **msgspec.to_builtins(attempt),
+                done=progress.done,
+                total=progress.total,
+                seconds_left=round(progress.seconds_left),
+            )
+        elif not (self._quiet and attempt.outcome is Outcome.PASSED):
+            outcome = "interrupted" if attempt.outcome is Outcome.NOT_RUN else attempt.outcome
+            left = f", {_left(progress)}" if progress.seconds_left else ""
+            self._terminal.parts(
+                (f"[{progress.done}/{progress.total}] {cluster} {drill}: ", ""),
+                (outcome, _STYLES[attempt.outcome]),
+                (f" ({duration(attempt.seconds)}{left})", "dim"),
+            )
+
+
+def _left(progress: Progress) -> str:
+    return f"about {duration(max(round(progress.seconds_left / 5), 1) * 5)} left"
+
+
+# --- the result --------------------------------------------------------------------------------
+
+
+def show_result(terminal: Terminal, result: Result, folder: Path) -> None:
+    """Print the outcomes and objectives of each cluster, followed by the verdict."""
+    terminal.clear()
+    for cluster in result.clusters:
+        terminal.line()
+        _show_cluster(terminal, cluster)
+    terminal.line()
+    if result.baseline:
+        regressed = any(change.kind == REGRESSED for change in result.changes)
+        title = f"compared with {result.baseline}{'' if regressed else ': no regressions'}"
+        show_wrapped(terminal, title, style="bold")
+        for change in result.changes:
+            text = f"{change.kind}: {change_text(change)}"
+            show_wrapped(terminal, text, 2, _STYLES.get(change.kind, ""))
+        terminal.line()
+    for line in opt_in_lines(result.needs_opt_in):
+        show_wrapped(terminal, line, style="dim")
+    verdict = f"verdict: {result.verdict.upper()}"
+    terminal.parts((verdict, f"bold {_STYLES[result.verdict]}"), (f"  level {result.level}", ""))
+    show_wrapped(terminal, headline(result), 9)
+    terminal.line(f"report   {folder / REPORT}")
+    if any(d.outcome is Outcome.NOT_RUN for cluster in result.clusters for d in cluster.drills):
+        terminal.line("resume   run the same command with --continue")
+
+
+def _show_cluster(terminal: Terminal, cluster: ClusterResult) -> None:
+    terminal.parts(
+        (one_line(f"{cluster.name} ({cluster.product}):") + " ", "bold"),
+        (cluster.verdict.upper(), f"bold {_STYLES[cluster.verdict]}"),
+    )
+    ran = [drill for drill in cluster.drills if drill.final]
+    rows = [(drill.drill, drill.label, *figures(drill.final)) for drill in ran]
+    head, *lines = aligned([("drill", "outcome", "failover", "outage", "lost"), *rows])
+    if ran:
+        terminal.line(f"  {head}", "dim")
+    for drill, line in zip(ran, lines, strict=True):
+        terminal.line(f"  {line}", _row_style(drill))
+        for label, text in remarks(drill):
+            show_wrapped(terminal, f"{label}: {text}", 4)
+    for outcome in (Outcome.NOT_APPLICABLE, Outcome.NOT_RUN):
+        reasons = [
+            (drill.drill, "" if drill.reason == cluster.problem else drill.reason)
+            for drill in cluster.drills
+            if drill.outcome is outcome
+        ]
+        _show_by_reason(terminal, outcome, reasons)
+    if cluster.problem:
+        show_wrapped(terminal, f"problem: {cluster.problem}", 2, "red")
+    for objective in cluster.objectives:
+        text = f"objective: {objective_text(objective)}"
+        show_wrapped(terminal, text, 2, _STYLES.get(objective.status, ""))
+
+
+def _row_style(drill: DrillResult) -> str:
+    if drill.outcome is Outcome.PASSED:
+        return ""
+    return "yellow" if drill.accepted else _STYLES[drill.outcome]

@@ -1,0 +1,113 @@
+"""Selects the drills of a validation, from the `suite:` key that each drill declares."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.drills.declaration import parse_declaration
+from raftfleet.drills.suite import LEVELS
+from raftfleet.errors import UsageError
+from raftfleet.inventory import mark_of
+from raftfleet.inventory.yaml_loader import load_yaml
+from raftfleet.record import Record
+from raftfleet.session.shipped_drills import Step, drills, playbook_of
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping, Sequence
+    from pathlib import Path
+
+    from raftfleet.drills.suite import Suite
+
+__all__ = ["Selection", "SuiteDrill", "select_drills", "suite_drill"]
+
+
+class SuiteDrill(Record, frozen=True):
+    """A drill that a validation can run: its name, its playbook and its `suite:` settings."""
+
+    name: str
+    path: Path
+    suite: Suite
+
+    def step(self, extra_vars: Collection[str]) -> Step:
+        """Return the playbook with the suite's variables, except those that `-e` already sets."""
+        variables = self.suite.variables.items()
+        return Step(self.path, {name: value for name, value in variables if name not in extra_vars})
+
+
+class Selection(Record, frozen=True):
+    """The drills that a validation is to run in order, and those that it leaves out.
+
+    Attributes:
+        needs_opt_in: For each drill that only `--allow` would add, the missing values.
+        higher_levels: The drills that each higher level would add.
+    """
+
+    drills: tuple[SuiteDrill, ...]
+    needs_opt_in: Mapping[str, tuple[str, ...]]
+    higher_levels: Mapping[str, tuple[str, ...]]
+
+
+def suite_drill(name: str) -> SuiteDrill:
+    """Read the `suite:` settings of a built-in drill, or of the playbook at the path ``name``."""
+    path = playbook_of(name)
+    plays = load_yaml(path)
+    plays = plays if isinstance(plays, list) else []
+    declared = [play for play in plays if isinstance(play, dict) and "drill" in play]
+    if len(declared) != 1:
+        raise UsageError(
+            f"{name} has {len(declared)} plays with the keyword `drill:`, but a validation needs exactly one",
+            hint="put each drill into a playbook of its own, and pass each with `--drill`",
+        )
+    return SuiteDrill(
+        path.stem, path, parse_declaration(declared[0]["drill"], mark_of(declared[0])).suite
+    )
+
+
+def select_drills(
+    level: str, allowed: Collection[str], only: Sequence[str] = (), skipped: Collection[str] = ()
+) -> Selection:
+    """Select the drills of a level, or the drills named in ``only``, without those in ``skipped``.
+
+    ``allowed`` holds the values of `--allow`. The drills of a level run from the lowest level to
+    the highest, and those that need an opt-in run last, because they are the most likely to leave
+    the cluster broken.
+    """
+    higher: dict[str, tuple[str, ...]] = {}
+    if only:
+        candidates = [suite_drill(name) for name in dict.fromkeys(only)]
+        _refuse_equal_names(candidates)
+    else:
+        members = [drill for drill in map(suite_drill, drills()) if drill.suite.level]
+        members.sort(key=_position)
+        for name in LEVELS[LEVELS.index(level) + 1 :]:
+            higher[name] = tuple(drill.name for drill in members if drill.suite.level == name)
+        candidates = [drill for drill in members if drill.suite.level not in higher]
+    left_out = {playbook_of(name).stem for name in skipped}
+    candidates = [drill for drill in candidates if drill.name not in left_out]
+    needs_opt_in = {
+        drill.name: missing
+        for drill in candidates
+        if (missing := tuple(risk for risk in drill.suite.opt_in if risk not in allowed))
+    }
+    if only and needs_opt_in:
+        name, missing = next(iter(needs_opt_in.items()))
+        raise UsageError(
+            f"the drill {name} runs only with an explicit opt-in",
+            hint=f"add `--allow {','.join(missing)}`",
+        )
+    chosen = tuple(drill for drill in candidates if drill.name not in needs_opt_in)
+    return Selection(chosen, needs_opt_in, higher)
+
+
+def _position(drill: SuiteDrill) -> tuple[bool, bool, int]:
+    return drill.suite.exclusive, bool(drill.suite.opt_in), LEVELS.index(drill.suite.level)
+
+
+def _refuse_equal_names(selected: Sequence[SuiteDrill]) -> None:
+    paths: dict[str, Path] = {}
+    for drill in selected:
+        if (other := paths.setdefault(drill.name, drill.path)) != drill.path:
+            raise UsageError(
+                f"{other} and {drill.path} would both be reported as the drill {drill.name}",
+                hint="rename one of the files",
+            )

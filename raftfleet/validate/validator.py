@@ -1,0 +1,186 @@
+"""Assembles a validation from its options: the clusters, the suite, the record and the workers."""
+
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from raftfleet.clock import SystemClock
+from raftfleet.errors import UsageError
+from raftfleet.journal import make_run_folder, set_latest
+from raftfleet.record import Record
+from raftfleet.session.ctrl_c import signals_as_ctrl_c
+from raftfleet.session.disk_space import check_free_space
+from raftfleet.session.exports import Exports
+from raftfleet.session.fleet import Fleet
+from raftfleet.session.messages import warn
+from raftfleet.session.options import PROJECT
+from raftfleet.session.raftfleet_toml import project_settings
+
+from .baseline import read_baseline
+from .record import Validation, resume_validation, write_validation
+from .result import Attempts, result_of
+from .runner import Runner
+from .schedule import Schedule
+from .screen import expected_seconds, show_plan
+from .suite import select_drills
+from .wording import duration
+from .workers import Workers
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from raftfleet.report import JsonLines, Terminal
+    from raftfleet.session import InventoryCluster, RunOptions
+
+    from .outcomes import Result
+    from .runner import Listener
+    from .suite import SuiteDrill
+
+__all__ = ["Request", "Validator"]
+
+
+class Request(Record, frozen=True, kw_only=True):
+    """The options of `raftfleet validate` that `RunOptions` does not hold.
+
+    Attributes:
+        allowed: The values of `--allow`.
+        only: The values of `--drill`.
+        skipped: The values of `--skip`.
+        options: The other options that `--continue` has to repeat, by name.
+        extra_vars: The values of `-e`, as they were typed.
+    """
+
+    level: str
+    allowed: tuple[str, ...] = ()
+    only: tuple[str, ...] = ()
+    skipped: tuple[str, ...] = ()
+    parallel: int | None = None
+    baseline: Path | None = None
+    options: Mapping[str, str] = {}
+    extra_vars: tuple[str, ...] = ()
+
+
+class Validator:
+    """Plans or runs a validation. The constructor checks the options without contacting any host."""
+
+    def __init__(self, options: RunOptions, request: Request, listener: Listener) -> None:
+        self._options = options
+        self._request = request
+        self._listener = listener
+        self._clock = SystemClock()
+        self._clusters = _selected_clusters(options)
+        self._selection = select_drills(
+            request.level, request.allowed, request.only, request.skipped
+        )
+        if not self._selection.drills:
+            raise UsageError("`--skip` leaves no drill to run", hint="skip fewer drills")
+        self._baseline = read_baseline(request.baseline) if request.baseline else None
+        Exports(options.exports, PROJECT).close()
+        self._parallel = request.parallel or 2 * (os.cpu_count() or 1)
+        if options.exports.metrics_port and len(self._clusters) > 1 and self._parallel > 1:
+            warn(
+                "the clusters are drilled one at a time, because only one drill can use `--metrics-port`"
+            )
+            self._parallel = 1
+        self._runner = Runner(
+            options, self._selection.drills, Workers(), listener, self._clock, self._parallel
+        )
+
+    def show_plan(self, terminal: Terminal, lines: JsonLines | None) -> bool:
+        """Print the plan as text or JSON, and return whether every cluster can be drilled."""
+        with signals_as_ctrl_c():
+            plans = self._runner.survey(self._clusters)
+        schedule = Schedule(plans, self._parallel)
+        if lines is None:
+            show_plan(terminal, plans, self._selection, schedule)
+        else:
+            lines.more(
+                "validation.planned",
+                clusters=msgspec.to_builtins(plans),
+                needs_opt_in=self._selection.needs_opt_in,
+                seconds=round(expected_seconds(plans, schedule)),
+            )
+        return all(not p.problem and any(not d.inapplicable for d in p.drills) for p in plans)
+
+    def validate(self, *, resume: bool) -> tuple[Path, Result]:
+        """Run a new validation, or the rest of the latest one. Return its directory and result."""
+        check_free_space(self._options.runs)
+        with signals_as_ctrl_c():
+            if resume:
+                folder, validation = resume_validation(self._options.runs, self._fixed_options())
+                self._runner.resume(folder, validation, self._clusters)
+            else:
+                folder, validation = self._begin()
+        validation.baseline = self._baseline or validation.baseline
+        write_validation(folder, validation)
+        set_latest(folder)
+        evaluate = Attempts(folder)
+        self._runner.run(folder, validation, evaluate, self._drill_command)
+        return folder, result_of(folder.name, validation, evaluate)
+
+    def _begin(self) -> tuple[Path, Validation]:
+        validation = Validation(
+            level="custom" if self._request.only else self._request.level,
+            started=self._clock.wall(),
+            clusters=self._runner.survey(self._clusters),
+            options=self._fixed_options(),
+            needs_opt_in=dict(self._selection.needs_opt_in),
+        )
+        ready = [plan for plan in validation.clusters if not plan.problem]
+        if seconds := expected_seconds(ready, Schedule(ready, self._parallel)):
+            names = ", ".join(plan.name for plan in ready)
+            self._listener.message("", f"validating {names}: about {duration(seconds)}")
+        return make_run_folder(self._options.runs, "validate", self._clock), validation
+
+    def _fixed_options(self) -> dict[str, str]:
+        request = self._request
+        return {
+            **request.options,
+            "--cluster": self._options.cluster or "",
+            "--level": request.level,
+            "--allow": ",".join(request.allowed),
+            "--drill": " ".join(request.only),
+            "--skip": " ".join(sorted(request.skipped)),
+        }
+
+    def _drill_command(self, cluster: str, drill: SuiteDrill) -> tuple[str, ...]:
+        """Return the `raftfleet drill` command line that repeats one drill of the validation."""
+        options = self._options
+        name = str(drill.path) if str(drill.path) in self._request.only else drill.name
+        words = ["raftfleet", "drill", name, "--cluster", cluster]
+        words += [word for path in options.inventories for word in ("-i", str(path))]
+        for key, value in drill.step(options.extra_vars).extra_vars.items():
+            plain = isinstance(value, str | int) and " " not in str(value)
+            words += ["-e", f"{key}={value}" if plain else json.dumps({key: value})]
+        words += [word for variables in self._request.extra_vars for word in ("-e", variables)]
+        for key, limit in options.limits.items():
+            words += [f"--{key.replace('_', '-')}", f"{limit.seconds:g}s"]
+        return tuple(words)
+
+
+def _selected_clusters(options: RunOptions) -> tuple[InventoryCluster, ...]:
+    """Return all clusters of the inventory, or the one that `--cluster` or `raft_group` selects."""
+    fleet = Fleet(options, lambda _fleet, variables: variables)
+    names = [cluster.name for cluster in fleet.clusters]
+    for name, table in project_settings(Path()).clusters.items():
+        if name not in names:
+            warn(
+                f"{table.mark}: the objectives of {name!r} are not used, because the inventory "
+                f"has no cluster with that name. Its clusters are {', '.join(names)}"
+            )
+    if options.cluster is None and "raft_group" not in options.extra_vars and fleet.clusters:
+        return fleet.clusters
+    if fleet.cluster is None:
+        raise UsageError(
+            "the inventory has no cluster"
+            + (f" in the inventory group {fleet.group!r}" if names else ""),
+            hint=f"select one of {', '.join(names)} with `--cluster`"
+            if names
+            else "run `raftfleet init` to write an inventory, or set `raft_system` on the nodes' inventory group",
+        )
+    return (fleet.cluster,)

@@ -1,0 +1,112 @@
+"""The texts that all report formats of a validation share."""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.checks import Severity
+from raftfleet.journal.values import Interval
+from raftfleet.report.text import duration_range
+
+from .outcomes import Outcome, tally
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from .outcomes import AttemptResult, Bounds, Change, DrillResult, Objective, Result
+
+__all__ = [
+    "OBJECTIVES",
+    "change_text",
+    "duration",
+    "figures",
+    "headline",
+    "measured",
+    "objective_text",
+    "opt_in_lines",
+    "remarks",
+]
+
+OBJECTIVES: Final = {
+    "failover": "failover",
+    "outage": "outage (RTO)",
+    "data_loss": "data loss (RPO)",
+}
+"""The name under which each objective is shown."""
+
+
+def duration(seconds: float) -> str:
+    """Format an approximate duration, such as "40 s" or "2 min 10 s"."""
+    minutes, rest = divmod(round(seconds), 60)
+    return (
+        f"{minutes} min {rest} s"
+        if minutes and rest
+        else f"{minutes} min"
+        if minutes
+        else f"{rest} s"
+    )
+
+
+def measured(bounds: Bounds | None) -> str:
+    """Format the bounds of a measured duration, or return "-" if nothing was measured."""
+    if bounds is None:
+        return "-"
+    return duration_range(Interval(bounds[0], math.inf if bounds[1] is None else bounds[1]))
+
+
+def figures(attempt: AttemptResult | None) -> tuple[str, str, str]:
+    """Return the slowest failover, the longest outage and the number of lost writes of a run."""
+    if attempt is None:
+        return "", "", ""
+    verified = attempt.data_loss is not None and attempt.data_loss[1] is not None
+    lost = str(attempt.lost_writes) if attempt.lost_writes or verified else "-"
+    return measured(attempt.failover), measured(attempt.outage), lost
+
+
+def headline(result: Result) -> str:
+    """Summarise a validation in one line, without its verdict."""
+    count = len(result.clusters)
+    return f"{count} cluster{'s' * (count != 1)}: {tally(result.clusters) or 'no drills'}"
+
+
+def objective_text(objective: Objective) -> str:
+    """Describe an objective and whether it was met."""
+    text = f"{OBJECTIVES[objective.name]} at most {objective.limit:g} s"
+    if objective.worst is None:
+        return f"{text}: not measured"
+    if objective.worst == (0, 0) and objective.status == "met":
+        return f"{text}: met"
+    if objective.worst == (0, None):
+        return f"{text}: {objective.status} in {objective.drill}"
+    return f"{text}: {objective.status}, {measured(objective.worst)} in {objective.drill}"
+
+
+def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
+    """Yield a label and a text for everything to know about a drill that ran, besides its figures."""
+    for attempt in drill.completed[:-1]:
+        yield "first attempt", f"{attempt.outcome}: {attempt.reason}"
+    if drill.outcome in {Outcome.FAILED, Outcome.INCONCLUSIVE}:
+        yield str(drill.outcome), drill.reason
+        if drill.hint and not drill.accepted:
+            yield "next", drill.hint
+    for entry in drill.accepted:
+        yield "accepted", f"until {entry.expires}: {entry.reason}"
+    if drill.note:
+        yield "note", drill.note
+    if drill.outcome is Outcome.PASSED and drill.final:
+        warnings = [p for p in drill.final.problems if p.severity is Severity.WARNING]
+        first = {problem.check: problem.message for problem in reversed(warnings)}
+        yield from (("warning", message) for message in reversed(first.values()))
+
+
+def change_text(change: Change) -> str:
+    """Describe a difference from the baseline, with its cluster and drill."""
+    return f"{' '.join(filter(None, (change.cluster, change.drill)))}: {change.text}"
+
+
+def opt_in_lines(needs_opt_in: Mapping[str, tuple[str, ...]]) -> Iterator[str]:
+    """Yield, for each missing value of `--allow`, a line with the drills that it would add."""
+    for missing in dict.fromkeys(needs_opt_in.values()):
+        names = [name for name, needed in needs_opt_in.items() if needed == missing]
+        yield f"--allow {','.join(missing)} adds {', '.join(names)}"

@@ -1,0 +1,116 @@
+"""Starts the worker processes of a validation and collects their replies.
+
+Each job gets a new interpreter, so that the drills of different clusters do not compete for one
+interpreter lock, and so that a crash affects only one drill. Options and passwords are sent through
+pipes. They never appear in a command line or a file.
+"""
+
+from __future__ import annotations
+
+import base64
+import pickle
+import queue
+import subprocess
+import sys
+import threading
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import IO, TYPE_CHECKING, Final, TypeAlias
+
+import raftfleet
+from raftfleet.debug_log import debug_handler
+
+from .worker import REPLY, Failure, Finished, RunCreated
+
+if TYPE_CHECKING:
+    from raftfleet.session import RunOptions
+
+    from .jobs import Job
+
+__all__ = ["Message", "Workers"]
+
+Message: TypeAlias = str | RunCreated | Finished | Failure
+"""A line of text or a reply from a worker."""
+
+_PROGRAM: Final = (
+    "import gc, sys; gc.set_threshold(100_000); sys.path.append(sys.argv[1]); "
+    "from raftfleet.validate.worker import main; main()"
+)
+
+
+class Workers:
+    """The worker processes of a validation, at most one per cluster."""
+
+    def __init__(self) -> None:
+        self._processes: dict[str, subprocess.Popen[bytes]] = {}
+        self._messages: queue.SimpleQueue[tuple[str, Message] | None] = queue.SimpleQueue()
+
+    def start(self, cluster: str, job: Job, options: RunOptions) -> None:
+        """Start a process that carries out a job on a cluster."""
+        options = replace(options, cluster=cluster, junit=None, transports={})
+        request = pickle.dumps((job, options, debug_handler() is not None))
+        # In its own session, a worker does not receive the terminal's Ctrl-C a second time.
+        process = subprocess.Popen(
+            [sys.executable, "-P", "-c", _PROGRAM, str(Path(raftfleet.__file__).parents[1])],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            start_new_session=True,
+        )
+        self._processes[cluster] = process
+        threading.Thread(target=self._read, args=(cluster, process), daemon=True).start()
+        _send(process.stdin, request)
+
+    def receive(self, timeout: float) -> tuple[str, Message] | None:
+        """Return the next message with its cluster's name, or None after a timeout or `wake`."""
+        try:
+            received = self._messages.get(timeout=timeout)
+        except queue.Empty:
+            return None
+        if received and isinstance(received[1], Finished | Failure):
+            _close(self._processes.pop(received[0]))
+        return received
+
+    def wake(self) -> None:
+        """Make `receive` return. A signal handler is allowed to call this method."""
+        self._messages.put(None)
+
+    def stop(self, cluster: str) -> None:
+        """Ask a cluster's worker to end its drill cleanly, as Ctrl-C does in `raftfleet drill`."""
+        _send(self._processes[cluster].stdin, b"\n")
+
+    def close(self) -> None:
+        """End all workers immediately, and wait until they have exited."""
+        while self._processes:
+            _close(self._processes.popitem()[1])
+
+    def _read(self, cluster: str, process: subprocess.Popen[bytes]) -> None:
+        assert process.stdout is not None  # noqa: S101 - it is a pipe
+        with process.stdout as lines:
+            for line in lines:
+                if line.startswith(REPLY) and line.endswith(b"\n"):
+                    reply = pickle.loads(base64.b64decode(line[1:]))  # noqa: S301 - from our worker
+                    self._messages.put((cluster, reply))
+                    if not isinstance(reply, RunCreated):
+                        return
+                elif text := line.decode(errors="replace").rstrip():
+                    self._messages.put((cluster, text))
+        status = process.wait()
+        how = f"was killed by signal {-status}" if status < 0 else f"exited with status {status}"
+        self._messages.put((cluster, Failure(f"raftfleet's worker process {how}")))
+
+
+def _send(pipe: IO[bytes] | None, data: bytes) -> None:
+    assert pipe is not None  # noqa: S101 - it is a pipe
+    with suppress(BrokenPipeError):  # the worker has exited, which its reader thread reports
+        pipe.write(data)
+        pipe.flush()
+
+
+def _close(process: subprocess.Popen[bytes]) -> None:
+    process.kill()
+    process.wait()
+    with suppress(BrokenPipeError):
+        if process.stdin:
+            process.stdin.close()

@@ -1,0 +1,55 @@
+"""Jobs for the tests of worker processes."""
+
+# ruff: noqa: T201
+from __future__ import annotations
+
+import os
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from raftfleet.session import RunOptions, Session
+from raftfleet.validate.workers import Workers
+
+if TYPE_CHECKING:
+    from raftfleet.validate.jobs import Context
+
+
+class AwaitStop:
+    """Prints the worker's process ID, and waits for the request to stop."""
+
+    def run(self, options: RunOptions, context: Context) -> str:
+        print("waiting", os.getpid(), flush=True)
+        context.stop.wait()
+        return f"{options.cluster} stopped"
+
+
+@dataclass
+class Variable:
+    """Returns a variable of the cluster's first node."""
+
+    name: str
+
+    def run(self, options: RunOptions, context: Context) -> str:
+        del context
+        if not options.inventories:
+            raise KeyError(self.name)
+        fleet = Session(options).fleet
+        return str(fleet.variables(next(iter(fleet.hosts.values())))[self.name])
+
+
+def parent_of_two() -> None:
+    """Start two workers, and print their output forever."""
+    workers = Workers()
+    for cluster in ("east", "west"):
+        workers.start(cluster, AwaitStop(), RunOptions())
+    while received := workers.receive(600):
+        print(received[1], flush=True)
+
+
+def is_running(pid: int) -> bool:
+    """Return whether a process exists and is not a zombie."""
+    try:
+        return ") Z " not in Path(f"/proc/{pid}/stat").read_text()
+    except OSError:
+        return False

@@ -1,0 +1,155 @@
+"""The plan, the reports and the baseline comparison of a validation."""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+import xml.etree.ElementTree as ET
+from typing import TYPE_CHECKING
+
+import pytest
+
+from raftfleet.checks import judge, judgement_json
+from raftfleet.journal import read_journal, write_summary
+from raftfleet.report.page.all_runs import all_runs_page
+
+if TYPE_CHECKING:
+    from .conftest import Project
+
+
+@pytest.fixture
+def mixed(project: Project) -> Project:
+    """A finished validation that has every outcome."""
+    workers = project.workers
+    workers.runs = {"east a-remove": ["gap"], "east crash": ["fail"], "west crash": ["gap", "gap"]}
+    workers.broken, workers.inapplicable = set(), {"east isolate-leader"}
+    workers.change_plan = lambda plan: setattr(plan, "product", "<toy> | 1.0")
+    code = project.validate(
+        "--junit", "out/r.xml", "--json", "out/r.json", "--markdown", "out/r.md"
+    )
+    assert code == 3, project.text
+    return project
+
+
+def test_the_plan_shows_drills_reasons_and_duration_and_runs_nothing(project: Project) -> None:
+    project.workers.inapplicable = {"east isolate-leader"}
+    assert project.validate("--plan") == 0
+    for expected in (
+        "east (toy 1.0): 2 drills, about 20 s",
+        "not applicable: isolate-leader (nft is not installed)",
+        "--level standard adds",
+        "expected duration: about 30 s",
+    ):
+        assert expected in project.text
+    assert project.validate("--plan", "--parallel", "1", "--level", "standard") == 0
+    assert "--allow break-quorum adds quorum-loss" in project.text
+    assert project.workers.started == []
+    assert not (project.folder / "runs").exists()
+
+
+def test_the_summary_fits_into_80_columns(mixed: Project) -> None:
+    assert [line for line in mixed.text.splitlines() if len(line) > 80] == []
+    assert re.search(r"crash +failed +\d\.\d-\d\.\d s +.* 1\n", mixed.text)
+
+
+def test_junit_has_a_case_for_each_drill_of_each_cluster(mixed: Project) -> None:
+    root = ET.parse(mixed.folder / "out/r.xml").getroot()
+    kinds = [[child.tag for child in case] for case in root.iter("testcase")]
+    out = ["system-out"]
+    assert kinds == [out, ["failure"], ["skipped"], out, ["error"], out]
+    assert (root.get("tests"), root.get("failures"), root.get("errors")) == ("6", "1", "1")
+
+
+def test_markdown_has_the_matrix(mixed: Project) -> None:
+    text = (mixed.folder / "out/r.md").read_text()
+    assert "| drill | east | west |" in text
+    assert re.search(r"\| crash \| \*\*failed\*\*.* \| \*\*inconclusive \(retried\)\*\*", text)
+    assert r"\<toy\> \| 1.0" in text
+
+
+def test_the_page_links_to_the_timeline_of_every_run(mixed: Project) -> None:
+    folder = mixed.folder / "runs/latest"
+    page = (folder / "report.html").read_text()
+    links = set(re.findall(r'href="([^#"]+)"', page))
+    assert links == {f"{path.parent.name}/report.html" for path in folder.glob("2*/report.html")}
+    assert len(links) == 7
+    assert "<toy>" not in page
+
+
+def test_a_moved_validation_is_reported_again_from_its_record_and_journals(mixed: Project) -> None:
+    original = (mixed.folder / "runs/latest").resolve()
+    copy = mixed.folder / "artifact" / original.name
+    keep = {"validation.json", "journal.jsonl"}
+    shutil.copytree(
+        original, copy, ignore=lambda _, names: [n for n in names if "." in n and n not in keep]
+    )
+    assert mixed.raftfleet("report", str(copy)) == 0, mixed.text
+    assert "verdict: FAIL" in mixed.text
+    assert (copy / "result.json").read_text() == (mixed.folder / "out/r.json").read_text()
+    assert (copy / "report.html").read_text() == (original / "report.html").read_text()
+
+
+def test_json_lines_report_each_attempt_and_the_result(
+    project: Project,
+) -> None:
+    assert project.validate("--output", "jsonl") == 0
+    events = [json.loads(line) for line in project.text.splitlines() if line.startswith("{")]
+    assert [e["event"] for e in events] == ["validation.attempt"] * 6 + [
+        "validation.ended",
+        "recap",
+    ]
+    assert events[-2]["verdict"] == "pass"
+
+
+def changes(project: Project) -> list[tuple[str, ...]]:
+    return [
+        (c["kind"], c["cluster"], c["drill"], c["text"].split()[0])
+        for c in project.result["changes"]
+    ]
+
+
+@pytest.mark.parametrize("baseline", ["runs", "runs/latest", "before.json"])
+def test_the_baseline_shows_what_regressed_and_what_improved(
+    project: Project, baseline: str
+) -> None:
+    project.workers.runs = {"west crash": ["fail"]}
+    project.validate("--json", "before.json")
+    project.workers.runs = {"east a-remove": ["fail"]}
+    project.workers.elections = {"east crash": 50, "west a-remove": 5}
+    project.workers.inapplicable = {"east isolate-leader"}
+    assert project.validate("--baseline", baseline) == 3
+    assert [change for change in changes(project) if change[3] != "outage"] == [
+        ("regressed", "east", "a-remove", "failed,"),
+        ("regressed", "east", "a-remove", "lost"),
+        ("regressed", "east", "crash", "failover"),
+        ("regressed", "east", "isolate-leader", "not"),
+        ("improved", "west", "crash", "passed,"),
+        ("improved", "west", "crash", "lost"),
+    ]
+    assert "regressed: east a-remove: failed, was passed" in project.text
+
+
+def test_a_baseline_with_other_clusters_is_not_a_regression(project: Project) -> None:
+    project.validate("--json", "before.json")
+    assert project.validate("--baseline", "before.json", "--cluster", "east") == 0
+    assert changes(project) == [("not compared", "west", "", "only")]
+    assert "no regressions" in project.unwrapped
+
+
+def test_the_runs_of_a_validation_are_listed_by_cluster(mixed: Project) -> None:
+    for journal in (mixed.folder / "runs/latest").glob("2*/journal.jsonl"):
+        write_summary(journal.parent, judgement_json(judge(read_journal(journal))))
+    assert mixed.raftfleet("runs", "--cluster", "east") == 0
+    assert re.findall(r"Z-(\S+)-abcd +(\w+)", mixed.text) == [
+        ("east-a-remove", "inconclusive"),
+        ("east-a-remove", "pass"),
+        ("east-crash", "fail"),
+    ]
+    assert mixed.raftfleet("runs", "--cluster", "north") == 5
+    assert "east, west" in mixed.text
+    index = all_runs_page(mixed.folder / "runs")
+    assert re.findall(r'data-cluster="(\w+)"', index).count("west") == 4
+    links = re.findall(r'<a href="([^"]+)"', index)
+    assert len(links) == 14
+    assert all((mixed.folder / "runs" / link).is_file() for link in links)
