@@ -17,6 +17,7 @@ from raftfleet.journal.events import (
 )
 from raftfleet.journal.values import IMPRECISE, Interval
 
+from .names import METRICS
 from .values import Sample
 
 if TYPE_CHECKING:
@@ -60,8 +61,8 @@ def drill_samples(
     yield from _findings(drill, labels)
     yield from _evidence(drill, labels)
     for key, seconds in started.budget.items() if isinstance(started, DrillStarted) else ():
-        if key in {"failover", "outage"}:
-            yield Sample(f"raftfleet_{key}_budget_seconds", labels, seconds)
+        if (name := f"raftfleet_{key}_budget_seconds") in METRICS:
+            yield Sample(name, labels, seconds)
 
 
 def _outcome(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[Sample]:

@@ -274,6 +274,9 @@ TABLE: dict[str, tuple[Metric, ...]] = {
                     "raftfleet_outage_budget_seconds."),
         Metric("raftfleet_outage_budget_seconds", G, _DRILL,
                help="The drill's limit for the duration of a write outage, if it has one."),
+        Metric("raftfleet_data_loss_budget_seconds", G, _DRILL,
+               help="The drill's limit for the period whose acknowledged writes may be lost (RPO), "
+                    "if it has one."),
         Metric("raftfleet_outages_censored", C, _DRILL,
                help="Number of write outages that had not ended when the workload stopped."),
         Metric("raftfleet_outages_unobserved", C, _DRILL,

@@ -11,6 +11,7 @@ from raftfleet.checks import judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.log_rules import LineBurst
 from raftfleet.journal.values import Interval
+from raftfleet.metrics import run_metrics
 from raftfleet.metrics.drill_samples import drill_samples
 from raftfleet.testing.journal import Story, with_changes
 
@@ -67,3 +68,14 @@ def test_a_duration_with_a_wide_interval_is_not_exported(
     story = Story().running().drill("leader-moves").let(5).stop("n1").let(5)
     journal = story.elect("n2", term=2).let(5).start("n1").let(1).end().journal()
     assert durations(journal) - durations(with_changes(journal, widened)) == left_out
+
+
+def test_the_limits_in_the_journal_are_exported() -> None:
+    limits = {"failover": 6.0, "outage": 9.0, "data_loss": 0.0}
+    story = Story().running().drill("exits-graceful", budget=limits | {"of_a_later_version": 1.0})
+    journal = story.stop("n3").end().journal()
+    metric_values = run_metrics(judge(journal), journal)
+    assert {
+        key: metric_values.value(f"raftfleet_{key}_budget_seconds", "raft", "told")
+        for key in limits
+    } == limits
