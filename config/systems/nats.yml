@@ -1,9 +1,10 @@
 # NATS JetStream 2.9 or later. Drills write to a dedicated stream, and treat its leader as the cluster's leader. Create
 # the stream with:
 #
-#   nats stream add raftfleet --subjects 'raftfleet.>' --replicas 3 --max-msgs-per-subject 1 --allow-direct --defaults
+#   nats stream add raftfleet --subjects 'raftfleet.>' --replicas N --max-msgs-per-subject 1 --allow-direct --defaults
 #
-# With --storage memory, the stream is lost when all of its servers stop.
+# N is the number of servers in the inventory, at most 5. With --storage memory, the stream is lost when all of its
+# servers stop.
 #
 # Each server needs two settings. Without `debug: true` it logs too little for the log checks. By default any replica
 # can serve a read, so the following permission is needed to read and compare each replica's local data:
@@ -46,6 +47,7 @@ version: {ask: {monitoring: /varz}, value: json.version}
 
 settings:
   ask: {monitoring: /varz}
+  called: json.server_name
   nats_connections: json.connections
   nats_sync_interval: json.jetstream.config.sync_interval / 1000000000
   nats_sync_always: json.jetstream.config.sync_always | default(false)
@@ -65,6 +67,7 @@ status:
   called: stream.cluster.leader if leads else none
   follows: stream.cluster.leader if stream.cluster.replicas else none
   position: stream.state.last_seq
+  members: "[stream.cluster.leader] + stream.cluster.replicas | map(attribute='name') | list"
 
 # Each request uses a new reply subject, so that a late response to an earlier request cannot be mistaken for its own.
 # UNSUB is needed because a subscription survives a 503 response. 503 means that there were no responders, so nothing
@@ -116,6 +119,34 @@ writes:
       'a server syncs its streams only every ' ~ nats_sync_interval | int ~ ' s; with sync_interval: always nothing is lost'
       if not nats_sync_always else ''
     seconds: "{{ nats_sync_interval + 5 }}"
+
+# Membership changes affect only the drills' stream, not the JetStream cluster. A server that is removed from the stream
+# deletes its replica. "peer remap failed" means that the server was removed, and no spare server replaces it. Adding it
+# back takes two updates of the stream. The first lowers num_replicas to the number of remaining servers. It counts as
+# refused, so that raftfleet sends the query again. The second raises num_replicas by one.
+membership:
+  also:
+    jsz: {monitoring: "/jsz?accounts=1&streams=1&config=1"}
+  remove:
+    ask:
+      client: "{% set inbox = '_INBOX.' ~ 999999999999 | random -%}
+        {% set request = {'peer': member | urldecode} | to_json -%}
+        {{ nats_hello }}UNSUB 1\r\nSUB {{ inbox }} 1\r\n\
+        PUB $JS.API.STREAM.PEER.REMOVE.raftfleet {{ inbox }} {{ request | length }}\r\n{{ request }}\r\n"
+    acknowledged: answer is search('"success":true|peer remap failed')
+    refused: answer is search('"error"|NATS/1.0 503')
+  add:
+    ask:
+      client: "{% set inbox = '_INBOX.' ~ 999999999999 | random -%}
+        {% set stream = jsz.json.account_details | map(attribute='stream_detail', default=[]) | sum(start=[])
+          | selectattr('name', 'equalto', 'raftfleet') | first -%}
+        {% set servers = 1 + stream.cluster.replicas | default([]) | length -%}
+        {% set replicas = servers if stream.config.num_replicas > servers else servers + 1 -%}
+        {% set request = stream.config | combine({'num_replicas': replicas}) | to_json -%}
+        {{ nats_hello }}UNSUB 1\r\nSUB {{ inbox }} 1\r\n\
+        PUB $JS.API.STREAM.UPDATE.raftfleet {{ inbox }} {{ request | length }}\r\n{{ request }}\r\n"
+    acknowledged: answer is search('"name":' ~ member | to_json)
+    refused: answer is search('stream_update_response|NATS/1.0 503')
 
 logs:
   line: '^\[\d+\] (?P<time>\S+ \S+) \[(?P<level>\w+)\] (?P<message>.*)'

@@ -107,10 +107,19 @@ def check_stores(
                 losses.lost_with(write) for keys in missing.values() for write in keys.get(key, ())
             )
         }
+        forwarded = window.cluster is not None and window.cluster.forwards_reads
         for name, store in sorted(stores.items()):
             unexplained = {k: writes for k, writes in missing[name].items() if k not in explained}
             wrong = list(
-                _wrong(store, history, last_read, read_round.ended, explained, unexplained)
+                _wrong(
+                    store,
+                    history,
+                    last_read,
+                    read_round.ended,
+                    explained,
+                    unexplained,
+                    forwarded=forwarded,
+                )
             )
             if wrong and name in read_round.catching_up:
                 excused.add((read_round.number, name))
@@ -206,16 +215,20 @@ def _wrong(
     t: float,
     lost_everywhere: Collection[str],
     missing: Mapping[str, list[ev.WriteEnded]],
+    *,
+    forwarded: bool,
 ) -> Iterator[StoreDefect]:
     """Yield the missing writes and wrong values in one node's data, as one record per kind.
 
     The keys in ``lost_everywhere`` are skipped, because a failover explains their loss.
+    ``forwarded`` is true if the node forwarded the reads to the leader.
     """
     name = store.node
+    data = f"the leader's data, read through {name}," if forwarded else f"the local data of {name}"
     missing_keys = [key for key in store.lacks.examples if key not in lost_everywhere]
     if count := store.lacks.count - len(store.lacks.examples) + len(missing_keys):
         some = _examples(missing_keys, count)
-        text = f"the local data of {name} is missing {count} of {store.asked} acknowledged writes: {some}"
+        text = f"{data} is missing {count} of {store.asked} acknowledged writes: {some}"
         yield StoreDefect(name, "lacks", text, t, count)
     keys_by_kind: dict[str, list[str]] = {}
     for key, value in sorted(store.values.items()):
@@ -227,7 +240,7 @@ def _wrong(
         if kind:
             keys_by_kind.setdefault(kind, []).append(key)
     for kind, keys in keys_by_kind.items():
-        text = f"the local data of {name} {kind}: {_examples(keys, len(keys))}"
+        text = f"{data} {kind}: {_examples(keys, len(keys))}"
         count = sum(len(missing.get(key, ())) for key in keys)
         if count > len(keys):
             text += f" ({count} writes)"

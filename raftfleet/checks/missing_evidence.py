@@ -87,10 +87,10 @@ def silence_hint(window: DrillFacts, node: str, lo: float, hi: float) -> str:
         return HINT_CONTROLLER
     middle = lo + half
     others = [name for name in window.after.nodes if name != node and not window.away(name, middle)]
+    if node not in overlapping(gaps.hosts, middle, middle):
+        return f"{node} itself was stalled, while its host responded: check its log, and the CPU and disk load of its host"
     if others and set(others) <= set(gaps.silent(lo, hi, least=_ALSO_SILENT)):
         return (
             "all nodes missed polls: check the load of this machine and the hosts, and the network"
         )
-    if node in overlapping(gaps.hosts, middle, middle):
-        return f"the host of {node} did not respond either: check it and the network path to it"
-    return f"{node} itself was stalled: check its log, and the CPU and disk load of its host"
+    return f"the host of {node} did not respond either: check it and the network path to it"

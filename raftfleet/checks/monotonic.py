@@ -6,7 +6,8 @@ lower while the node replays its log, but must reach its previous value again. W
 resets both counters.
 
 Some systems roll back applied entries after a failover. In those systems, two applied indices are
-compared only if they belong to the same term and the same replication history.
+compared only if they belong to the same term and the same replication history. If a follower can
+learn the new term before it rolls back, its first rollback in that term is allowed too.
 """
 
 from __future__ import annotations
@@ -151,6 +152,7 @@ def _epochs(window: DrillFacts, *, of_terms: bool) -> Iterator[tuple[View, _Epoc
     ``of_terms``, the key also changes with the term and with the ID of the replication history.
     """
     terms: dict[tuple[str, str], int] = {}
+    rollbacks = _late_rollbacks(window) if of_terms else {}
     cluster_wipes = [event.t for event in window.of(ev.ClusterGeneration)]
     resets = {name: list(cluster_wipes) for name in window.after.nodes}
     for wipe in window.emptied:
@@ -166,7 +168,37 @@ def _epochs(window: DrillFacts, *, of_terms: bool) -> Iterator[tuple[View, _Epoc
         if view.status.term is not None:
             terms[view.node, view.group] = view.status.term
         term = terms.get((view.node, view.group), 0)
-        yield view, (reset, term, view.status.history or "")
+        rolled_back = bisect_right(rollbacks.get((view.node, view.group), ()), view.t)
+        yield view, (reset + rolled_back, term, view.status.history or "")
+
+
+def _late_rollbacks(window: DrillFacts) -> dict[tuple[str, str], list[float]]:
+    """Return when nodes legitimately rolled back their logs, by node and Raft group.
+
+    A follower is allowed one rollback in each term that began during the drill. The rollback can
+    take several steps, and ends when the applied index increases again.
+    """
+    rollbacks: dict[tuple[str, str], list[float]] = {}
+    if not (window.cluster and window.cluster.discards_late):
+        return rollbacks
+    first_terms: dict[str, int] = {}
+    applied: dict[tuple[str, str, int], int] = {}
+    rolling_back: dict[tuple[str, str, int], int] = {}
+    finished: set[tuple[object, ...]] = set()
+    for view in (*window.opening, *window.turns):
+        key = (view.node, view.group, view.process)
+        term, index = view.status.term, view.status.last_applied
+        if term is None or index is None:
+            continue
+        after_election = term > first_terms.setdefault(view.group, term)
+        before, applied[key] = applied.get(key, index), index
+        if index > before and key in rolling_back:
+            finished.add((*key, rolling_back.pop(key)))
+        allowed = after_election and (*key, term) not in finished
+        if index < before and allowed and view.status.role is not Role.LEADER:
+            rolling_back[key] = term
+            rollbacks.setdefault((view.node, view.group), []).append(view.t)
+    return rollbacks
 
 
 def _within(window: DrillFacts) -> Iterator[Finding]:

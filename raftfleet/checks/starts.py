@@ -82,11 +82,27 @@ def _never_ready(
     elif process.wiped_at is not None:
         text = f"{process.node} was removed before it was observed to be ready"
         yield Finding("starts", Severity.GAP, text, process.node)
+    elif failed := _failed_step(window, process):
+        text = f"{process.node} did not become ready, because the step `{failed.step}` failed: {failed.error}"
+        hint = f"check the inventory variables that the step `{failed.step}` uses, then run `raftfleet heal`"
+        yield Finding("starts", Severity.GAP, text, process.node, hint=hint)
     elif window.cut or window.observation_gaps.lost(process.node, process.began):
         text = f"it is unknown whether {process.node} became ready: it was not observed"
         yield Finding("starts", Severity.GAP, text, process.node)
     else:
-        yield _wrong(process, "was started and never became ready", window.end)
+        why = window.after.node(process.node).not_ready
+        text = "was started and never became ready" + (f", because {why}" if why else "")
+        yield _wrong(process, text, window.end)
+
+
+def _failed_step(window: DrillFacts, process: NodeProcess) -> ev.AfterStartEnded | None:
+    """Return the last attempt of raftfleet's step after a start, such as unsealing, if it failed."""
+    attempts = [
+        event
+        for event in window.of(ev.AfterStartEnded)
+        if event.node == process.node and event.t >= process.began
+    ]
+    return attempts[-1] if attempts and attempts[-1].error else None
 
 
 def _incomplete(window: DrillFacts, process: NodeProcess, ready: ev.NodeReady) -> Iterator[Finding]:

@@ -15,7 +15,7 @@ from .control import Control
 from .discovery import find_setup
 from .lock import ClusterLock
 from .lock_holder import Holder, LockStatus
-from .node_settings import missing_timing_hint, wait_timeout
+from .node_settings import missing_timing_hint, start_timeout, wait_timeout
 from .nodes import identity_of, make_nodes
 from .privileges import MissingPrivilege, missing_privileges
 from .quorum_guard import check_fault_allowed
@@ -70,6 +70,7 @@ __all__ = [
     "route_to",
     "running_nodes",
     "select",
+    "start_timeout",
     "supervisor_of",
     "using_api_servers",
     "wait_timeout",

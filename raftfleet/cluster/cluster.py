@@ -13,6 +13,7 @@ from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.values import MemberState
 from raftfleet.systems.protocol import PARTS, AccessError, ExitTimes
 
+from .after_start import AfterStartSteps
 from .api.dialogue import EVERY
 from .api.settings import access_to
 from .concurrently import on_each
@@ -109,6 +110,8 @@ def describe_cluster(
         votes=system.votes(nodes[0]),
         log_rules_in=system.log_rules_in,
         simulated=tuple(simulated),
+        discards_late=system.discards_late,
+        forwards_reads=system.forwards_reads,
     )
 
 
@@ -225,12 +228,13 @@ class Cluster:
             timeout=timeout,
         )
         self.clock = clock
+        steps = AfterStartSteps(system, self._accesses, recorder)
         self._watching = ClusterWatch(
-            system, observer, self._shells, self._accesses, self._logs, recorder, clock
+            system, observer, self._shells, self._accesses, self._logs, recorder, clock, steps
         )
         self.led: dict[str, Mapping[str, int]] = {}
         self.dependent_nodes: _DependentNodes | None = None
-        self._starter = Starter(system, recorder, clock, observer.check)
+        self._starter = Starter(system, recorder, clock, observer.check, steps)
         self._members = MemberChanges(
             system, self._shells, self._accesses, recorder, clock, observer.check
         )
@@ -417,7 +421,7 @@ class Cluster:
         """
         with self.observing():
             processes = [self.process(name) for name in names]
-            within = self.settings.wait_timeout if timeout is None else timeout
+            within = self.settings.start_timeout if timeout is None else timeout
             if (
                 self.system.begins
                 and processes
@@ -471,7 +475,7 @@ class Cluster:
         Raises `NodeError` if a node exits.
         """
         with self.observing():
-            self._starter.wait(self.settings.wait_timeout if timeout is None else timeout, stop)
+            self._starter.wait(self.settings.start_timeout if timeout is None else timeout, stop)
             self._restore_dependents_of_ready_nodes()
         return self._starter.pending
 

@@ -10,11 +10,13 @@ import threading
 from contextlib import contextmanager, nullcontext
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.errors import TaskError, UnreachableError, UsageError
+from raftfleet.errors import PrerequisiteError, TaskError, UnreachableError, UsageError
 from raftfleet.journal import no_failover, no_successor, phrases
+from raftfleet.journal.events import UndoIncomplete
 from raftfleet.journal.values import reaction_of
 from raftfleet.transport import Command
 
+from .after_start import after_start_obstacle, host_undo_warning
 from .dependent_nodes import DependentNodes
 from .drill_writes import DrillWrites
 from .host_faults import HostFaults
@@ -351,6 +353,17 @@ class Control:
                 f"{self.cluster.display_name} would not fail over: {reason}",
                 hint="fix that first: if the leader failed now, it would not be replaced",
             )
+
+    def check_restart(self) -> None:
+        """Raise `PrerequisiteError` if a restarted node could not be made ready, as by unsealing.
+
+        Warns if a node that its host restarts without raftfleet would stay not ready.
+        """
+        nodes = self.cluster.settings.nodes
+        if obstacle := after_start_obstacle(self.system, nodes):
+            raise PrerequisiteError(obstacle)
+        if warning := host_undo_warning(self.system, nodes):
+            self.recorder.record(UndoIncomplete(text=warning))
 
     def change_member(self, name: str, to: MemberState, timeout: float | None) -> None:
         """Make a node a learner or a voter, or remove it. Raise `TaskError` on failure."""

@@ -65,9 +65,9 @@ class Members:
     def rejoin(self, name: str) -> None:
         """Add a removed node back to the cluster as a voter.
 
-        If the removal had completed, the node's old data is wiped first. Ctrl-C does not interrupt
-        this method, so that the cluster is not left with a missing member. If it raises `TaskError`
-        or `NodeError`, it is safe to call again.
+        If the removal had completed, the node's old data is wiped first, unless the product can
+        rejoin with it. Ctrl-C does not interrupt this method, so that the cluster is not left with
+        a missing member. If it raises `TaskError` or `NodeError`, it is safe to call again.
         """
         cluster, waits = self._cluster, Waits(self._cluster)
         with cluster.observing():
@@ -77,19 +77,27 @@ class Members:
                     f"{name} cannot be added back to its cluster, which has no leader",
                     hint="start the other nodes, then: raftfleet heal -i INVENTORY",
                 )
-            state = self.state(name)
-            running = self._recorder.cluster_state.node(name).process is not ProcessState.DOWN
-            if state is not MemberState.VOTER and not (state is MemberState.LEARNER and running):
-                self._rejoin_empty(name, state)
+            if cluster.system.rejoins_with_data:
+                cluster.launch(name)
                 waits.answers([name])
-            if state is not MemberState.VOTER and waits.converged(None, [name]):
-                raise NodeError(
-                    f"{name} is a learner and does not catch up with its leader, "
-                    "so it cannot be promoted to voter",
-                    hint="check the node's log, then run `raftfleet heal`",
-                )
+                cluster.settings.compare_running()  # reveals the names of the members
+                cluster.look_again()
+            elif (state := self.state(name)) is not MemberState.VOTER:
+                self._catch_up_as_learner(name, state, waits)
             cluster.change_member(name, MemberState.VOTER)
             cluster.start([name])
+
+    def _catch_up_as_learner(self, name: str, state: MemberState | None, waits: Waits) -> None:
+        running = self._recorder.cluster_state.node(name).process is not ProcessState.DOWN
+        if not (state is MemberState.LEARNER and running):
+            self._rejoin_empty(name, state)
+            waits.answers([name])
+        if waits.converged(None, [name]):
+            raise NodeError(
+                f"{name} is a learner and does not catch up with its leader, "
+                "so it cannot be promoted to voter",
+                hint="check the node's log, then run `raftfleet heal`",
+            )
 
     def _rejoin_empty(self, name: str, state: MemberState | None) -> None:
         cluster = self._cluster

@@ -5,12 +5,14 @@ The sources are the configuration files on the hosts and the nodes' APIs.
 
 from __future__ import annotations
 
+import math
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.events import SettingsDiffer
 from raftfleet.systems.protocol import AccessError, UnsentError
+from raftfleet.systems.setting_errors import mark_at, setting_error
 
 from .concurrently import on_each
 from .start_script import Deployed, describe_differences, differences
@@ -25,12 +27,13 @@ if TYPE_CHECKING:
     from .host_shell import HostShell
     from .logs import NodeLogs
 
-__all__ = ["NodeSettings", "missing_timing_hint", "wait_timeout"]
+__all__ = ["NodeSettings", "missing_timing_hint", "start_timeout", "wait_timeout"]
 
 _TIMEOUT = 5.0
 _ELECTIONS = 3
 _SLACK = 15.0
 _AT_LEAST = 60.0
+_START_TIMEOUT = "raft_start_timeout"
 
 
 def wait_timeout(timing: Timing | None) -> float:
@@ -40,6 +43,29 @@ def wait_timeout(timing: Timing | None) -> float:
     """
     reaction = timing.predict(_ELECTIONS, survivors_behind=True, silent=True).hi if timing else 0.0
     return max(_AT_LEAST, reaction + _SLACK)
+
+
+def start_timeout(system: System, nodes: Sequence[Node]) -> float | None:
+    """Return the seconds that a started node is given to become ready, or None if none is set.
+
+    The variable `raft_start_timeout` overrides the adapter's value. If the nodes have different
+    timeouts, the longest applies. Raises `UsageError` for an invalid value.
+    """
+    timeouts = [_configured_start_timeout(node) or system.start_timeout(node) for node in nodes]
+    return max(filter(None, timeouts), default=None)
+
+
+def _configured_start_timeout(node: Node) -> float | None:
+    value = node.variables.get(_START_TIMEOUT)
+    if value is None:
+        return None
+    with suppress(ValueError):
+        if 0 < (seconds := float(str(value))) < math.inf:
+            return seconds
+    raise setting_error(
+        f"{node.name}: `{_START_TIMEOUT}` must be a positive number of seconds, not {value!r}",
+        mark_at(node.variables, _START_TIMEOUT, of_value=True),
+    )
 
 
 class NodeSettings:
@@ -66,6 +92,12 @@ class NodeSettings:
         self._logs = logs
         self._recorder = recorder
         self.wait_timeout = wait_timeout(self.timing)
+        start_timeout(system, nodes)  # rejects an invalid value before any node is stopped
+
+    @property
+    def start_timeout(self) -> float:
+        """The seconds that a started node is given to become ready."""
+        return start_timeout(self._system, self.nodes) or self.wait_timeout
 
     @property
     def timing(self) -> Timing | None:

@@ -84,7 +84,7 @@ def may_stop(cluster_state: ClusterState, *nodes: str, now: float | None = None)
     configuration, that applies to both voter sets. If an external service elects the leader, as
     with Patroni, enough nodes must remain to acknowledge a write.
 
-    Nodes that are stopping, paused, partitioned or in an unknown state count as down. Stopping a
+    Nodes that are stopping, paused, partitioned, not ready or unknown count as down. Stopping a
     node that is already down is always allowed.
     """
     if all(cluster_state.process_state(node, now) is ProcessState.DOWN for node in nodes):
@@ -92,6 +92,8 @@ def may_stop(cluster_state: ClusterState, *nodes: str, now: float | None = None)
     if not cluster_state.groups:
         return "no node has reported a Raft group yet"
     staying = set(cluster_state.live(now)).difference(nodes, cluster_state.isolated)
+    not_ready = {n: why for n, why in cluster_state.not_ready(now).items() if n in staying}
+    staying -= not_ready.keys()
     for group in cluster_state.groups:
         sets = cluster_state.voters(group, now)
         if not sets:
@@ -103,7 +105,7 @@ def may_stop(cluster_state: ClusterState, *nodes: str, now: float | None = None)
                 return (
                     f"{group} would keep {_nodes(left)} of its {_needs(cluster_state.votes, voters)}"
                     f"{_lags(behind, staying.intersection(voters))}"
-                )
+                ) + "".join(f". {n} is not ready, because {why}" for n, why in not_ready.items())
     return None
 
 
@@ -114,7 +116,7 @@ def may_remove(cluster_state: ClusterState, node: str, now: float | None = None)
     """
     if not cluster_state.groups:
         return "no node has reported a Raft group yet"
-    live = set(cluster_state.live(now))
+    live = set(cluster_state.live(now)).difference(cluster_state.not_ready(now))
     for group in cluster_state.groups:
         sets = cluster_state.voters(group, now)
         if not sets:

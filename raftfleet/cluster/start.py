@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.values import Incarnation, Port
     from raftfleet.systems.protocol import System
 
+    from .after_start import AfterStartSteps
     from .node_process import NodeProcess
     from .processes import ExitRecord, Process
 
@@ -44,6 +45,7 @@ class Readiness(Record):
     process: NodeProcess
     system: System
     recorder: Recorder
+    steps: AfterStartSteps
     unmet: str = "its state is not known yet"
     _last_not_listening: float | None = None
 
@@ -65,14 +67,24 @@ class Readiness(Record):
             raise self._died(incarnation)
         closed = [*status.missing, *status.foreign]
         if closed:
-            self.unmet = f"not listening on {_shown(closed)}"
             self._last_not_listening = status.asked_at
+        self.unmet = self._not_ready(closed)
+        if self.unmet:
             return False
         self.unmet, seen_by = _not_a_voter(self.recorder.cluster_state, self.process.name)
         if self.unmet:
             return False
         self._write(process.incarnation, ports, seen_by)
         return True
+
+    def _not_ready(self, closed: Sequence[Port]) -> str:
+        """Return why the node's process does not serve yet, or "". ``closed`` are its closed ports."""
+        name = self.process.name
+        reason = f"not listening on {_shown(closed)}" if closed else ""
+        if why := self.recorder.cluster_state.node(name).not_ready:
+            self.steps.request(name)  # its host may have restarted it
+            reason = f"it is not ready, because {why}"
+        return "; ".join(filter(None, (reason, self.steps.unfinished(name))))
 
     def _ports(self) -> list[Port]:
         return [port for port in self.system.ports(self.process.shell.node) if not port.beside]
@@ -172,8 +184,14 @@ class Starter:
     """
 
     def __init__(
-        self, system: System, recorder: Recorder, clock: Clock, check: Callable[[], None]
+        self,
+        system: System,
+        recorder: Recorder,
+        clock: Clock,
+        check: Callable[[], None],
+        steps: AfterStartSteps,
     ) -> None:
+        self._steps = steps
         self._system = system
         self._recorder = recorder
         self._clock = clock
@@ -201,7 +219,7 @@ class Starter:
         """
         self._bootstrap_node = process.name if begins else ""
         started = self.launch(process, begins=begins)
-        if not started and self._recorder.cluster_state.node(process.name).ready:
+        if not started and self._is_up(process.name):
             return False
         try:
             self._await(timeout, stop)
@@ -213,9 +231,17 @@ class Starter:
     def launch(self, process: NodeProcess, *, begins: bool = False) -> bool:
         """Start a node and do not wait; return False when it was running already."""
         started = process.start(begins=begins)
-        if started or not self._recorder.cluster_state.node(process.name).ready:
-            self._pending[process.name] = Readiness(process, self._system, self._recorder)
+        if started:
+            self._steps.request(process.name)
+        if started or not self._is_up(process.name):
+            self._pending[process.name] = Readiness(
+                process, self._system, self._recorder, self._steps
+            )
         return started
+
+    def _is_up(self, name: str) -> bool:
+        node = self._recorder.cluster_state.node(name)
+        return node.ready and not node.not_ready
 
     def wait(self, timeout: float, stop: threading.Event | None) -> None:
         """Wait until every launched node is up or is waiting for a quorum.
@@ -261,6 +287,8 @@ class Starter:
         if self._bootstrap_node in self._pending:
             return False
         cluster_state = self._recorder.cluster_state
+        if any(self._steps.untried(name) for name in cluster_state.live()):
+            return False
         if cluster_state.leaderless and not _accepts_writes(cluster_state):
             # Killed nodes have to return, regardless of how many nodes are running.
             return bool(cluster_state.nodes_in_state(ProcessState.DOWN))
@@ -283,5 +311,6 @@ class Starter:
         name, readiness = next(iter(self._pending.items()))
         return NodeError(
             f"{name} is not up after {timeout:g} s: {readiness.unmet}\n{readiness.explain()}",
-            hint=f"check the node on its host, or allow more time (timeout: {2 * timeout:g})",
+            hint=f"check the node on its host, or allow more time (timeout: {2 * timeout:g} in the "
+            "task, or `raft_start_timeout` in the inventory)",
         )

@@ -113,11 +113,14 @@ def _write_and_run(
 
 
 def _started(declaration: Declaration, control: Control) -> DrillStarted:
+    evidence = dict(declaration.evidence)
+    if control.system.forwards_reads and evidence.get("nodes_read"):
+        evidence["nodes_read"] = 1  # only the leader's data can be read
     return DrillStarted(
         drill=declaration.id,
         expects=declaration.expects,
         forbids=declaration.forbids,
-        evidence=dict(declaration.evidence),
+        evidence=evidence,
         budget=dict(declaration.budget),
         watch=_watch_seconds(declaration, control),
         leaves=declaration.leaves,

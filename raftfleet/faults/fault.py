@@ -83,6 +83,9 @@ _KINDS: tuple[type[Fault], ...] = (
 _STALLING: tuple[type[HostFault], ...] = (Pause, Disk, CpuLoad, ClockJump, PowerOff)
 """The faults that can make a node miss its watchdog keep-alive, and so reboot its host."""
 
+_RESTARTING: tuple[type[Fault], ...] = (Stop, KillProcess, PowerOff, ResetHost, Disk, FillDisk)
+"""The faults that can end a node's process, so that the node has to be restarted."""
+
 
 def inject(control: Control, fault: Fault) -> bool:
     """Check that a fault is safe, inject it, and return whether its effect was confirmed.
@@ -96,6 +99,8 @@ def inject(control: Control, fault: Fault) -> bool:
     if missing := fault.missing(control):
         hint = "set `leaves: down` under `drill:` if the node does not have to be restored"
         raise PrerequisiteError(missing, hint=None if isinstance(fault, HostFault) else hint)
+    if isinstance(fault, _RESTARTING) and control.heals:
+        control.check_restart()
     if isinstance(fault, _STALLING):
         control.host_faults.check_watchdogs(fault.kind, fault.targets)
     elif isinstance(fault, Stop) and fault.signal == "KILL":

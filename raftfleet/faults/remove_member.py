@@ -40,9 +40,11 @@ class RemoveMember:
     def cannot_put_back(control: Control, node: str) -> str:
         """Return why raftfleet could not add the node back after removing it, or "" if it could.
 
-        To rejoin the cluster, a removed node has to be wiped and restarted.
+        In most products, a removed node has to be wiped and restarted before it can rejoin.
         """
         system = control.system
+        if system.rejoins_with_data and is_externally_managed(control.node(node).variables):
+            return ""
         if system.deploy is None:
             return f"{node} could not be restarted: the adapter of {system.name} does not implement `deploy`"
         if is_externally_managed(control.node(node).variables) or not control.members.may_wipe(

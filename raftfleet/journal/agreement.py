@@ -97,6 +97,12 @@ def disagreements(
         for name in wanted
         if name not in live
     ]
+    not_ready = {name: why for name, why in cluster_state.not_ready(now).items() if name in live}
+    problems += [
+        Disagreement(f"{name} is not ready, because {why}", now, None, (name,))
+        for name, why in not_ready.items()
+    ]
+    live = [name for name in live if name not in not_ready]
     if live and not cluster_state.groups:
         problems.append(Disagreement("no node reports any Raft group", now))
     for group in cluster_state.groups if live else ():
@@ -341,6 +347,8 @@ def format_voters(voters: tuple[tuple[str, ...], ...] | None) -> str:
 
 def describe_status(status: GroupStatus | None) -> str:
     """Describe a node's status as a phrase that follows its name, such as ``reports no leader``."""
+    if status and status.not_ready:
+        return f"is not ready, because {status.not_ready}"
     if status and status.role in {Role.PEER, Role.WAITING}:
         return "takes writes" if status.role is Role.PEER else "takes no writes"
     if status is None or status.term is None:
@@ -381,7 +389,9 @@ def behind(
         for group, mark in sorted(marks.items()):
             status = cluster_state.status(name, group)
             applied = status.last_applied if status else None
-            if _awaits_resync(cluster_state, name, group):
+            if status and status.not_ready:
+                shortfalls.append(f"not ready, because {status.not_ready}")
+            elif _awaits_resync(cluster_state, name, group):
                 shortfalls.append(f"{group} not yet resynchronised from the leader")
             elif applied is None or applied < mark:
                 have = "an unknown index" if applied is None else str(applied)

@@ -122,6 +122,12 @@ class NodeState(Record, frozen=True):
     version: str = ""
     """The product version that the node reports."""
 
+    @property
+    def not_ready(self) -> str:
+        """The reason that the running node reports for taking no part in the cluster, or ""."""
+        reasons = (observation.status.not_ready for observation in self.groups.values())
+        return next(filter(None, reasons), "")
+
     def process_state(self, now: float, silence: float) -> ProcessState:
         """Return whether the node's process is alive, stopping, down or unknown at time ``now``.
 
@@ -225,6 +231,10 @@ class ClusterState(Record, frozen=True):
         """Return the nodes that are running and responding, and were not signalled to stop."""
         return self.nodes_in_state(ProcessState.ALIVE, now=now)
 
+    def not_ready(self, now: float | None = None) -> dict[str, str]:
+        """Return the responding nodes that report that they are not ready, each with its reason."""
+        return {name: why for name in self.live(now) if (why := self.nodes[name].not_ready)}
+
     def answering(self, now: float | None = None) -> tuple[str, ...]:
         """Return the nodes that respond to status polls, including those that are shutting down."""
         return self.nodes_in_state(ProcessState.ALIVE, ProcessState.STOPPING, now=now)
@@ -285,7 +295,7 @@ class ClusterState(Record, frozen=True):
         if self.votes.elsewhere:
             return leader
         voters = {name for part in views[leader.node].voters or () for name in part} or set(views)
-        live = voters & views.keys()
+        live = {name for name in voters & views.keys() if not views[name].not_ready}
         naming = [n for n in live if (views[n].leader, views[n].term) == (leader.node, leader.term)]
         return leader if live and len(naming) >= majority(len(live)) else None
 

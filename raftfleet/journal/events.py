@@ -38,6 +38,7 @@ from .values import (
 
 # fmt: off
 __all__ = [
+    "AfterStartEnded",
     "ChangeApplied",
     "ClusterDescribed",
     "ClusterGeneration",
@@ -105,6 +106,7 @@ __all__ = [
     "TaskProgress",
     "TaskResult",
     "TaskStarted",
+    "UndoIncomplete",
     "UnknownEvent",
     "UpgradeBegan",
     "UpgradeEnded",
@@ -369,6 +371,10 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
     """The place where the user can edit ``log_rules``. It is quoted in advice to the user."""
     simulated: tuple[str, ...] = ()
     """The nodes that run a simulator instead of the real product."""
+    discards_late: bool = False
+    """Whether a follower can report a new leader's term first, and roll entries back afterwards."""
+    forwards_reads: bool = False
+    """Whether followers forward reads to the leader, so that only the leader's data can be read."""
 
     @property
     def product(self) -> str:
@@ -427,6 +433,12 @@ class SettingsDiffer(Event, frozen=True, kw_only=True, tag="cluster.settings_dif
     """
 
     nodes: tuple[str, ...]
+    text: str
+
+
+class UndoIncomplete(Event, frozen=True, kw_only=True, tag="cluster.undo_incomplete"):
+    """A warning that the hosts cannot fully undo the next fault by themselves, explained in ``text``."""
+
     text: str
 
 
@@ -493,6 +505,17 @@ class NodeStarted(Event, frozen=True, kw_only=True, tag="node.started"):
     executable: str = ""
     sigign: str = ""
     empty: bool | None = None
+
+
+class AfterStartEnded(Event, frozen=True, kw_only=True, tag="node.after_start"):
+    """raftfleet ran the ``step`` that a node needs after each start, such as unsealing.
+
+    ``error`` is empty if the step succeeded. Repeated identical errors are recorded once.
+    """
+
+    node: str
+    step: str
+    error: str = ""
 
 
 class NodeReady(Event, frozen=True, kw_only=True, tag="node.ready"):

@@ -75,6 +75,7 @@ def same_but_for_indices(first: GroupStatus, other: GroupStatus) -> bool:
         and first.sees == other.sees
         and first.no_failover == other.no_failover
         and first.cannot_lead == other.cannot_lead
+        and first.not_ready == other.not_ready
     )
 
 

@@ -97,7 +97,9 @@ def _ineligible(
     for name, status in views.items():
         if leader and name == leader.node:
             continue
-        if status.cannot_lead:
+        if status.not_ready:
+            yield name, f"not ready, because {status.not_ready}"
+        elif status.cannot_lead:
             yield name, status.cannot_lead
         elif status.role is Role.LEARNER:
             yield name, "it is a learner"

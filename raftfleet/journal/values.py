@@ -201,6 +201,8 @@ class GroupStatus(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The reason why automatic failover is disabled, if it is."""
     cannot_lead: str | None = None
     """The reason why this node cannot be elected, if it cannot."""
+    not_ready: str | None = None
+    """The reason why this running node takes no part in the cluster, such as being sealed."""
 
 
 class Incarnation(msgspec.Struct, frozen=True):
@@ -324,6 +326,8 @@ class Timing(msgspec.Struct, frozen=True, tag_field="model"):
     The DCS is the external store that holds the leader lock. If its election takes longer, the
     failover is allowed to take longer by the same amount. None if the system has no DCS.
     """
+    stall: float = 0.0
+    """For how long nodes are known to block status requests while a new leader takes over."""
 
     def elections(self, terms: int) -> int:
         """Return the number of election rounds implied by a term increase of ``terms``."""

@@ -14,11 +14,19 @@ from typing import TYPE_CHECKING, Any, cast
 
 from msgspec.structs import replace
 
-from raftfleet.cluster import Ending, RaftView, Stopped, check_fault_allowed, wait_timeout
+from raftfleet.cluster import (
+    Ending,
+    RaftView,
+    Stopped,
+    check_fault_allowed,
+    start_timeout,
+    wait_timeout,
+)
+from raftfleet.cluster.after_start import after_start_obstacle, host_undo_warning
 from raftfleet.cluster.supervisors import external_supervisor
 from raftfleet.cluster.watchdogs import refuse_host_reset
 from raftfleet.drills.extension import DrillExtension
-from raftfleet.errors import TaskError, UnreachableError
+from raftfleet.errors import PrerequisiteError, TaskError, UnreachableError
 from raftfleet.faults import undo
 from raftfleet.journal import phrases
 from raftfleet.journal.cluster_state import ISOLATING
@@ -315,6 +323,13 @@ class DryRunCluster:
             self.refused = self.refused or error
             raise
 
+    def check_restart(self) -> None:
+        """Raise `PrerequisiteError` if a restarted node could not be made ready, as by unsealing."""
+        if obstacle := after_start_obstacle(self.system, self.nodes):
+            raise PrerequisiteError(obstacle)
+        if warning := host_undo_warning(self.system, self.nodes):
+            self.supervision.warn(warning)
+
     def acquire_lock(self) -> None:
         """Do nothing, because a dry run does not need to lock the cluster against other runs."""
 
@@ -420,8 +435,12 @@ class DryRunCluster:
         for name in names:
             self.bring_up(name)
             self.supervision.after_start(name)
-            worst = self.wait_timeout if timeout is None else timeout
-            self.note(name, self._start_command(name), worst, usual=_STARTS, restores=True)
+            default = start_timeout(self.system, self.nodes) or self.wait_timeout
+            does, step = self._start_command(name), self.system.after_start
+            if step and step.is_needed(self.node(name)):
+                does += f", then {step.name}"
+            worst = default if timeout is None else timeout
+            self.note(name, does, worst, usual=_STARTS, restores=True)
         return tuple(names)
 
     def launch(self, name: str) -> None:
@@ -533,7 +552,8 @@ class DryRunCluster:
 
     def rejoin(self, name: str) -> None:
         """Simulate rejoining a removed node: wipe its data, start it and make it a voter."""
-        self.wipe([name])
+        if not self.system.rejoins_with_data:
+            self.wipe([name])
         self.start([name])
         self.change_member(name, MemberState.VOTER, None)
 

@@ -48,6 +48,7 @@ class DryRunSupervision:
         self._cluster = cluster
         self._effects: dict[str, dict[str, None]] = {}  # the nodes, by the text of the effect
         self._store_effects: list[str] = []
+        self._warnings: list[str] = []
         self._starts: Counter[str] = Counter()
         self._stopped_with: dict[str, list[tuple[_Cluster, str]]] = {}
 
@@ -136,12 +137,17 @@ class DryRunSupervision:
                 after = f"{node.kills_after:g} s"
                 self._add(name, f"{node.killer} may kill it after {after} without a response")
 
+    def warn(self, text: str) -> None:
+        """Note a warning for `--plan` that concerns all nodes."""
+        self._warnings.append(f"warning: {text}")
+
     def take_effects(self) -> list[str]:
         """Return and clear the predicted side effects of supervisors such as systemd, as text."""
         for name, text in self._start_limits():
             self._add(name, text)
         lines = [f"{', '.join(sorted(names))}: {text}" for text, names in self._effects.items()]
-        lines += dict.fromkeys(self._store_effects)
+        lines += dict.fromkeys([*self._store_effects, *self._warnings])
+        self._warnings.clear()
         self._store_effects.clear()
         self._effects.clear()
         self._starts.clear()

@@ -54,7 +54,7 @@ def _rows(cluster_state: ClusterState, name: str) -> Iterator[tuple[str, ...]]:
             name if number == 0 else "",
             first[1] if number == 0 else "",
             group,
-            _shown(status.role),
+            "not ready" if status.not_ready else _shown(status.role),
             _shown(status.leader),
             _shown(status.term),
             _shown(status.last_applied),

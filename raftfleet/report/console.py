@@ -155,7 +155,7 @@ class LiveConsole:
         for warning in warnings if isinstance(warnings, list) else []:
             self._warning(str(warning))
 
-    def _settings(self, event: ev.SettingsDiffer) -> None:
+    def _settings(self, event: ev.SettingsDiffer | ev.UndoIncomplete) -> None:
         self._warning(event.text)
 
     def _warning(self, text: str) -> None:
@@ -217,6 +217,7 @@ _VIEWS: dict[type[ev.Event], Callable[[LiveConsole, Any], None]] = {
     ev.TaskProgress: LiveConsole._progress,  # noqa: SLF001
     ev.TaskResult: LiveConsole._result,  # noqa: SLF001
     ev.SettingsDiffer: LiveConsole._settings,  # noqa: SLF001
+    ev.UndoIncomplete: LiveConsole._settings,  # noqa: SLF001
 }
 
 
@@ -262,6 +263,11 @@ class ClusterLines:
     def _drill_ended(self, event: ev.DrillEnded) -> None:
         if event.aborted:
             self._terminal.line(f"  drill {event.drill} was aborted: {event.aborted}", "red")
+
+    def _after_start(self, event: ev.AfterStartEnded) -> None:
+        outcome = f"failed: {one_line(event.error)}" if event.error else "succeeded"
+        text = f"  {event.node}: the step `{event.step}` {outcome}"
+        self._terminal.line(text, "yellow" if event.error else "dim")
 
     def _ready(self, event: ev.NodeReady) -> None:
         seen = f", seen by {', '.join(event.seen_by)}" if event.seen_by else ""
@@ -329,6 +335,7 @@ class ClusterLines:
 _CLUSTER_VIEWS: dict[type[ev.Event], Callable[[ClusterLines, Any], None]] = {
     ev.DrillStarted: ClusterLines._drill,  # noqa: SLF001 - dispatch table of the class above
     ev.DrillEnded: ClusterLines._drill_ended,  # noqa: SLF001
+    ev.AfterStartEnded: ClusterLines._after_start,  # noqa: SLF001
     ev.NodeReady: ClusterLines._ready,  # noqa: SLF001
     ev.NodeExited: ClusterLines._exited,  # noqa: SLF001
     ev.NodeNotExited: ClusterLines._not_exited,  # noqa: SLF001

@@ -29,7 +29,7 @@ class QuietConsole(LiveConsole):
                 self._headed = event.task
                 self._task(self._tasks[event.task])
             self._result(event)
-        elif isinstance(event, ev.SettingsDiffer):
+        elif isinstance(event, ev.SettingsDiffer | ev.UndoIncomplete):
             self._settings(event)
 
     def recap(self) -> None:

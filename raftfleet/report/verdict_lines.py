@@ -308,6 +308,8 @@ def _lost(drill: DrillSummary) -> tuple[str, Verdict]:
 
 
 def _hashes(summary: VerdictSummary) -> Iterator[ResultRow]:
+    if summary.forwards_reads and summary.whole.lost:
+        yield ResultRow("replicas", "not read: followers forward reads to the leader")
     if summary.digests_skipped:
         yield ResultRow("hashes", f"not compared: {summary.digests_skipped}")
 

@@ -121,6 +121,8 @@ class VerdictSummary(Record, frozen=True):
     """The nodes that ran a simulator instead of the real product."""
     digests_skipped: str = ""
     """Why a drill did not compare the nodes' complete data by hash, if one did not."""
+    forwards_reads: bool = False
+    """Whether followers forward reads to the leader, so that only the leader's data was read."""
 
 
 def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
@@ -141,6 +143,7 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
         cluster=product_of_run(journal),
         nodes=tuple(node.name for node in clusters[-1].nodes) if clusters else (),
         simulated=judgement.simulated,
+        forwards_reads=any(cluster.forwards_reads for cluster in clusters),
         digests_skipped=next(
             filter(None, (drill.stores.digests_skipped for drill in judgement.drills)), ""
         ),

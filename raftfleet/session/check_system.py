@@ -10,6 +10,7 @@ from raftfleet.inventory import mark_of
 from raftfleet.systems.described import Described
 from raftfleet.systems.described.trial import (
     TrialResult,
+    try_after_start,
     try_logs,
     try_settings,
     try_status,
@@ -71,6 +72,7 @@ def _parts(system: Described, cluster: Cluster) -> Iterator[TrialResult]:
         where = cluster.data_folder(name) or "an unknown directory: set `data` in the description"
         yield TrialResult("data", f"{name} keeps its data in {where}")
     cluster.settings.compare()
+    yield from try_after_start(system, cluster.settings.nodes[0])
     yield from try_timing(system, cluster.settings.nodes[0])
 
 

@@ -46,6 +46,7 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
     control.look_at_reachable()
     before = session.recorder.cluster_state
     undo_residue(control, left, report)
+    unready = _finish_starts(control, report)
     for error in failed.values():
         say(f"could not be checked: {error.message}")
     codes = [error.exit_code for error in failed.values()]
@@ -56,7 +57,7 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
     stuck = list(advice_for_stuck_nodes(control, before, session.options))
     for line in stuck:
         report(line)
-    if not (dead or left or failed or residual_keys or stuck):
+    if not (dead or left or unready or failed or residual_keys or stuck):
         report("nothing to heal")
     cluster_state = session.recorder.cluster_state
     if cluster_state.live() and len(cluster_state.leaders()) < len(cluster_state.groups):
@@ -66,6 +67,24 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
     session.recorder.record(RunEnded(exit_code=code))
     session.export(judge(session.recorder.journal()))
     return code
+
+
+def _finish_starts(control: Control, report: Callable[[str], None]) -> list[str]:
+    """Run the step after a start, such as unsealing, on running nodes that are not ready.
+
+    A host that restarts a node by itself does not run that step. Returns the nodes' names.
+    """
+    step = control.system.after_start
+    if step is None:
+        return []
+    control.look_at_reachable()
+    unready = control.recorder.cluster_state.not_ready()
+    for name, why in unready.items():
+        report(f"{name} is not ready, because {why}")
+    if names := [name for name in unready if step.is_needed(control.node(name))]:
+        control.start(names)
+        report(f"ran the step `{step.name}` on {', '.join(names)}")
+    return list(unready)
 
 
 def _remove_keys(control: Control, run: ResidualKeys, report: Callable[[str], None]) -> ExitCode:

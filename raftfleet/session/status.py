@@ -58,6 +58,7 @@ def look_at_cluster(session: Session) -> ClusterStatus:
     else:
         notes += failover_obstacles(session.recorder.cluster_state)
     notes += [
+        *_advice_for_unready_nodes(control, session.options),
         *_lock_and_residue(control),
         *advice_for_stuck_nodes(control, before, session.options),
     ]
@@ -84,6 +85,13 @@ def advice_for_stuck_nodes(
             _command(action, options, "--limit", name) for action in ("down", "up")
         )
         yield f"{name} lags and has stopped applying entries; a restart may help: {restart}"
+
+
+def _advice_for_unready_nodes(control: Control, options: RunOptions) -> Iterator[str]:
+    step = control.system.after_start
+    names = control.recorder.cluster_state.not_ready()
+    if step and any(step.is_needed(control.node(name)) for name in names):
+        yield f"to run the step `{step.name}` on {', '.join(names)}: {_command('heal', options)}"
 
 
 def _command(name: str, options: RunOptions, *more: str) -> str:

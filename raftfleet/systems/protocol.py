@@ -41,6 +41,7 @@ __all__ = [
     "Access",
     "AccessError",
     "Ack",
+    "AfterStart",
     "Answer",
     "Artifact",
     "CasMismatch",
@@ -313,6 +314,12 @@ class System(Protocol):
     """
     discards: bool = False
     """Whether a node can roll back already applied entries when it follows a new leader."""
+    discards_late: bool = False
+    """Whether a follower can report a new leader's term first, and roll entries back afterwards."""
+    forwards_reads: bool = False
+    """Whether followers forward `Writes.read` to the leader, so that their own data is never read."""
+    rejoins_with_data: bool = False
+    """Whether a removed node is added back by `Membership.promote` alone, running and not wiped."""
     why_lacking: Mapping[str, str] = MappingProxyType({})
     """Maps the name of each unimplemented optional component to an explanation for the user.
 
@@ -339,6 +346,7 @@ class System(Protocol):
     timing: Timings | None = None
     deploy: Deploy | None = None
     discovery: Discovery | None = None
+    after_start: AfterStart | None = None
 
     def node_id(self, name: str, variables: Mapping[str, object]) -> str:
         """Return the id that the product uses for the node on this inventory host.
@@ -490,6 +498,11 @@ class System(Protocol):
         """
         del node, service
         return ""
+
+    def start_timeout(self, node: Node) -> float | None:
+        """Return the seconds that a started node is given to become ready, or None for the default."""
+        del node
+        return None
 
     def may_lose(self, node: Node) -> MayLose | None:
         """Return which acknowledged writes the product is allowed to lose in a failover.
@@ -756,6 +769,33 @@ class Membership(Protocol):
 
     def remove(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
         """Remove a running or stopped node from every Raft group."""
+        ...
+
+
+class AfterStart(Protocol):
+    """An optional adapter component for a step that a node needs after each start, such as unsealing.
+
+    ``name`` identifies the step in messages.
+    """
+
+    name: str
+
+    def is_needed(self, node: Node) -> bool:
+        """Return whether raftfleet has to run the step for this node."""
+        ...
+
+    def obstacle(self, node: Node) -> str:
+        """Return why the step could not succeed, such as missing keys, or "" if it could.
+
+        If there is an obstacle, drills refuse to inject faults that restart nodes.
+        """
+        ...
+
+    def run(self, at: Access, *, timeout: float) -> None:
+        """Run the step on a started node. The step must be idempotent.
+
+        Raises `AccessError`, without secrets in its message. raftfleet then tries again.
+        """
         ...
 
 

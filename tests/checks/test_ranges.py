@@ -116,6 +116,20 @@ def test_a_single_stalled_node_is_blamed_and_not_the_controller() -> None:
     assert hint.startswith("n2 itself was stalled")
 
 
+def test_nodes_that_stall_together_on_responsive_hosts_are_blamed_and_not_the_controller() -> None:
+    cluster = Story().running().drill("terms-monotonic").let(2)
+    for name in cluster.nodes:
+        cluster.silent.add(name)
+        cluster.record(ev.StatusMissed(node=name, since=cluster.now, reason="no answer in time"))
+    for _ in range(5):
+        since = cluster.now
+        cluster.let(1)
+        for name in cluster.nodes:
+            process = cluster.lives[name]
+            cluster.record(ev.NodeBusy(node=name, incarnation=process, since=since, cpu=0.0))
+    assert {hint[3:21] for hint in hints(cluster.end().journal())} == {"itself was stalled"}
+
+
 @pytest.mark.parametrize(
     ("nodes", "blamed"), [(("n2",), "the host of n2"), (("n1", "n2", "n3"), "all nodes missed")]
 )

@@ -52,7 +52,7 @@ class Scene:
         self.watch_store = nullcontext
         self.writes = self
         self.system = SimpleNamespace(
-            check=lambda _: self.did.append("check"), writes=("register",)
+            check=lambda _: self.did.append("check"), writes=("register",), forwards_reads=False
         )
         self.cluster = SimpleNamespace(
             names=self.names,
@@ -138,6 +138,10 @@ class Scene:
         return self.recorder.cluster_state.stopped_by_us
 
     removed = ()
+    def check_restart(self) -> None:
+        """Accept every restart."""
+
+    heals = True
     upgrades = SimpleNamespace(abandon=lambda: None)
     host_faults = SimpleNamespace(nodes_with=lambda _: (), undo=lambda *_: ())
 

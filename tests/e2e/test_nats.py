@@ -84,6 +84,17 @@ def test_graceful_stops_lose_nothing(nats: Fleet, drill: str) -> None:
     assert nats.summary()["failovers"]
 
 
+@pytest.mark.parametrize(
+    "drill", ["member-change", pytest.param("replace-member", marks=only_in_soak)]
+)
+def test_a_server_is_removed_from_the_stream_and_added_back(nats: Fleet, drill: str) -> None:
+    assert violations_of(nats, drill) == []
+    (drilled,) = nats.summary()["drills"]
+    assert drilled["evidence"]["members_replaced"] == 1
+    stream: Any = asked(nats, "STREAM.INFO.raftfleet")
+    assert (stream["config"]["num_replicas"], len(stream["cluster"]["replicas"])) == (3, 2)
+
+
 @pytest.mark.parametrize("drill", ["crash", "freeze-leader", "isolate-leader"])
 @only_in_soak
 def test_only_the_old_leader_is_missing_writes(nats: Fleet, drill: str) -> None:

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.conda_forge import from_conda_forge
 from tests.kubernetes.control_planes import HERE, control_planes, on
 from tests.requirements import need
-from tests.systems.etcd.versions import cache_folder
 
 from .conftest import only_in_soak
 from .test_heal import hosts_of
@@ -46,14 +46,8 @@ timeout 200 sh -c 'until etcdctl endpoint health && curl -sk https://127.0.0.1:6
 def kubernetes() -> Path:
     """The directory with the kubelet and the API server, which are downloaded only once."""
     need("containerd", "runc", "busybox", "etcd", "etcdctl", "curl")
-    prefix = cache_folder() / f"kubernetes-{VERSION}"
-    if not (prefix / "bin/kube-apiserver").exists():
-        if shutil.which("micromamba") is None:
-            pytest.skip("install micromamba, which downloads Kubernetes from conda-forge")
-        options = ["--yes", "--prefix", str(prefix), "--override-channels", "-c", "conda-forge"]
-        packages = [f"kubernetes-node={VERSION}", f"kubernetes-server={VERSION}"]
-        subprocess.run(["micromamba", "create", *options, *packages], check=True)
-    return prefix / "bin"
+    packages = (f"kubernetes-node={VERSION}", f"kubernetes-server={VERSION}")
+    return from_conda_forge(f"kubernetes-{VERSION}", *packages, program="kube-apiserver").parent
 
 
 @pytest.fixture(scope="module", params=EXTRA_BINARIES)

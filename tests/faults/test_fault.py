@@ -39,6 +39,9 @@ class Scene:
     def node(self, name: str) -> Any:
         return SimpleNamespace(name=name, variables=self.variables)
 
+    def check_restart(self) -> None:
+        """Accept every restart."""
+
     def acquire_lock(self) -> None:
         self.did.append("lock")
 

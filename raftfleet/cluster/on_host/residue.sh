@@ -3,7 +3,7 @@
 # include unit.sh
 recorded_dependents | sed 's/^/dependent /'
 print_record undo "$state/undo"
-print_record removed "$home/config/removed"
+if [ "$home" = / ]; then print_record removed "$state/removed"; else print_record removed "$home/config/removed"; fi
 now
 for armed_file in "$state"/armed/*; do
   [ -f "$armed_file" ] && [ "${armed_file##*/}" != stop ] || continue

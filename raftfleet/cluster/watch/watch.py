@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
     from raftfleet.clock import Clock
+    from raftfleet.cluster.after_start import AfterStartSteps
     from raftfleet.cluster.api.connections import NodeAccess
     from raftfleet.cluster.host_shell import HostShell
     from raftfleet.cluster.logs import NodeLogs
@@ -37,7 +38,9 @@ class ClusterWatch:
         logs: Mapping[str, NodeLogs],
         recorder: Recorder,
         clock: Clock,
+        after_start: AfterStartSteps,
     ) -> None:
+        self._after_start = after_start
         self.observer = observer
         markers = system.logs.markers if system.logs else {}
         self._activities = ActivityWatcher(logs, markers, recorder, clock)
@@ -60,6 +63,7 @@ class ClusterWatch:
             self._watchers += 1
             if self._watchers == 1:
                 self.observer.start()
+                self._after_start.start()
         try:
             yield self.observer.check
             self.observer.check()
@@ -67,6 +71,7 @@ class ClusterWatch:
             with self._lock:
                 self._watchers -= 1
                 if not self._watchers:
+                    self._after_start.stop()
                     self.observer.stop()
                     self._activities.stop()
                     self.close()

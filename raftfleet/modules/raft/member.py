@@ -27,7 +27,8 @@ class RaftMember(RaftModule):
 
     A node is removed only if a majority of the remaining voters is up and has caught up. A drill
     adds removed nodes back at its end, so it removes a node only if that will be possible. A
-    removed node must be wiped before it is added again.
+    removed node must be wiped before it is added again, except in products that are described in
+    YAML. There, a running node goes directly from ``absent`` to ``voter``.
 
     Arguments:
         node: The nodes to change (required).
@@ -36,9 +37,10 @@ class RaftMember(RaftModule):
             settings).
         allow_lag: Whether to promote a learner that has not caught up (default: no).
 
-    The result has the keys `nodes` (the changed nodes), `node` (the first selected node) and
-    `groups` (the Raft groups of which that node was leader). A node is left alone if the leaders
-    already report it in the requested state. Check mode runs the same checks and changes nothing.
+    The result has the keys `nodes` (the changed nodes), `node` (the first selected node), `groups`
+    (the Raft groups of which that node was leader) and `needs_wipe` (whether a removed node has to
+    be wiped). A node is left alone if the leaders already report it in the requested state. Check
+    mode runs the same checks and changes nothing.
     """
 
     name = "raft_member"
@@ -78,7 +80,12 @@ class RaftMember(RaftModule):
         first = chosen[0] if chosen else ""
         return Result(
             Status.CHANGED if wanted else Status.OK,
-            values={"node": first, "nodes": wanted, "groups": list(view.led_by(first))},
+            values={
+                "node": first,
+                "nodes": wanted,
+                "groups": list(view.led_by(first)),
+                "needs_wipe": not control.system.rejoins_with_data,
+            },
             acted_on=tuple(wanted),
         )
 
@@ -86,7 +93,13 @@ class RaftMember(RaftModule):
 def _check_addition(control: Control, node: str, to: MemberState, *, allow_lag: bool) -> None:
     """Raise `TaskError` if adding or promoting the node is impossible or risks the quorum."""
     state = control.members.state(node)
-    if to is MemberState.VOTER:
+    if control.system.rejoins_with_data:
+        if to is MemberState.LEARNER:
+            raise TaskError(
+                f"{control.system.name} adds nodes only as voters, so {node} cannot become a learner",
+                hint="start the node, then use `state: voter`",
+            )
+    elif to is MemberState.VOTER:
         if state is MemberState.ABSENT:
             raise TaskError(
                 f"{node} cannot be promoted because it is not a learner",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import SourceError, UsageError
@@ -16,15 +17,21 @@ from .values import TemplateVariables, has_template, is_text_template
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
-    from pathlib import Path
 
     from raftfleet.errors import Mark
 
 __all__ = ["Scope", "run_lookup", "undefined"]
 
 
-def _nowhere(kind: str, name: str) -> Path:
-    raise UsageError(f"the file {kind}/{name} cannot be looked up outside a task")
+def _absolute(kind: str, name: str) -> Path:
+    """Locate a file for a lookup outside a task, where there are no directories to search."""
+    path = Path(name).expanduser()
+    if not path.is_absolute():
+        raise UsageError(
+            f"the file {kind}/{name} cannot be looked up outside a task",
+            hint="use an absolute path",
+        )
+    return path
 
 
 class Scope(TemplateVariables):
@@ -41,7 +48,7 @@ class Scope(TemplateVariables):
         self,
         layers: Sequence[Mapping[str, Any]],
         *,
-        find: Callable[[str, str], Path] = _nowhere,
+        find: Callable[[str, str], Path] = _absolute,
     ) -> None:
         self._layers = tuple(layer for layer in layers if layer)
         self._known: dict[str, Any] = {}

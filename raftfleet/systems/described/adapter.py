@@ -16,12 +16,14 @@ from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, SeenStatus,
 from raftfleet.systems.queries import Response
 from raftfleet.systems.setting_errors import setting_error
 
+from .after_start import DescribedAfterStart
 from .client import NodeClient, response_variables
 from .digests import DescribedDigests
 from .discovery import DescribedDiscovery
 from .latest_leader import LatestLeader
 from .logs import DescribedLogs
 from .members import Members
+from .membership import DescribedMembership
 from .settings import hosts_in, ports_of, settings_of
 from .status import StatusView
 from .timing import DescribedTimings, seconds_of
@@ -46,12 +48,12 @@ class Described(System):
     inventory names.
     """
 
-    answers_alone = False
     logs_when_idle = False
     log_rules_in = "`logs: harmless:` in the system's description"
     reads_environment = False
     asked_by_host = True
     discards = True
+    rejoins_with_data = True
 
     def __init__(self, description: Description) -> None:
         self.name = description.name
@@ -62,6 +64,8 @@ class Described(System):
         self.uses_watchdog = bool(description.watchdog)
         part = description.status
         self.says_when_stuck = bool(part.no_failover or part.cannot_lead)
+        self.answers_alone = bool(part.not_ready)
+        self.discards_late = part.discards
         self.why_lacking = description.lacks
         self.stop_signal = description.stop_signal or self.stop_signal
         self.choosers = tuple(store.systems) if (store := description.votes.store) else ()
@@ -76,6 +80,15 @@ class Described(System):
         if description.writes:
             self.writes = DescribedWrites(description.writes, self._client, self._leader_for)
             self.swaps = self.writes if description.writes.create else None
+            self.forwards_reads = description.writes.read.forwarded
+        if description.after_start:
+            self.after_start = DescribedAfterStart(
+                description, description.after_start, self._client
+            )
+        if description.membership:
+            self.membership = DescribedMembership(
+                description.membership, self._client, self._members.name_of
+            )
         if description.digest:
             self.digests = DescribedDigests(description.digest, self._client)
         if description.logs:
@@ -104,12 +117,20 @@ class Described(System):
             self.may_lose(node)
             self.may_forget(node)
             self.votes(node)
+            self.start_timeout(node)
+            if self.after_start:
+                self.after_start.is_needed(node)
             if self.timing:
                 self.timing.elections(node)
                 self.timing.exits(node)
         self._members.all_ids = tuple(sorted(node.identity.id for node in nodes))
         settings = [Scope((settings_of(self.description, node),)) for node in nodes]
         self._secrets = tuple({secret for scope in settings for secret in secret_values(scope)})
+
+    def start_timeout(self, node: Node) -> float | None:
+        """Return `start.within` of the YAML system description in seconds, or None if it is absent."""
+        within = self.description.starts_within
+        return seconds_of(self.description, node, within) if within else None
 
     def may_lose(self, node: Node) -> MayLose | None:
         """Return which acknowledged writes the product is allowed to lose in a failover.
@@ -268,6 +289,8 @@ class Described(System):
             with suppress(AccessError):
                 also[name] = response_variables(ask, send(ask))
         result = client.evaluator(part.ask, first, also)
+        if called := result.text(part.called):
+            self._members.learn_own_name(at.node.identity.id, called)
         values = {name: result.value(expression) for name, expression in part.variables.items()}
         return {name: value for name, value in values.items() if value is not None}
 

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from .description import Ask, Description
 
-Values: TypeAlias = "Mapping[str, str | int | list[str]]"
+Values: TypeAlias = "Mapping[str, str | int | list[str] | ResponseVariables]"
 """The values to insert into a query template, such as ``key`` and ``value``, by name."""
 
 __all__ = [
@@ -244,7 +244,7 @@ class NodeClient:
 
 def _quoted(values: Values, quote: Callable[[str], str]) -> Values:
 
-    def quoted(value: str | int | list[str]) -> str | int | list[str]:
+    def quoted(value: Any) -> Any:
         if isinstance(value, list):
             return [quote(item) for item in value]
         return quote(value) if isinstance(value, str) else value

@@ -22,12 +22,14 @@ if TYPE_CHECKING:
 __all__ = [
     "ANSWER",
     "OUTPUT_WORD",
+    "AfterStartPart",
     "Ask",
     "Description",
     "DigestPart",
     "FirstStartPart",
     "LogsPart",
     "MayLosePart",
+    "MembershipPart",
     "ReadPart",
     "Seconds",
     "SettingsPart",
@@ -106,6 +108,8 @@ class SettingsPart(Record, frozen=True):
     ask: Ask
     also: Mapping[str, Ask]
     variables: Mapping[str, str]
+    called: str = ""
+    """An expression for the name that the cluster uses for the node."""
 
 
 class StatusPart(Record, frozen=True):
@@ -141,6 +145,12 @@ class StatusPart(Record, frozen=True):
     """The reason why the cluster would not fail over if its leader failed now."""
     cannot_lead: str = ""
     """The reason why this node cannot become leader."""
+    not_ready: str = ""
+    """The reason why this running node takes no part in the cluster, such as being sealed."""
+    members: str = ""
+    """The list of voters, in a product in which only the leader reports it."""
+    discards: bool = False
+    """Whether a follower can roll back its uncommitted entries after it reports a new term."""
 
 
 class WritePart(Record, frozen=True):
@@ -160,6 +170,8 @@ class ReadPart(Record, frozen=True):
     ask: Ask
     value: str
     missing: str = ""
+    forwarded: bool = False
+    """Whether followers forward the query to the leader instead of reading their own data."""
 
 
 class DigestPart(Record, frozen=True):
@@ -249,6 +261,7 @@ class TimingPart(Record, frozen=True):
         again: The time that each additional election attempt adds.
         store: The share of the failover time that is reserved for an election inside the
             coordination service, such as the etcd cluster that Patroni uses.
+        stall: The time for which nodes can block status requests while a new leader takes over.
         hands_over: Whether a leader that is being stopped transfers leadership first.
         shares_terms: An expression that is true if several clusters share one term counter.
         exits_within: The time limit for a graceful exit.
@@ -259,6 +272,7 @@ class TimingPart(Record, frozen=True):
     silent: tuple[Seconds, Seconds] | None = None
     again: Seconds | None = None
     store: Seconds | None = None
+    stall: Seconds | None = None
     hands_over: bool = False
     shares_terms: str = ""
     exits_within: Seconds | None = None
@@ -309,6 +323,34 @@ class FirstStartPart(Record, frozen=True):
     command: str
 
 
+class AfterStartPart(Record, frozen=True):
+    """A step that a node needs after each start, such as unsealing: `after_start` in a description.
+
+    Attributes:
+        ask: The query to send to the started node.
+        for_each: An expression for a list. The query is sent for each ``item``, until it is done.
+        done: An expression that is true for the response that completes the step.
+        impossible: An expression for the reason why the step cannot succeed, such as missing keys.
+    """
+
+    name: str
+    ask: Ask
+    for_each: str
+    done: str
+    impossible: str
+
+
+class MembershipPart(Record, frozen=True):
+    """How to remove a member and add it back: the `membership` section of a YAML description.
+
+    The queries in ``also`` are sent first, so that ``remove`` and ``add`` can use their responses.
+    """
+
+    remove: WritePart
+    add: WritePart
+    also: Mapping[str, Ask]
+
+
 class Description(Record, frozen=True):
     """A validated YAML system description. docs/any-system.md documents its keys.
 
@@ -344,3 +386,9 @@ class Description(Record, frozen=True):
     version: ReadPart | None = None
     watchdog: str = ""
     """An expression for the watchdog device that a node opens as leader."""
+    after_start: AfterStartPart | None = None
+    starts_within: Seconds | None = None
+    """The time that a started node is given to become ready."""
+    membership: MembershipPart | None = None
+    shared_prefix: bool = False
+    """Whether other tools use variables with the system's prefix, so that unknown ones are ignored."""

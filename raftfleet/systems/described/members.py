@@ -30,6 +30,8 @@ class Members:
         self._lock = threading.Lock()
         self._ids_by_name: dict[str, set[str]] = {}
         self._learners: frozenset[str] = frozenset()
+        self._called: dict[str, str] = {}
+        self._listed: frozenset[str] | None = None
 
     def add(self, node: Node, ports: Collection[Port]) -> None:
         """Register a node under its id, name, addresses and address:port pairs."""
@@ -47,6 +49,27 @@ class Members:
         with self._lock:
             for name in names:
                 self._ids_by_name.setdefault(name, set()).add(node)
+
+    def learn_own_name(self, node: str, name: str) -> None:
+        """Record the name that the cluster uses for the node with the id ``node``."""
+        self._called[node] = name
+        self.learn(node, name)
+
+    def name_of(self, node: str) -> str:
+        """Return the name that the cluster uses for a node id, by default the id itself."""
+        return self._called.get(node, node)
+
+    def set_listed(self, ids: Collection[str]) -> None:
+        """Record the voters that the leader lists.
+
+        The list is ignored if it has an unknown entry, which could refer to any unlisted node.
+        """
+        if set(ids) <= set(self.all_ids):
+            self._listed = frozenset(ids)
+
+    def is_listed(self, node: str) -> bool:
+        """Return whether the leader last listed a node as a voter. True if it has listed none."""
+        return self._listed is None or node in self._listed
 
     @property
     def learners(self) -> tuple[str, ...]:

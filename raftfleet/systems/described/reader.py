@@ -19,12 +19,14 @@ from raftfleet.systems.log_rules import LEVELS
 from .description import (
     ANSWER,
     OUTPUT_WORD,
+    AfterStartPart,
     Ask,
     Description,
     DigestPart,
     FirstStartPart,
     LogsPart,
     MayLosePart,
+    MembershipPart,
     ReadPart,
     Seconds,
     SettingsPart,
@@ -68,6 +70,10 @@ _KEYS: Final = (
     "data",
     "version",
     "watchdog",
+    "start",
+    "after_start",
+    "membership",
+    "shared_prefix",
 )
 _WAY_KEYS: Final = (
     "program",
@@ -98,8 +104,10 @@ _STATUS_KEYS: Final = (
     "sees",
     "no_failover",
     "cannot_lead",
+    "not_ready",
+    "members",
 )
-_LEADER_KEYS: Final = ("leader", "term", "follows", "cannot_lead")
+_LEADER_KEYS: Final = ("leader", "term", "follows", "cannot_lead", "members", "discards")
 _WRITES: Final = (
     "prepare",
     "write",
@@ -115,7 +123,7 @@ _WRITES: Final = (
 )
 _CHANGE: Final = ("acknowledged", "refused", "leader", "revision")
 _STOP: Final = ("signal", "within", "status")
-_FAILOVER: Final = ("from", "to", "silent", "again", "store", "hands_over", "shares_terms")
+_FAILOVER: Final = ("from", "to", "silent", "again", "store", "stall", "hands_over", "shares_terms")
 _LOGS: Final = ("files", "line", "time", "zone", "levels", "markers", "harmless", "problems")
 _MARKERS: Final = (
     "shutdown_requested",
@@ -176,6 +184,10 @@ class _Reader:
             data=top.template("data", self._known),
             version=self._version(),
             watchdog=top.expression("watchdog", ("config",)),
+            after_start=self._after_start(),
+            starts_within=_seconds(top.section("start", ("within",)), "within", self._known),
+            membership=self._membership(),
+            shared_prefix=top.switch("shared_prefix"),
         )
 
     def _checked_name(self, name: str) -> str:
@@ -334,7 +346,7 @@ class _Reader:
 
     def _status(self) -> StatusPart:
         self._top.need("status")
-        section = self._top.section("status", ("ask", "also", "values", *_STATUS_KEYS))
+        section = self._top.section("status", ("ask", "also", "values", "discards", *_STATUS_KEYS))
         if "takes_writes" not in section:
             section.need("leader")
         for key in _LEADER_KEYS if "takes_writes" in section else ():
@@ -346,7 +358,8 @@ class _Reader:
         names = (*self._known, *ANSWER, *also, *given)
         values = {name: given.expression(name, names) for name in given}
         expressions = {key: section.expression(key, names) for key in _STATUS_KEYS}
-        return StatusPart(self._ask(section), also, values=values, **expressions)
+        discards = section.switch("discards")
+        return StatusPart(self._ask(section), also, values=values, discards=discards, **expressions)
 
     def _votes(self) -> VotesPart:
         known = ("chosen_by", "replicas", "max_lag", "hosts", "store", "stopped_leave", "failsafe")
@@ -380,6 +393,36 @@ class _Reader:
         position = section.expression("position", (*self._known, *ANSWER))
         return FirstStartPart(ask, position, section.template("command", (*self._known, "service")))
 
+    def _after_start(self) -> AfterStartPart | None:
+        if "after_start" not in self._top:
+            return None
+        section = self._top.section(
+            "after_start", ("name", "ask", "for_each", "done", "impossible")
+        )
+        section.need("done")
+        item = ("item",) if "for_each" in section else ()
+        return AfterStartPart(
+            name=str(section.text("name", "after_start")),
+            ask=self._ask(section, values=item),
+            for_each=section.expression("for_each", self._known),
+            done=section.expression("done", (*self._known, *ANSWER)),
+            impossible=section.expression("impossible", self._known),
+        )
+
+    def _membership(self) -> MembershipPart | None:
+        if "membership" not in self._top:
+            return None
+        section = self._top.section("membership", ("also", "remove", "add"))
+        section.need("remove", "add")
+        if not {"voters", "members"}.intersection(self._top.names("status")):
+            raise self._top.error(
+                "membership", "needs `status.voters` or `status.members`, to confirm each change"
+            )
+        also = self._also(section)
+        names = ("member", "member_address", *also)
+        remove, add = (self._change(section, key, (), names) for key in ("remove", "add"))
+        return MembershipPart(remove, add, also)
+
     def _also(self, section: Section) -> dict[str, Ask]:
         also = section.names("also")
         return {name: self._ask(also, name) for name in also}
@@ -387,13 +430,15 @@ class _Reader:
     def _settings(self) -> SettingsPart | None:
         if "settings" not in self._top:
             return None
-        section = self._top.section("settings", ("ask", "also", *self._variables))
+        section = self._top.section("settings", ("ask", "also", "called", *self._variables))
         also = self._also(section)
         names = (*self._known, *ANSWER, *also)
         expressions = {
             name: section.expression(name, names) for name in self._variables if name in section
         }
-        return SettingsPart(self._ask(section), also, expressions)
+        return SettingsPart(
+            self._ask(section), also, expressions, section.expression("called", names)
+        )
 
     def _writes(self) -> WritesPart | None:
         if "writes" not in self._top:
@@ -481,12 +526,15 @@ class _Reader:
         return ReadPart(ask, section.expression("values", (*self._known, *ANSWER, "keys")))
 
     def _read(self, writes: Section) -> ReadPart:
-        section = writes.section("read", ("ask", "value", "missing"))
+        section = writes.section("read", ("ask", "value", "missing", "forwarded"))
         section.need("value")
         names = (*self._known, *ANSWER, "key")
         ask = self._ask(section, values=("key",))
         return ReadPart(
-            ask, section.expression("value", names), section.expression("missing", names)
+            ask,
+            section.expression("value", names),
+            section.expression("missing", names),
+            section.switch("forwarded"),
         )
 
 
@@ -557,6 +605,7 @@ def _timing(top: Section, names: Collection[str]) -> TimingPart | None:
         silent=_span(failover.section("silent", ("from", "to")), names),
         again=_seconds(failover, "again", names),
         store=_seconds(failover, "store", names),
+        stall=_seconds(failover, "stall", names),
         hands_over=failover.switch("hands_over"),
         shares_terms=failover.expression("shares_terms", names),
         exits_within=_seconds(stop, "within", names),

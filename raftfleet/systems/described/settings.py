@@ -33,7 +33,7 @@ def settings_of(description: Description, node: Node) -> dict[str, Any]:
     defaults, given = description.variables, node.variables
     prefix = prefix_of(description.name)
     for name in given:
-        if name.startswith(prefix) and name not in defaults:
+        if name.startswith(prefix) and name not in defaults and not description.shared_prefix:
             raise setting_error(
                 f"{node.name}: {name} is not a variable of {description.name}",
                 mark_at(given, name),

@@ -51,7 +51,11 @@ class StatusView:
         for name, expression in part.values.items():
             result = result.with_variable(name, expression)
         if called := result.text(part.called):
-            self._members.learn(node.id, called)
+            self._members.learn_own_name(node.id, called)
+        if not_ready := result.text(part.not_ready):
+            self._latest.follows(node.id, "")
+            role = Role.WAITING if part.takes_writes else None
+            return GroupStatus(role=role, voters=self._assumed_voters(), not_ready=not_ready)
         is_leader, term = result.holds(part.leader), result.number(part.term)
         role = None if is_leader is None else Role.LEADER if is_leader else Role.FOLLOWER
         sees = result.value(part.sees)
@@ -60,6 +64,8 @@ class StatusView:
             role = None if serves is None else Role.PEER if serves else Role.WAITING
         elif is_leader:
             leader, term = node.id, self._latest.leads(node.id, term)
+            if self._latest.leader == node.id and (listed := result.value(part.members)):
+                self._members.set_listed(self._ids("members", listed))
         else:
             latest = "" if self._latest.leader == node.id else self._latest.leader
             leader = self._members.find(result.text(part.follows)) if part.follows else latest
@@ -84,15 +90,23 @@ class StatusView:
         )
 
     def _voters(self, result: Expressions) -> tuple[tuple[str, ...]] | None:
-        """Return the ids of the cluster's voters, or None if they are unknown.
-
-        If the product does not report its voters, every inventory node except the learners counts.
-        """
+        """Return the ids of the cluster's voters, or None if they are unknown."""
         if not self._part.voters:
-            learners = self._members.learners
-            voters = tuple(node for node in self._members.all_ids if node not in learners)
-            return (voters,) if voters else None
+            return self._assumed_voters()
         return (self._ids("voters", result.value(self._part.voters)),)
+
+    def _assumed_voters(self) -> tuple[tuple[str, ...]] | None:
+        """Return the voters for a product whose nodes do not each report them, and otherwise None.
+
+        They are all inventory nodes, except learners and nodes that the leader does not list.
+        """
+        members = self._members
+        voters = tuple(
+            node
+            for node in members.all_ids
+            if node not in members.learners and members.is_listed(node)
+        )
+        return (voters,) if voters and not self._part.voters else None
 
     def _ids(self, key: str, value: object) -> tuple[str, ...]:
         if not isinstance(value, list):

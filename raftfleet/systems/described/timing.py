@@ -50,6 +50,7 @@ class DescribedTimings:
             again=self._seconds(node, part.again) if part.again else None,
             shares_terms=self._shares_terms(node),
             store_within=self._seconds(node, part.store) if part.store else None,
+            stall=self._seconds(node, part.stall) if part.stall else 0.0,
         )
 
     def _shares_terms(self, node: Node) -> bool:

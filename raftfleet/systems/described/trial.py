@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 __all__ = [
     "VALUE",
     "TrialResult",
+    "try_after_start",
     "try_logs",
     "try_settings",
     "try_status",
@@ -81,7 +82,11 @@ def try_status(system: Described, accesses: Mapping[str, Access]) -> Iterator[Tr
             leaders.append(name)
         leader = names.get(status.leader or "", status.leader)
         yield TrialResult("status", f"{name}: {_describe_status(system, at, status, names)}")
-        if status.role is None:
+        if status.not_ready:
+            unresponsive.append(name)
+            text = f"{name} is not ready, because {status.not_ready}"
+            yield _problem("status", part.not_ready, text, "make it ready with `raftfleet up`")
+        elif status.role is None:
             text = f"{name} does not report whether it {'accepts writes' if part.takes_writes else 'is leader'}"
             yield _problem("status", expression, text, _response_hint(system, at, expression))
         if part.follows and leader and leader not in accesses:
@@ -108,6 +113,8 @@ def _describe_status(
     system: Described, at: Access, status: GroupStatus, names: Mapping[str, str]
 ) -> str:
     """Summarise a node's status in one line, such as "follower of n1, term 3, position 0/3000148"."""
+    if status.not_ready:
+        return "not ready"
     if status.role is None:
         return "no role"
     leader = names.get(status.leader or "", status.leader)
@@ -236,7 +243,10 @@ def _try_reading(
     for name, at in accesses.items():
         observed = _await(system, at, key, lambda value: value is not None)
         if observed == VALUE:
-            yield TrialResult("writes", f"{name} has the value in its local data")
+            forwarded = "returns the value from the leader, so its local data is not verified"
+            is_local = not part.read.forwarded or at.node.identity.id == system.latest_leader
+            found = "has the value in its local data" if is_local else forwarded
+            yield TrialResult("writes", f"{name} {found}")
         elif isinstance(observed, AccessError):
             yield _failed("writes", part.read.value, f"{name} cannot be read: {observed}", observed)
         elif observed is None:
@@ -341,6 +351,17 @@ def try_logs(system: Described, name: str, text: bytes) -> TrialResult:
     zone = "UTC" if part.zone else "local time"
     last = f"{when} {zone} {level} {message[:_SHOWN]!r}"
     return TrialResult("logs", f"{name}: {len(records)} of {len(lines)} lines, the last: {last}")
+
+
+def try_after_start(system: Described, node: Node) -> Iterator[TrialResult]:
+    """Report whether the YAML description's `after_start` step could run, without running it."""
+    step, part = system.after_start, system.description.after_start
+    if step is None or part is None:
+        return
+    if why := step.obstacle(node):
+        yield _problem("start", part.impossible, f"the step `{step.name}` cannot run: {why}")
+    elif step.is_needed(node):
+        yield TrialResult("start", f"the step `{step.name}` runs after each start (not tested)")
 
 
 def try_timing(system: Described, node: Node) -> Iterator[TrialResult]:

@@ -15,10 +15,10 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.protocol import Access, WriteOutcome
 
-    from .client import NodeClient
+    from .client import Expressions, NodeClient, Values
     from .description import WritePart, WritesPart
 
-__all__ = ["UNPREPARED", "DescribedWrites"]
+__all__ = ["UNPREPARED", "DescribedWrites", "send_change"]
 
 UNPREPARED = "writes.prepare: "
 """The prefix of the error text for a write that failed because its setup query failed."""
@@ -178,23 +178,35 @@ class DescribedWrites:
     def _change(
         self, at: Access, part: WritePart, values: Mapping[str, str], timeout: float
     ) -> WriteOutcome:
+        outcome, result = send_change(self._client_for(at), part, values, timeout)
         try:
-            result = self._client_for(at).send(part.ask, values, timeout=timeout)
-        except UnsentError as error:
-            return Refused(str(error))
+            if result and isinstance(outcome, Refused):
+                return Refused(outcome.reason, self._leader_for(result.text(part.leader)))
+            if result and isinstance(outcome, Ack) and part.revision:
+                self._revisions[values["key"], values["value"]] = result.text(part.revision)
         except AccessError as error:
-            return Unknown(str(error))
-        excerpt, problem = result.text(_ANSWER)[:_SHOWN], ""
+            return Unknown(f"neither acknowledged nor refused: {error}")
+        return outcome
+
+
+def send_change(
+    client: NodeClient, part: WritePart, values: Values, timeout: float
+) -> tuple[WriteOutcome, Expressions | None]:
+    """Send a query that changes data or membership, and return its outcome and its response.
+
+    The response is None if none arrived.
+    """
+    try:
+        result = client.send(part.ask, values, timeout=timeout)
+    except UnsentError as error:
+        return Refused(str(error)), None
+    except AccessError as error:
+        return Unknown(str(error)), None
+    excerpt, problem = result.text(_ANSWER)[:_SHOWN], ""
+    for condition, outcome in ((part.acknowledged, Ack()), (part.refused, Refused(excerpt))):
         try:
-            if result.holds(part.acknowledged):
-                if part.revision:
-                    self._revisions[values["key"], values["value"]] = result.text(part.revision)
-                return Ack()
+            if result.holds(condition):
+                return outcome, result
         except AccessError as error:
             problem = f": {error}"
-        try:
-            if result.holds(part.refused):
-                return Refused(excerpt, self._leader_for(result.text(part.leader)))
-        except AccessError as error:
-            problem = f": {error}"
-        return Unknown(f"neither acknowledged nor refused: {excerpt!r}{problem}")
+    return Unknown(f"neither acknowledged nor refused: {excerpt!r}{problem}"), result

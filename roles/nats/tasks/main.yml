@@ -43,7 +43,12 @@
     executable: /bin/bash
   vars:
     login: {user: "{{ nats_user }}", pass: "{{ nats_password }}", verbose: false}
-    stream: {name: raftfleet, subjects: [raftfleet.>], num_replicas: 3, max_msgs_per_subject: 1, allow_direct: true}
+    stream:
+      name: raftfleet
+      subjects: [raftfleet.>]
+      num_replicas: "{{ [groups[raft_group | default('raft')] | length, 5] | min }}"   # NATS allows at most 5
+      max_msgs_per_subject: 1
+      allow_direct: true
   when: inventory_hostname == groups[raft_group | default('raft')][0]
   register: nats_answer
   until: nats_answer.stdout is search('"created"')

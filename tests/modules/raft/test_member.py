@@ -27,6 +27,7 @@ class Members(Scene):
         self.states = {"n1": VOTER, "n2": VOTER, "n3": VOTER} | states
         self.system.membership = object()
         self.system.name = "toy"
+        self.system.rejoins_with_data = False
         self.heals = True
         self.given_up = self.lag = self.no_quorum = ""
         self.old_data = False
@@ -76,7 +77,12 @@ def test_removal_addition_and_promotion_are_idempotent() -> None:
 
 def test_the_groups_that_a_removed_node_led_are_returned() -> None:
     result = run(Members(), "raft_member", node="leader", state="absent")
-    assert result.values == {"node": "n1", "nodes": ["n1"], "groups": ["metadata_0"]}
+    assert result.values == {
+        "node": "n1",
+        "nodes": ["n1"],
+        "groups": ["metadata_0"],
+        "needs_wipe": True,
+    }
 
 
 @pytest.mark.parametrize(
@@ -114,7 +120,11 @@ def test_a_learner_that_lags_becomes_a_voter_only_when_asked_for() -> None:
         ({"ours": False}, "wipes only nodes that it deployed"),
         ({"variables": {next(iter(FOREIGN)): "toy"}}, "wipes only nodes that it deployed"),
         (
-            {"system": SimpleNamespace(name="toy", deploy=None, membership=1)},
+            {
+                "system": SimpleNamespace(
+                    name="toy", deploy=None, membership=1, rejoins_with_data=False
+                )
+            },
             "does not implement `deploy`",
         ),
     ],

@@ -15,6 +15,7 @@ from tests.systems.described.examples import node, saying
 
 if TYPE_CHECKING:
     from raftfleet.systems import WriteOutcome
+    from raftfleet.testing.recorded_access import RecordedAccess
 
 INFO = 'INFO {"server_name":"n1","headers":true,"connect_urls":["10.0.0.1:4222"]} \r\n'
 ACK = 'MSG _INBOX.1 1 32\r\n{"stream":"raftfleet", "seq":12}\r\n'
@@ -117,3 +118,43 @@ def test_the_expected_failover_range_matches_the_raft_constants() -> None:
     assert promised
     assert promised.predict() == Interval(2, 9)
     assert promised.predict(asked_to_stop=True) == Interval(0, 9)
+
+
+def led_by_n1(*replicas: str, configured: int = 3) -> RecordedAccess:
+    """Return the leader of a stream that is configured for this many replicas."""
+    cluster = {"leader": "n1", "replicas": [{"name": name} for name in replicas]}
+    stream = {"name": "raftfleet", "cluster": cluster, "config": {"num_replicas": configured}}
+    jsz = json.dumps({"account_details": [{"stream_detail": [stream]}]})
+    return saying(node("n1"), lambda query: ACK if isinstance(query, TcpQuery) else jsz)
+
+
+@pytest.mark.parametrize(
+    ("replicas", "voters"), [(("n2", "n3"), 3), (("n2",), 2), (("n2", "another-name"), 3)]
+)
+def test_the_leader_lists_the_voters_unless_a_name_is_unknown(
+    replicas: tuple[str, ...], voters: int
+) -> None:
+    nats = system_named("nats")
+    nats.check([node("n1"), node("n2"), node("n3")])
+    status = nats.status(led_by_n1(*replicas), timeout=1)["nats"]
+    assert status.voters == (("n1", "n2", "n3")[:voters],)
+
+
+def test_a_server_is_removed_by_its_server_name() -> None:
+    nats, at = system_named("nats"), led_by_n1("n2", "east 3")
+    nats.own_settings(saying(node("n3"), '{"server_name": "east 3"}'), timeout=1)
+    assert nats.membership
+    nats.membership.remove(at, node("n3"), timeout=1)
+    assert isinstance(at.questions[-1], TcpQuery)
+    assert at.questions[-1].send.endswith(' 18\r\n{"peer": "east 3"}\r\n')
+
+
+@pytest.mark.parametrize(("configured", "requested"), [(3, 2), (2, 3)])
+def test_a_server_is_added_by_scaling_the_stream_down_and_up(
+    configured: int, requested: int
+) -> None:
+    membership, at = system_named("nats").membership, led_by_n1("n2", configured=configured)
+    assert membership
+    membership.promote(at, node("n3"), timeout=1)
+    assert isinstance(at.questions[-1], TcpQuery)
+    assert at.questions[-1].send.endswith(f'{{"num_replicas": {requested}}}\r\n')

@@ -1,0 +1,144 @@
+"""Runs the step that a product needs after each start of a node, such as unsealing it.
+
+The step's secrets stay on the controller, so a host that restarts a node by itself cannot run it.
+"""
+
+from __future__ import annotations
+
+import threading
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import RaftfleetError
+from raftfleet.journal import ProcessState, phrases
+from raftfleet.journal.events import AfterStartEnded
+from raftfleet.journal.fold import same_process
+from raftfleet.systems.protocol import AccessError, UnsentError
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from raftfleet.journal import Recorder
+    from raftfleet.journal.values import Incarnation
+    from raftfleet.systems.protocol import Access, AfterStart, Node, System
+
+__all__ = ["AfterStartSteps", "after_start_obstacle", "host_undo_warning"]
+
+_LOOK_EVERY: Final = 0.1
+_RETRY_AFTER: Final = 1.0
+_TIMEOUT: Final = 10.0
+
+
+def after_start_obstacle(system: System, nodes: Sequence[Node]) -> str:
+    """Return why restarted nodes could not be made ready, such as missing unseal keys, or ""."""
+    step = system.after_start
+    if step is None:
+        return ""
+    why = next(filter(None, map(step.obstacle, nodes)), "")
+    return why and f"{phrases.NEEDS_STEP} `{step.name}`, which cannot run: {why}"
+
+
+def host_undo_warning(system: System, nodes: Sequence[Node]) -> str:
+    """Return a warning if a node that its host restarts would need raftfleet to become ready."""
+    step = system.after_start
+    if step is None or not any(map(step.is_needed, nodes)):
+        return ""
+    return (
+        "if raftfleet is killed or loses contact, a host restarts its node but does not run the "
+        f"step `{step.name}`. The node is then not ready until you run `raftfleet heal`"
+    )
+
+
+class AfterStartSteps:
+    """Runs a product's step after a start, in one background thread per node, until it succeeds.
+
+    The step runs once for each process that raftfleet starts or waits for. During a drill, it also
+    runs for a process that a supervisor such as systemd has restarted.
+    """
+
+    def __init__(self, system: System, accesses: Mapping[str, Access], recorder: Recorder) -> None:
+        self._step = step = system.after_start
+        self._accesses = {
+            name: at for name, at in accesses.items() if step and step.is_needed(at.node)
+        }
+        self._recorder = recorder
+        self._seen: dict[str, Incarnation] = {}
+        self._requested: dict[str, Incarnation] = {}
+        self._succeeded: dict[str, Incarnation] = {}
+        self._failures: dict[tuple[str, Incarnation], str] = {}
+        self._stopping = threading.Event()
+        self._threads: list[threading.Thread] = []
+
+    def start(self) -> None:
+        """Start the background threads."""
+        self._stopping = threading.Event()
+        self._threads = [
+            threading.Thread(
+                target=self._work, args=(name,), name=f"after start: {name}", daemon=True
+            )
+            for name in self._accesses
+        ]
+        for thread in self._threads:
+            thread.start()
+
+    def stop(self) -> None:
+        """Stop the background threads. Unfinished steps continue at the next `start`."""
+        self._stopping.set()
+        for thread in self._threads:
+            thread.join(_TIMEOUT)
+
+    def request(self, name: str) -> None:
+        """Have the step run for a node's current process, unless it has already succeeded."""
+        if name in self._accesses and (process := self._running(name)):
+            self._requested[name] = process
+
+    def unfinished(self, name: str) -> str:
+        """Return a message if the step has yet to succeed for a node's current process, or ""."""
+        process = self._due(name)
+        if process is None or self._step is None:
+            return ""
+        if failure := self._failures.get((name, process)):
+            return f"the step `{self._step.name}` failed: {failure}"
+        return f"the step `{self._step.name}` has not run yet"
+
+    def untried(self, name: str) -> bool:
+        """Return whether the step is due for a node and no attempt has reached the node yet."""
+        process = self._due(name)
+        return process is not None and (name, process) not in self._failures
+
+    def _running(self, name: str) -> Incarnation | None:
+        node = self._recorder.cluster_state.node(name)
+        return node.incarnation if node.process is ProcessState.ALIVE else None
+
+    def _due(self, name: str) -> Incarnation | None:
+        """Return the node's current process if the step has to run for it."""
+        process = self._running(name)
+        requested = same_process(self._requested.get(name), process)
+        return (
+            process if requested and not same_process(self._succeeded.get(name), process) else None
+        )
+
+    def _work(self, name: str) -> None:
+        stopping, pause = self._stopping, 0.0
+        while self._step and not stopping.wait(pause):
+            if process := self._running(name):
+                restarted = not same_process(self._seen.get(name, process), process)
+                self._seen[name] = process
+                if restarted and self._recorder.cluster_state.drill is not None:
+                    self.request(name)
+            due = self._due(name)
+            pause = self._attempt(self._step, name, due) if due else _LOOK_EVERY
+
+    def _attempt(self, step: AfterStart, name: str, process: Incarnation) -> float:
+        """Run the step once, record a new outcome, and return the seconds to wait afterwards."""
+        try:
+            step.run(self._accesses[name], timeout=_TIMEOUT)
+        except UnsentError:  # the node is not listening yet
+            return _LOOK_EVERY
+        except (AccessError, RaftfleetError) as error:
+            if self._failures.get((name, process)) != str(error):
+                self._recorder.record(AfterStartEnded(node=name, step=step.name, error=str(error)))
+                self._failures[name, process] = str(error)
+            return _RETRY_AFTER
+        self._recorder.record(AfterStartEnded(node=name, step=step.name))
+        self._succeeded[name] = process
+        return _LOOK_EVERY

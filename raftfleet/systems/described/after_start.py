@@ -1,0 +1,98 @@
+"""Sends the queries under `after_start` in a YAML system description, such as unseal requests."""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.inventory import mark_of
+from raftfleet.playbook.engine.secrets import secret_values
+from raftfleet.playbook.templating import Scope
+from raftfleet.redaction import HIDDEN, register_secrets
+from raftfleet.systems.protocol import AccessError
+from raftfleet.systems.setting_errors import setting_error
+
+from .client import Expressions, UnexpectedResponseError
+from .settings import settings_of
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from raftfleet.systems.protocol import Access, Node
+
+    from .client import NodeClient
+    from .description import AfterStartPart, Description
+
+__all__ = ["DescribedAfterStart"]
+
+_SHOWN: Final = 200
+
+
+class DescribedAfterStart:
+    """Runs the step that a node needs after each start, as a YAML system description defines it."""
+
+    def __init__(
+        self,
+        description: Description,
+        part: AfterStartPart,
+        client_for: Callable[[Access], NodeClient],
+    ) -> None:
+        self.name = part.name
+        self._description = description
+        self._part = part
+        self._client_for = client_for
+
+    def items(self, node: Node) -> list[str]:
+        """Return the values for which the query is sent, such as key shares. They count as secrets.
+
+        Without `after_start.for_each`, the result is one empty string. Raises `UsageError` unless
+        `for_each` evaluates to a list of strings.
+        """
+        expression = self._part.for_each
+        if not expression:
+            return [""]
+        items = self._expressions(node).value(expression)
+        if not isinstance(items, list) or not all(isinstance(item, str) for item in items):
+            name = expression.strip("{ }")  # the value is secret, so it is not quoted
+            text = f"{node.name}: `{name}` must be a list of strings"
+            raise setting_error(text, mark_of(expression), "write it as [FIRST, SECOND]")
+        register_secrets({"items": items}, secret=True)
+        return items
+
+    def is_needed(self, node: Node) -> bool:
+        """Return whether there is a query to send, which is not the case for an empty `for_each`."""
+        return bool(self.items(node))
+
+    def obstacle(self, node: Node) -> str:
+        """Return why the step could not succeed with a node's variables, or "" if it could."""
+        return self._expressions(node).text(self._part.impossible)
+
+    def run(self, at: Access, *, timeout: float) -> None:
+        """Send the query for one item after another, until a response meets the condition `done`.
+
+        Raises `AccessError` with the last response if none does.
+        """
+        until, items, response = time.monotonic() + timeout, self.items(at.node), ""
+        for item in items:
+            left = max(0.001, until - time.monotonic())
+            try:
+                result = self._client_for(at).send(self._part.ask, {"item": item}, timeout=left)
+            except AccessError as error:
+                error.args = (self._masked(str(error), at.node),)
+                raise
+            with suppress(UnexpectedResponseError):  # the response is reported below
+                if result.holds(self._part.done):
+                    return
+            response = " ".join(self._masked(result.text("{{ answer }}"), at.node).split())
+        raise AccessError(f"the node responded with {response[:_SHOWN]}")
+
+    def _expressions(self, node: Node) -> Expressions:
+        return Expressions((settings_of(self._description, node),))
+
+    def _masked(self, text: str, node: Node) -> str:
+        """Hide the secrets in a response, because a node can echo the query that it rejects."""
+        variables = Scope((settings_of(self._description, node),))
+        for secret in filter(None, (*self.items(node), *secret_values(variables))):
+            text = text.replace(secret, HIDDEN)
+        return text

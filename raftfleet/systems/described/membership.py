@@ -1,0 +1,65 @@
+"""Removes and adds members with the queries under `membership` in a YAML system description."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING, Any
+
+from raftfleet.systems.protocol import AccessError, Refused
+
+from .client import response_variables
+from .writes import send_change
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from raftfleet.systems.protocol import Access, Node, WriteOutcome
+
+    from .client import NodeClient
+    from .description import MembershipPart, WritePart
+
+__all__ = ["DescribedMembership"]
+
+
+class DescribedMembership:
+    """Sends membership changes to the leader. A node rejoins as a voter while it is running.
+
+    ``name_of`` is a function that returns the name that the cluster uses for a node id.
+    """
+
+    def __init__(
+        self,
+        part: MembershipPart,
+        client_for: Callable[[Access], NodeClient],
+        name_of: Callable[[str], str],
+    ) -> None:
+        self._part = part
+        self._client_for = client_for
+        self._name_of = name_of
+
+    def add_learner(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
+        """Refuse the request, because a YAML system description adds nodes directly as voters."""
+        del at, node, timeout
+        return Refused("the description adds nodes only as voters: use `state: voter`")
+
+    def promote(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
+        """Add a running node to the cluster as a voter."""
+        return self._change(self._part.add, at, node, timeout)
+
+    def remove(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
+        """Remove a running or stopped node from the cluster."""
+        return self._change(self._part.remove, at, node, timeout)
+
+    def _change(self, part: WritePart, at: Access, node: Node, timeout: float) -> WriteOutcome:
+        until, client = time.monotonic() + timeout, self._client_for(at)
+        values: dict[str, Any] = {
+            "member": self._name_of(node.identity.id),
+            "member_address": node.identity.address,
+        }
+        for name, ask in self._part.also.items():
+            try:
+                response = at.ask(client.query(ask), timeout=max(0.001, until - time.monotonic()))
+            except AccessError as error:
+                return Refused(f"`membership.also.{name}` failed: {error}")
+            values[name] = response_variables(ask, response)
+        return send_change(client, part, values, max(0.001, until - time.monotonic()))[0]

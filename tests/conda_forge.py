@@ -1,0 +1,38 @@
+"""Installs programs that Debian does not package from conda-forge, into the tests' cache."""
+
+from __future__ import annotations
+
+import fcntl
+import shutil
+import subprocess
+from typing import TYPE_CHECKING
+
+import pytest
+
+from tests.systems.etcd.versions import cache_folder
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+def from_conda_forge(name: str, *packages: str, program: str) -> Path:
+    """Return the path of ``program`` from these packages, which are downloaded only once.
+
+    ``name`` is their directory in the cache. Skips the test if they cannot be installed.
+    """
+    prefix = cache_folder() / name
+    binary = prefix / "bin" / program
+    prefix.parent.mkdir(parents=True, exist_ok=True)
+    with (prefix.parent / f"{name}.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if binary.exists():
+            return binary
+        if shutil.which("micromamba") is None:
+            pytest.skip(f"install micromamba, which downloads {name} from conda-forge")
+        shutil.rmtree(prefix, ignore_errors=True)  # the remains of an interrupted installation
+        options = ["--yes", "--prefix", str(prefix), "--override-channels", "-c", "conda-forge"]
+        command = ["micromamba", "create", *options, *packages]
+        result = subprocess.run(command, check=False, capture_output=True, text=True)
+    if result.returncode != 0:
+        pytest.skip(f"micromamba could not install {name}: {result.stderr.strip()[-300:]}")
+    return binary
