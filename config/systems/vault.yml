@@ -1,0 +1,133 @@
+# HashiCorp Vault with integrated storage (Raft). The active node counts as the leader.
+#
+# Drills need `vault_token`, a service token with the `default` policy and this rule:
+#
+#   path "sys/storage/raft/configuration" { capabilities = ["read"] }
+#
+# They write to the token's cubbyhole, so they need no secrets engine. With a Shamir seal, drills that restart nodes also
+# need `vault_unseal_keys`.
+about: HashiCorp Vault with integrated storage
+shared_prefix: true                 # by convention, the secrets in ansible-vault files are named vault_* too
+
+variables:
+  vault_port: 8200
+  vault_cluster_port: "{{ vault_port | int + 1 }}"
+  vault_token: ""
+  vault_unseal_keys: []             # at least as many key shares as the threshold; none with auto-unseal
+  vault_unsealed_externally: false  # true if another tool or a person unseals restarted nodes
+  vault_test_path: cubbyhole        # or a path in a KV version 1 secrets engine
+  vault_start_timeout: 90
+  vault_client_timeout: 16          # the longest timeout of a client that uses standbys; 16 s is raftfleet's own
+  # These are read from the nodes.
+  vault_shamir_threshold: 0
+  vault_performance_multiplier: 5
+  vault_data_path: ""
+  vault_log_file: output
+
+ports: {api: "{{ vault_port }}", cluster: "{{ vault_cluster_port }}"}
+programs: [vault]
+data: "{{ vault_data_path }}"
+
+ways:
+  api:
+    http: api
+    denied:
+      permission denied: >-
+        {{ 'check that `vault_token` is valid' if vault_token else 'set `vault_token` to a token' }} that can write to
+        {{ vault_test_path }}/ and read sys/storage/raft/configuration
+
+version: {ask: {api: /v1/sys/seal-status}, value: json.version}
+
+settings:
+  ask: {api: /v1/sys/seal-status}
+  vault_shamir_threshold: json.t if json.type == 'shamir' and not json.recovery_seal else 0
+
+# Vault reports no terms. Only the active node lists the voters, and a standby must not forward that query.
+status:
+  ask: {api: /v1/sys/leader}
+  also:
+    raft:
+      api:
+        path: /v1/sys/storage/raft/configuration
+        headers: {X-Vault-Token: "{{ vault_token }}", X-Vault-No-Request-Forwarding: "true"}
+  not_ready: >-
+    none if status == 200 else
+    'it is sealed' ~ ('' if vault_unseal_keys else ' (`vault_unseal_keys` is not set)') if 'is sealed' in answer else
+    'it responds with status ' ~ status ~ ': ' ~ answer | trim | truncate(100)
+  leader: json.is_self
+  called: json.leader_cluster_address if json.is_self else none
+  follows: json.leader_cluster_address
+  position: json.raft_applied_index
+  members: raft.json.data.config.servers | selectattr('voter') | map(attribute='address') | list if raft.status == 200 else none
+
+start: {within: vault_start_timeout}
+
+after_start:
+  name: unseal
+  for_each: vault_unseal_keys
+  ask: {api: {path: /v1/sys/unseal, method: PUT, body: {key: "{{ item }}"}}}
+  done: status == 200 and not json.sealed
+  impossible: >-
+    'Vault needs ' ~ vault_shamir_threshold ~ ' key shares, and `vault_unseal_keys` has ' ~ vault_unseal_keys | unique | length
+    ~ '. Set it, or set `vault_unsealed_externally: true` if something else unseals the nodes'
+    if vault_unseal_keys | unique | length < vault_shamir_threshold and not vault_unsealed_externally | bool else none
+
+# A redirect (307) is indeterminate: a standby also sends it when the active node fails during a forwarded request.
+writes:
+  write:
+    ask:
+      api:
+        path: "/v1/{{ vault_test_path }}/{{ key }}"
+        method: PUT
+        headers: &token {X-Vault-Token: "{{ vault_token }}"}
+        body: {value: "{{ value | string }}"}
+    acknowledged: status == 204
+    refused: answer is search('Vault is sealed|active cluster node not found')
+  read:
+    ask: {api: {path: "/v1/{{ vault_test_path }}/{{ key }}", headers: *token}}
+    value: json.data.value if status == 200 else none
+    missing: status == 404 and json.errors == []
+    forwarded: true
+  remove:
+    ask: &delete {api: {path: "/v1/{{ vault_test_path }}/{{ key }}", method: DELETE, headers: *token}}
+    acknowledged: status == 204
+  harmless: *delete
+
+lacks:
+  membership: a removed node can rejoin only after its data is deleted, and raftfleet deletes only data that it created
+
+# The pattern also matches the lines of log_format = "json".
+logs:
+  files: ["{{ vault_log_file }}"]
+  line: '^(?=(?:.*"@timestamp":")?(?P<time>\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[-+][\d:]+)))(?:\S+ \[|\{.*?"@level":")(?P<level>\w+)(?:\] +|",.*?"@message":")(?P<message>.*)'
+  markers:
+    recovering: "initial configuration"
+    shutdown_requested: marked as sealed
+    terminating: vault is sealed
+  harmless:
+    - failed to (appendEntries to|heartbeat to|make requestVote RPC|contact|pipeline appendEntries|start pipeline replication)
+    - (heartbeat|Election) timeout reached|rejecting (pre-)?vote request|appendEntries rejected|failed to get previous log
+    - error during forward(ed|ing) RPC request|forward request error
+    - 'failed to accept connection.*Raft RPC layer closed|failed to decode incoming command'
+    - failed to (get raft challenge|retry join raft cluster)    # retry_join runs until the node is unsealed
+    - cluster listener is already started
+    - 'failed to flush response|existence check failed: context canceled'    # a peer or a client gave up
+    - leadership lost|clearing leader advertisement failed|unlocking HA lock failed    # a deposed leader steps down
+
+stop: {signal: INT, within: 30}
+
+# These times come from hashicorp/raft. With the default multiplier of 5, a follower checks every 5 to 10 s whether it
+# has had no contact with the leader for 5 s. Another election attempt takes 5 to 10 s. The new leader then has to
+# acquire the HA lock and load its state.
+#
+# If the old leader hangs or is partitioned, the requests that standbys have forwarded to it hang too. A standby cannot
+# switch to the new leader, or become active, until their clients give up. It answers no status request meanwhile.
+failover:
+  from: 0.7 * vault_performance_multiplier
+  to: 3 * vault_performance_multiplier + 3
+  silent:
+    from: 0.7 * vault_performance_multiplier
+    to: 3 * vault_performance_multiplier + 3 + vault_client_timeout
+  stall: vault_client_timeout + 3
+  again: 2 * vault_performance_multiplier
+  hands_over: true

@@ -1,0 +1,14 @@
+# Vault with integrated storage and a Shamir seal. The `vault` binary has to be installed on the hosts already. Drills also
+# read vault_port and vault_data_path; config/systems/vault.yml lists their other variables.
+vault_port: 8200
+vault_data_path: /var/lib/vault
+# The role initializes a new cluster, and saves its key shares and root token to this JSON file on the controller.
+vault_init_file: vault-init.json
+vault_key_shares: 3
+vault_key_threshold: 2
+# Additional settings of the storage stanza, for example {performance_multiplier: 1}.
+vault_raft_settings: {}
+# To enable TLS, set these to PEM files on the controller. The certificate must be valid for every node's address.
+vault_tls_ca_file: ""
+vault_tls_cert_file: ""
+vault_tls_key_file: ""

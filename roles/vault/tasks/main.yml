@@ -1,0 +1,60 @@
+- name: Find the vault binary
+  shell: command -v vault
+  register: vault_binary
+  changed_when: false
+  failed_when: false
+  check_mode: false
+
+- name: Fail if Vault is missing
+  fail:
+    msg: "{{ inventory_hostname }} has no `vault` on its PATH. Install it from HashiCorp's repository or from conda-forge."
+  when: vault_binary.rc != 0
+
+- name: Create the user vault
+  user:
+    name: vault
+    system: true
+    home: "{{ vault_data_path }}"
+    create_home: false
+
+- name: Create the configuration and data directories
+  file:
+    path: "{{ item }}"
+    state: directory
+    owner: vault
+    mode: "0750"
+  loop: [/etc/vault.d, "{{ vault_data_path }}"]
+
+- name: Copy the TLS files
+  copy:
+    src: "{{ item.value }}"
+    dest: /etc/vault.d/{{ item.key }}.pem
+    owner: vault
+    mode: "0600"
+  loop: "{{ {'ca': vault_tls_ca_file, 'cert': vault_tls_cert_file, 'key': vault_tls_key_file} | dict2items }}"
+  when: item.value != ''
+
+# A running node uses a changed configuration after its next restart, for example by the drill d-rolling.
+- name: Write the configuration
+  template:
+    src: vault.hcl
+    dest: /etc/vault.d/vault.hcl
+    owner: vault
+    mode: "0640"
+
+- name: Write the systemd unit
+  template:
+    src: vault.service
+    dest: /etc/systemd/system/vault.service
+    mode: "0644"
+
+- name: Start Vault
+  systemd:
+    name: vault
+    daemon_reload: true
+    enabled: true
+    state: started
+
+- name: Initialize and unseal the cluster
+  include_tasks: initialize.yml
+  when: not ansible_check_mode

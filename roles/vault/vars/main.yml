@@ -1,0 +1,5 @@
+vault_names: "{{ groups[raft_group | default('raft')] }}"
+vault_hosts: "{{ dict(vault_names | zip(vault_names | map('extract', hostvars, 'ansible_host'))) }}"
+vault_scheme: "{{ 'https' if vault_tls_cert_file else 'http' }}"
+vault_api: "{{ vault_scheme }}://{{ ansible_host }}:{{ vault_port }}/v1"
+vault_ca_path: "{{ '/etc/vault.d/ca.pem' if vault_tls_ca_file else omit }}"
