@@ -1,7 +1,7 @@
 # Member change: remove a running voter from the cluster, add it back as a learner and promote it to voter.
 #
-# This drill applies only to etcd clusters that raftfleet deployed. The removed node is stopped if it does not exit by
-# itself.
+# This drill applies to etcd clusters that raftfleet deployed, and to systems whose description has `membership`, such as
+# NATS. The removed node is stopped if it does not exit by itself.
 #
 #   -e victim=leader        target node: leader, follower, any or a node name (default: follower)
 #   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)

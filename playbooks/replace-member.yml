@@ -1,7 +1,8 @@
 # Replace member: stop a node, remove it from the cluster and wipe it. Add it back as a learner and promote it to voter.
 #
-# The other nodes must keep serving, and all replicas must have the same data at the end. This drill applies only to etcd
-# clusters that raftfleet deployed.
+# The other nodes must keep serving, and all replicas must have the same data at the end. This drill applies to etcd
+# clusters that raftfleet deployed. In a system whose description has `membership`, such as NATS, raftfleet wipes nothing:
+# the removal has to discard the node's data.
 #
 #   -e victim=leader        target node: leader, follower, any or a node name (default: follower)
 #   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)

@@ -19,6 +19,7 @@ from raftfleet.analysis.failovers import Outcome
 from raftfleet.analysis.member_changes import replacements
 from raftfleet.analysis.observation_gaps import TICKS_LATE
 from raftfleet.analysis.spans import within
+from raftfleet.analysis.takeover_stalls import expected_stall
 from raftfleet.journal import events as ev
 from raftfleet.journal import phrases
 from raftfleet.journal.cluster_state import FREEZING
@@ -138,7 +139,9 @@ def _time_of_actions(window: DrillFacts) -> tuple[float, float]:
 
 
 def _nodes_read(window: DrillFacts) -> int:
-    return len({event.node for event in window.of(ev.StoreRead) if not event.unread})
+    read = len({event.node for event in window.of(ev.StoreRead) if not event.unread})
+    forwarded = window.cluster is not None and window.cluster.forwards_reads
+    return min(read, 1) if forwarded else read  # every read returns the leader's data
 
 
 def _nodes_seen(window: DrillFacts) -> int:
@@ -312,7 +315,11 @@ def inapplicable(check: str, cluster: ClusterDescribed | None) -> bool:
 
     For example, `terms-monotonic` does not apply to a system that has no election terms.
     """
-    return cluster is not None and NEEDS.get(check) in cluster.inapplicable
+    if cluster is None:
+        return False
+    if check == "stores-equal" and cluster.forwards_reads:
+        return "digests" in (*cluster.lacks, *cluster.inapplicable)
+    return NEEDS.get(check) in cluster.inapplicable
 
 
 def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
@@ -388,6 +395,8 @@ def _hint_aborted(why: str) -> str:
         return "docs/adding-a-system.md explains how to add the missing part to the adapter"
     if phrases.NO_STEADY_STATE in why:
         return "run `raftfleet status` to see why the cluster is not healthy"
+    if phrases.NEEDS_STEP in why:
+        return "set the variables that the step needs in the inventory, and run the drill again"
     if phrases.SKIPPED in why:
         return "provide the missing tools or privileges on the hosts, and run the drill again"
     if phrases.EFFECT_NOT_SEEN in why:
@@ -482,6 +491,7 @@ def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
     """
     yield from _missing_ticks(window)
     worst: dict[str, tuple[float, float]] = {}
+    stalled: dict[str, float] = {}
     period = window.cluster.poll_period if window.cluster else 0.0
     limit = max(_PERIODS * period, _AT_LEAST)
     processes = {
@@ -500,8 +510,18 @@ def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
                 silent = event.t - (window.start if node.heard is None else node.heard)
             accountable = _accountable(processes.get(name, []), event.t - silent, event.t)
             accountable -= _paused(pauses, name, event.t - silent, event.t)
-            if accountable > max(limit, worst.get(name, (0.0, 0.0))[0]):
+            stall = (
+                expected_stall(window, name, event.t - silent, event.t)
+                if accountable > limit
+                else 0.0
+            )
+            if stall and accountable - stall <= limit:
+                stalled[name] = max(accountable, stalled.get(name, 0.0))
+            elif accountable > max(limit, worst.get(name, (0.0, 0.0))[0]):
                 worst[name] = (accountable, event.t)
+    for name in sorted(stalled.keys() - worst.keys()):
+        text = f"{name} gave no status response for {stalled[name]:.1f} s while a new leader took over, which is known behaviour of this product"
+        yield Finding(_NAME, Severity.NOTE, text, name)
     for name, (seconds, t) in sorted(worst.items()):
         text = f"{name} gave no status response for {seconds:.1f} s{_state(window, name, t - seconds, t)}"
         hint = silence_hint(window, name, t - seconds, t)

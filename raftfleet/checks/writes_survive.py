@@ -57,6 +57,9 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for name, reason in stores.not_read.items():
         text = f"the local data of {name} was not verified: {reason}"
         yield Finding(_NAME, Severity.GAP, text, name)
+    if window.cluster and window.cluster.forwards_reads:
+        text = "followers forward reads to the leader, so the writes were verified only in the leader's data"
+        yield Finding(_NAME, Severity.NOTE, text)
     if not stores.looked_for:
         text = "no acknowledged write was verified on any node, so data loss cannot be ruled out"
         hint = "run writers during the drill, so that there are writes to verify"

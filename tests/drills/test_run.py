@@ -138,6 +138,7 @@ class Scene:
         return self.recorder.cluster_state.stopped_by_us
 
     removed = ()
+
     def check_restart(self) -> None:
         """Accept every restart."""
 
