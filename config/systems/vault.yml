@@ -25,7 +25,7 @@ variables:
   vault_log_file: output
 
 ports: {api: "{{ vault_port }}", cluster: "{{ vault_cluster_port }}"}
-programs: [vault]
+programs: [vault server]            # not `vault agent` or `vault proxy`
 data: "{{ vault_data_path }}"
 
 ways:
