@@ -147,6 +147,7 @@ def command(
     Clusters that share no host and no dependency are drilled in parallel. An inconclusive drill is
     retried once. The clusters are left running.
     """
+    from raftfleet.session.exports import write_index
     from raftfleet.validate.screen import ProgressDisplay
     from raftfleet.validate.validator import Request, Validator
 
@@ -184,6 +185,7 @@ def command(
         )
     folder, result = validator.validate(resume=resume)
     show_validation(result, folder, output, {"--json": json_file, "--markdown": markdown})
+    write_index(options.runs)
     return result.exit_code
 
 
@@ -196,13 +198,11 @@ def show_validation(
     """
     import msgspec
 
-    from raftfleet.session.exports import write_index
     from raftfleet.validate.reports import write_reports
     from raftfleet.validate.screen import show_result
 
     try:
         write_reports(result, folder, {"--junit": output.junit, **copies})
-        write_index(folder.parent)
     finally:
         if output.lines is None:
             show_result(output.terminal(), result, folder)

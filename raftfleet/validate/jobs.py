@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 from raftfleet.errors import ExitCode, RaftfleetError, TaskError, UnreachableError
 from raftfleet.journal.events import DrillStarted
 from raftfleet.record import Record
+from raftfleet.redaction import mask_concealed
 from raftfleet.report import LiveConsole, Terminal
 from raftfleet.session import ExportOptions, Session, Step
 from raftfleet.session.applicability import assess
@@ -80,7 +81,7 @@ class Survey(Record, frozen=True):
             try:
                 self._complete(plan, session)
             except (TaskError, UnreachableError) as error:
-                plan.problem = _described(error)
+                plan.problem = plan.problem or _described(error)
         return plan
 
     def _complete(self, plan: ClusterPlan, session: Session) -> None:
@@ -88,6 +89,8 @@ class Survey(Record, frozen=True):
             [drill.step(session.options.extra_vars) for drill in self.drills]
         )
         plan.machines = tuple(dict.fromkeys([*plan.machines, *_addresses(session)]))
+        for refusal in session.refusals():
+            raise refusal
         trouble = _why_unhealthy(session)
         if described := session.recorder.cluster_state.cluster:
             plan.product = described.product
@@ -96,8 +99,6 @@ class Survey(Record, frozen=True):
         for drill, applicability in zip(plan.drills, assess(session, prepared), strict=True):
             drill.inapplicable = applicability.reason
             drill.seconds = 0.0 if applicability.reason else applicability.seconds + _OVERHEAD
-        for refusal in session.refusals():
-            plan.problem = _described(refusal)
         session.check_failover([playbook for _, playbook in prepared])
 
 
@@ -169,7 +170,7 @@ def _why_unhealthy(session: Session) -> str:
     if down := control.view.down:
         return f"{', '.join(down)} not running"
     with control.cluster.observing():
-        return control.waits.agreement() or control.waits.disagreement() or ""
+        return mask_concealed(control.waits.agreement() or control.waits.disagreement() or "")
 
 
 def _addresses(session: Session) -> Iterator[str]:
@@ -188,4 +189,4 @@ def _is_loopback(address: str) -> bool:
 
 
 def _described(error: RaftfleetError) -> str:
-    return "; ".join(filter(None, (error.message, error.hint)))
+    return mask_concealed("; ".join(filter(None, (error.message, error.hint))))

@@ -15,10 +15,8 @@ import sys
 import threading
 from contextlib import suppress
 from dataclasses import replace
-from pathlib import Path
 from typing import IO, TYPE_CHECKING, Final, TypeAlias
 
-import raftfleet
 from raftfleet.debug_log import debug_handler
 
 from .worker import REPLY, Failure, Finished, RunCreated
@@ -34,7 +32,7 @@ Message: TypeAlias = str | RunCreated | Finished | Failure
 """A line of text or a reply from a worker."""
 
 _PROGRAM: Final = (
-    "import gc, sys; gc.set_threshold(100_000); sys.path.append(sys.argv[1]); "
+    "import gc, sys; gc.set_threshold(100_000); sys.path[:] = sys.argv[1:]; "
     "from raftfleet.validate.worker import main; main()"
 )
 
@@ -52,7 +50,7 @@ class Workers:
         request = pickle.dumps((job, options, debug_handler() is not None))
         # In its own session, a worker does not receive the terminal's Ctrl-C a second time.
         process = subprocess.Popen(
-            [sys.executable, "-P", "-c", _PROGRAM, str(Path(raftfleet.__file__).parents[1])],
+            [sys.executable, "-P", "-c", _PROGRAM, *sys.path],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

@@ -119,6 +119,8 @@ class ScriptedWorkers:
         folder.mkdir()
         journal = journal_of(kind, cluster, self.elections.get(key, 4.0))
         (folder / "journal.jsonl").write_bytes(journal_bytes(journal))
+        if not kind.endswith("killed"):
+            (folder / "report.html").touch()
         self._replies += [(cluster, RunCreated(folder.name)), (cluster, Finished(kind == "pass"))]
         for _ in range(self.signals * (key == self.interrupt_at)):
             signal.raise_signal(signal.SIGINT)

@@ -86,6 +86,7 @@ def test_a_moved_validation_is_reported_again_from_its_record_and_journals(mixed
     )
     assert mixed.raftfleet("report", str(copy)) == 0, mixed.text
     assert "verdict: FAIL" in mixed.text
+    assert len(list(copy.glob("2*/report.html"))) == 7
     assert (copy / "result.json").read_text() == (mixed.folder / "out/r.json").read_text()
     assert (copy / "report.html").read_text() == (original / "report.html").read_text()
 

@@ -6,13 +6,17 @@ import os
 import signal
 import subprocess
 import sys
+import textwrap
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
 from raftfleet.errors import ExitCode
+from raftfleet.inventory.vault_format import encrypt
 from raftfleet.session import RunOptions
+from raftfleet.session.ansible_cfg import ansible_settings
+from raftfleet.session.passwords import read_passwords
 from raftfleet.validate.worker import Failure, Finished
 from raftfleet.validate.workers import Workers
 from tests.e2e.daemon import until
@@ -27,8 +31,7 @@ REPOSITORY = Path(__file__).parents[2]
 
 
 @pytest.fixture
-def workers(monkeypatch: pytest.MonkeyPatch) -> Iterator[Workers]:
-    monkeypatch.setenv("PYTHONPATH", str(REPOSITORY))
+def workers() -> Iterator[Workers]:
     made = Workers()
     yield made
     made.close()
@@ -58,6 +61,22 @@ def test_an_internal_error_is_reported(workers: Workers) -> None:
     reply = receive(workers)
     assert isinstance(reply, Failure)
     assert (reply.exit_code, "KeyError" in reply.message) == (ExitCode.DEFECT, True)
+
+
+def test_a_vault_password_reaches_a_worker_without_its_file(
+    workers: Workers, tmp_path: Path
+) -> None:
+    encrypted = textwrap.indent(encrypt(b"canary-51c7", b"open sesame", "").decode(), " " * 6)
+    (inventory := tmp_path / "hosts.yml").write_text(
+        "east:\n  hosts: {n1: {ansible_connection: local}}\n"
+        f"  vars:\n    raft_system: etcd\n    stored: !vault |\n{encrypted}"
+    )
+    (password := tmp_path / "password").write_text("open sesame")
+    passwords = read_passwords(ansible_settings(), vault_password_files=[str(password)])
+    password.unlink()
+    options = RunOptions(inventories=[inventory], keep=False, passwords=passwords)
+    workers.start("east", sample_jobs.Variable("stored"), options)
+    assert receive(workers) == Finished("canary-51c7")
 
 
 def test_workers_exit_when_their_parent_is_killed() -> None:

@@ -13,12 +13,12 @@ if TYPE_CHECKING:
     from .conftest import Open
 
 
-def kept(runs: Path, name: str, verdict: str, high: float | None) -> None:
+def kept(runs: Path, name: str, verdict: str, high: float | None, cluster: str = "") -> None:
     """A run folder with its summary and its report."""
     folder = runs / name
     folder.mkdir()
     failover = {"group": "<i>data", "seconds_after_exit": [1.5, high]}
-    summary = {"verdict": verdict, "drills": [{}], "failovers": [failover]}
+    summary = {"verdict": verdict, "drills": [{}], "failovers": [failover], "cluster": cluster}
     (folder / "summary.json").write_text(json.dumps(summary))
     (folder / "report.html").touch()
 
@@ -36,6 +36,19 @@ def test_every_run_has_a_mark_a_row_and_a_link(tmp_path: Path, open_page: Open) 
     assert (marks.count(), rows.count()) == (2, 2)
     assert marks.last.get_attribute("href") == "20261001T120000Z-crash-0001/report.html"
     assert "more than 1.50 s, <i>data" in str(page.locator("#history .fail title").text_content())
+
+
+def test_the_runs_are_filtered_by_cluster_and_drill(tmp_path: Path, open_page: Open) -> None:
+    kept(tmp_path, "20261001T120000Z-crash-0001", "pass", 2.0, "east")
+    kept(tmp_path, "20261101T120000Z-crash-0002", "pass", 2.0, "west")
+    kept(tmp_path, "20261201T120000Z-a-remove-0003", "pass", 2.5, "west")
+    page = open_page(all_runs_page(tmp_path))
+    marks, rows = page.locator("#history a"), page.locator("tbody tr:visible")
+    page.get_by_label("Cluster").select_option("west")
+    assert (marks.count(), rows.count()) == (2, 2)
+    page.get_by_label("Drill").select_option("crash")
+    assert (marks.count(), rows.count()) == (1, 1)
+    assert marks.get_attribute("href") == "20261101T120000Z-crash-0002/report.html"
 
 
 def test_a_folder_without_runs_has_a_page_too(tmp_path: Path, open_page: Open) -> None:
