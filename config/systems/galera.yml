@@ -8,6 +8,8 @@ variables:
   galera_sst_port: 4444
   # The system user that can log in to MariaDB through the local socket.
   galera_user: mysql
+  galera_socket: ""                 # empty for the default of the mariadb client
+  galera_logs: output               # or the file in log_error
   galera_data_dir: ""               # empty: read from the server
   galera_flush_log: 1               # innodb_flush_log_at_trx_commit
   galera_suspect_timeout: 5         # evs.suspect_timeout of wsrep_provider_options, in seconds
@@ -17,11 +19,19 @@ beside: {ist: "{{ galera_ist_port }}", sst: "{{ galera_sst_port }}"}      # open
 programs: [mariadbd, mysqld]
 data: "{{ galera_data_dir }}"
 
+discovery:
+  files: >-
+    ([options['defaults-file']] if options['defaults-file'] is defined else ['/etc/my.cnf', '/etc/mysql/my.cnf'])
+    + text | regex_findall('(?m)^!include\s+(\S+)')
+    + text | regex_findall('(?m)^!includedir\s+(\S+)') | map('regex_replace', '/?$', '/*.cnf', count=1) | list
+  galera_socket: options.socket | default(config.socket)
+
 ways:
   sql:                              # dirty reads keep a partitioned node readable
     program:
       - mariadb
       - --no-defaults
+      - "{{ '--socket=' ~ galera_socket if galera_socket else '--protocol=socket' }}"
       - --default-character-set=utf8mb4
       - --init-command=SET wsrep_dirty_reads = ON, sql_mode = CONCAT(@@sql_mode, ',NO_BACKSLASH_ESCAPES')
       - --batch
@@ -33,6 +43,7 @@ ways:
     mark: SELECT '{{ mark }}';
     quotes: sql
     denied:
+      to database 'raftfleet'|command denied: the MariaDB user {{ galera_user }} needs all privileges on the database raftfleet
       Access denied: "MariaDB must allow the system user {{ galera_user }} to log in through the local socket; set galera_user to use another user"
   files: {program: [sh], mark: "echo {{ mark }}", user: "{{ galera_user }}"}
 
@@ -44,6 +55,13 @@ settings:
   also:
     folder: {sql: SELECT @@datadir;}
     flush: {sql: SELECT @@innodb_flush_log_at_trx_commit;}
+    server: {sql: "SHOW VARIABLES WHERE Variable_name IN ('port', 'log_error', 'wsrep_sst_receive_address');"}
+  galera_port: server.fields.port | int or none
+  galera_cluster_port: answer | regex_search('gmcast.listen_addr = [^;]*:(\d+);', '\1') | default([], true) | first | int
+  galera_ist_port: answer | regex_search('ist.recv_addr = [^;]*:(\d+);', '\1') | default([], true) | first | int
+  galera_sst_port: server.fields.wsrep_sst_receive_address | regex_search(':(\d+)$', '\1') | default([], true) | first | int
+  galera_logs: >-
+    server.fields.log_error | regex_replace('^[.]/', folder.answer) if server.fields.log_error is search('/') else none
   galera_flush_log: flush.answer | int
   galera_data_dir: folder.answer if folder.answer is match('/') else none
   galera_suspect_timeout: answer | regex_search('evs.suspect_timeout = PT([\d.]+)S', '\1') | first | float
@@ -102,6 +120,7 @@ writes:
   remove:
     ask: {sql: "DELETE FROM raftfleet.raftfleet WHERE name = {{ key }}; SELECT 'done';"}
     acknowledged: answer == 'done' or answer is search('ERROR 1146')
+  harmless: {sql: "EXPLAIN DELETE FROM raftfleet.raftfleet WHERE name = {{ key }};"}
   may_forget:
     why: >-
       'innodb_flush_log_at_trx_commit is ' ~ galera_flush_log ~ ', so InnoDB syncs once a second; with 1 nothing is lost'
@@ -119,6 +138,7 @@ writes:
     acknowledged: answer is search('done')
 
 logs:
+  files: ["{{ galera_logs }}"]
   line: '^(?P<time>\S+ +\S+) \d+ \[(?P<level>\w+)\] (?P<message>.*)'
   time: "%Y-%m-%d %H:%M:%S"
   markers:

@@ -1,5 +1,5 @@
-# NATS JetStream 2.9 or later. Drills write to a dedicated stream, and treat its leader as the cluster's leader. Create
-# the stream with:
+# NATS JetStream 2.9 or later. Drills write to a dedicated stream, and treat its leader as the cluster's leader. A drill
+# creates the stream if it is missing, and deletes it afterwards. `raftfleet status` and `serve` need a permanent stream:
 #
 #   nats stream add raftfleet --subjects 'raftfleet.>' --replicas N --max-msgs-per-subject 1 --allow-direct --defaults
 #
@@ -18,18 +18,46 @@ variables:
   nats_cluster_port: 6222
   nats_user: ""
   nats_password: ""
+  nats_token: ""
+  nats_logs: output                 # or the file in log_file
   nats_connections: 0
   nats_lame_duck_grace_period: 10
   nats_store_dir: ""                # empty: read from the server
   nats_sync_interval: 120
   nats_sync_always: false
   # The client's CONNECT message. It is safe to repeat on an open connection.
-  nats_hello: "CONNECT {{ {'user': nats_user, 'pass': nats_password, 'verbose': false, 'headers': true, 'no_responders': true}
-    | to_json }}\n"
+  nats_hello: "CONNECT {{ {'user': nats_user, 'pass': nats_password, 'auth_token': nats_token, 'verbose': false,
+    'headers': true, 'no_responders': true} | to_json }}\n"
 
 ports: {client: "{{ nats_port }}", monitoring: "{{ nats_monitoring_port }}", cluster: "{{ nats_cluster_port }}"}
 programs: [nats-server]
 data: "{{ nats_store_dir }}"
+
+# A listener is written as PORT or HOST:PORT. The command line overrides the file.
+discovery:
+  format: blocks
+  values:
+    path: options.c | default(options.config)
+    secure: options.ms | default(options.https_port) | default(config.https_port) | default(config.https)
+    client: options.p | default(options.port) | default(config.port) | default(config.listen)
+    monitoring: >-
+      secure | default(options.m) | default(options.http_port) | default(config.http_port) | default(config.monitor_port)
+      | default(config.http)
+    cluster: options.cluster | default(config.cluster.port) | default(config.cluster.listen)
+    certificate: options.tlscert | default(config.tls.cert_file)
+  files: >-
+    [path] + text | regex_findall('(?m)^\s*include\s+\W??([\w./-]+)')
+    | map('regex_replace', '^(?!/)', (path | dirname or '.') ~ '/') | list
+  nats_port: client.rpartition(':')[2] | int or none
+  nats_monitoring_port: monitoring.rpartition(':')[2] | int or none
+  nats_cluster_port: cluster.rpartition(':')[2] | int or none
+  nats_logs: options.l | default(options.log) | default(config.log_file) | default(config.logfile)
+  tls:
+    ports: (['client'] if certificate else []) + (['monitoring'] if secure is defined else [])
+    ca: options.tlscacert | default(config.tls.ca_file)
+    certificate: certificate
+    client_certificate: certificate if options.tlsverify | default(config.tls.verify) | bool else none
+    client_key: options.tlskey | default(config.tls.key_file)
 
 ways:
   monitoring: {http: monitoring}
@@ -39,9 +67,32 @@ ways:
     until: '\bMSG .*\r\n.*\r\n$|\bHMSG .*\r\n(.+\r\n)+\r\n.*\r\n$'
     quotes: url
     denied:
-      Authorization Violation: "{{ 'nats_user or nats_password is wrong' if nats_user else 'set nats_user and nats_password' }}"
+      Authorization Violation: "{{ 'nats_user or nats_password is wrong' if nats_user else 'set nats_user and nats_password, or nats_token' }}"
       Secure Connection: "set api_scheme: {client: https}, and api_ca_file for the CA that signed its certificate"
       Permissions Violation: "the user needs permission to publish to raftfleet.> and $JS.API.>, and to subscribe to _INBOX.>"
+
+unreachable: The status is read from the monitoring port, which is off unless the server's configuration sets `http_port`
+
+setup:
+  name: the stream `raftfleet`
+  missing:
+    ask:
+      client: "{% set inbox = '_INBOX.' ~ 999999999999 | random -%}
+        {{ nats_hello }}UNSUB 1\r\nSUB {{ inbox }} 1\r\nPUB $JS.API.STREAM.NAMES {{ inbox }} 0\r\n\r\n"
+    value: "'\"raftfleet\"' not in answer if answer is search('stream_names_response') and answer is not search('\"error\":') else none"
+  create:
+    ask:
+      client: "{% set inbox = '_INBOX.' ~ 999999999999 | random -%}
+        {% set stream = {'name': 'raftfleet', 'subjects': ['raftfleet.>'], 'num_replicas': [nodes, 5] | min,
+          'max_msgs_per_subject': 1, 'allow_direct': true} | to_json -%}
+        {{ nats_hello }}UNSUB 1\r\nSUB {{ inbox }} 1\r\n\
+        PUB $JS.API.STREAM.CREATE.raftfleet {{ inbox }} {{ stream | length }}\r\n{{ stream }}\r\n"
+    acknowledged: answer is search('"created"')
+  remove:
+    ask:
+      client: "{% set inbox = '_INBOX.' ~ 999999999999 | random -%}
+        {{ nats_hello }}UNSUB 1\r\nSUB {{ inbox }} 1\r\nPUB $JS.API.STREAM.DELETE.raftfleet {{ inbox }} 0\r\n\r\n"
+    acknowledged: answer is search('"success":true|stream not found')
 
 version: {ask: {monitoring: /varz}, value: json.version}
 
@@ -149,6 +200,7 @@ membership:
     refused: answer is search('stream_update_response|NATS/1.0 503')
 
 logs:
+  files: ["{{ nats_logs }}"]
   line: '^\[\d+\] (?P<time>\S+ \S+) \[(?P<level>\w+)\] (?P<message>.*)'
   time: "%Y/%m/%d %H:%M:%S.%f"
   zone: host
@@ -157,7 +209,7 @@ logs:
     recovering: Starting restore for stream
     shutdown_requested: Initiating Shutdown
     terminating: Server Exiting
-  harmless: [Waiting for routing to be established]
+  harmless: [Error trying to connect to route, Plaintext passwords detected, Waiting for routing to be established]
 
 # Up to version 2.10, SIGTERM makes the server exit with status 1. The systemd unit of later packages sends SIGUSR2
 # (lame duck mode). The server then waits for its clients to leave, and closes the remaining connections at about one

@@ -18,6 +18,9 @@ variables:
   # With failsafe_mode, the primary stays writable during a DCS outage as long as it reaches all other members.
   patroni_failsafe_mode: false
   patroni_data_dir: ""             # empty: read from PostgreSQL
+  patroni_socket_dir: ""           # PostgreSQL's unix_socket_directories; empty for the default of psql
+  patroni_psql: psql
+  patroni_logs: output             # or Patroni's own file, with log.dir
   patroni_postgresql_logs: output    # or PostgreSQL's own files, with logging_collector: on
   # In bytes. A replica that lags by more is not promoted.
   patroni_maximum_lag_on_failover: 1048576
@@ -36,10 +39,45 @@ watchdog: >-
   config.watchdog.device | default('/dev/watchdog')
   if config.watchdog.mode | default('automatic') | string | lower in ['auto', 'automatic', 'require', 'required'] else none
 
+# Patroni takes a file or a directory, and environment variables override both. While PostgreSQL runs, postmaster.pid
+# has its port in line 4 and its socket directory in line 5.
+discovery:
+  format: yaml
+  values:
+    path: arguments | last if arguments | last is not search('(^|/)patroni([.]py)?$') else none
+    data_dir: environment.PATRONI_POSTGRESQL_DATA_DIR | default(config.postgresql.data_dir)
+    postmaster: files[data_dir ~ '/postmaster.pid'].splitlines()
+    socket_dir: postmaster[4] if postmaster is defined else config.postgresql.parameters.unix_socket_directories.split(',')[0]
+    listen: environment.PATRONI_RESTAPI_LISTEN | default(config.restapi.listen)
+    host: listen.rpartition(':')[0].strip('[]')
+    certificate: environment.PATRONI_RESTAPI_CERTFILE | default(config.restapi.certfile)
+    mutual: environment.PATRONI_RESTAPI_VERIFY_CLIENT | default(config.restapi.verify_client) == 'required'
+    etcd: config.etcd3 | default(config.etcd)
+  files: >-
+    ([] if path is undefined else [path] if path is search('[.]ya?ml$') else [path ~ '/*.y*ml'])
+    + ([data_dir ~ '/postmaster.pid'] if data_dir is defined else [])
+  patroni_port: listen.rpartition(':')[2] | int
+  api_address: none if host in ['', '*', '0.0.0.0', '::', 'localhost', '127.0.0.1'] else host
+  patroni_postgresql_port: >-
+    postmaster[3] | int if postmaster is defined
+    else environment.PATRONI_POSTGRESQL_LISTEN | default(config.postgresql.listen) | regex_search('(?<=:)\d+$') | int or none
+  patroni_socket_dir: socket_dir if socket_dir is match('/') else data_dir ~ '/' ~ socket_dir if socket_dir else none
+  patroni_psql: config.postgresql.bin_dir ~ '/psql' if config.postgresql.bin_dir is match('/') else none
+  patroni_store_port: (etcd.hosts | default(etcd.host) | default(etcd.url) | string | regex_findall(':(\d+)(?![\d:\]])'))[0] | int
+  patroni_logs: environment.PATRONI_LOG_DIR | default(config.log.dir) ~ '/patroni.log'
+  tls:
+    ports: "['api'] if certificate else []"
+    ca: config.ctl.cacert | default(environment.PATRONI_RESTAPI_CAFILE) | default(config.restapi.cafile)
+    certificate: certificate
+    client_certificate: config.ctl.certfile | default(certificate) if mutual else none
+    client_key: >-
+      config.ctl.keyfile if config.ctl.certfile is defined
+      else environment.PATRONI_RESTAPI_KEYFILE | default(config.restapi.keyfile)
+
 ways:
   api: {http: api}
   sql:
-    program: [psql, -XAt, -p, "{{ patroni_postgresql_port }}", -d, "{{ patroni_database }}"]
+    program: ["{{ patroni_psql }}", -XAt, "--host={{ patroni_socket_dir }}", -p, "{{ patroni_postgresql_port }}", -d, "{{ patroni_database }}"]
     user: "{{ patroni_user }}"
     mark: \echo {{ mark }}
     quotes: sql
@@ -119,9 +157,10 @@ votes:
   store:
     ask:
       shell: |
-        grep -lx patroni /proc/[0-9]*/comm 2>/dev/null | while read -r comm; do
-          process=$(dirname "$comm")
-          tr '\0' '\n' <"$process/cmdline" | grep '\.ya\?ml$' | xargs -r cat
+        { grep -lx patroni /proc/[0-9]*/comm; grep -lzE '(^|/)patroni(\.py)?$' /proc/[0-9]*/cmdline; } 2>/dev/null |
+        cut -d/ -f1-3 | sort -u | while read -r process; do
+          (cd "$process/cwd"; path=$(tr '\0' '\n' <"$process/cmdline" | tail -n 1)
+            case $path in *.yml | *.yaml) cat "$path" ;; *) cat "$path"/*.y*ml ;; esac)
           tr '\0' '\n' <"$process/environ" | sed -n 's/^PATRONI_\([A-Z]*3\?\)_\(HOSTS\?\|URL\)=/\1: /p' | tr A-Z a-z
         done 2>/dev/null | awk '/^[a-z]/ { kind = $1; sub(/:.*/, "", kind) }
           kind ~ /^(etcd3?|consul|zookeeper)$/ && !/^ *#|password|username/ {
@@ -188,7 +227,7 @@ stop: {signal: TERM, within: 30}
 
 # Patroni's output includes PostgreSQL's log lines, unless PostgreSQL writes its own log files.
 logs:
-  files: [output, "{{ patroni_postgresql_logs }}"]
+  files: ["{{ patroni_logs }}", "{{ patroni_postgresql_logs }}"]
   line: '^(?P<time>\S+ [\d:.,]+)(?: \w+ \[\d+\])? (?P<level>[A-Z]+): +(?P<message>.*)'
   zone: host
   levels: {LOG: INFO, DETAIL: INFO, HINT: INFO, STATEMENT: INFO}

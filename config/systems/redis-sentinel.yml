@@ -7,7 +7,28 @@ variables:
   redis_sentinel_name: mymaster     # the name of the monitored master
 
 ports: {sentinel: "{{ redis_sentinel_port }}"}
-programs: [redis-sentinel, valkey-sentinel]
+programs:
+  - redis-sentinel
+  - valkey-sentinel
+  - redis-server [sentinel]         # the process title of `redis-server --sentinel`
+  - valkey-server [sentinel]
+
+discovery:
+  values:
+    title: (arguments | select('match', '[^/]*:\d+$') | list)[0]      # the process title, such as *:6379
+    plain: options.port | default(config.port) | default(26379) | int
+    port: title.rpartition(':')[2] | int if title is defined else plain or config['tls-port'] | int
+  files: arguments | select('search', '[.]conf$') | list + text | regex_findall('(?m)^\s*include\s+"?([^"\s]+)')
+  redis_sentinel_port: port
+  redis_sentinel_name: (text | regex_findall('(?m)^\s*sentinel\s+monitor\s+"?([^"\s]+)'))[0]
+  tls:
+    ports: "['sentinel'] if not plain else []"
+    ca: config['tls-ca-cert-file']
+    certificate: config['tls-cert-file']
+    client_certificate: >-
+      config['tls-client-cert-file'] | default(config['tls-cert-file'])
+      if config['tls-auth-clients'] | default('yes') == 'yes' else none
+    client_key: config['tls-client-key-file'] | default(config['tls-key-file'])
 
 ways:
   sentinel:

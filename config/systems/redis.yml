@@ -27,6 +27,27 @@ beside: {sentinel: "{{ redis_sentinel_port }}"}
 programs: [redis-server, valkey-server]
 data: "{{ redis_data_dir }}"
 
+discovery:
+  values:
+    title: (arguments | select('match', '[^/]*:\d+$') | list)[0]      # the process title, such as *:6379
+    plain: options.port | default(config.port) | default(6379) | int
+    port: title.rpartition(':')[2] | int if title is defined else plain or config['tls-port'] | int
+  files: arguments | select('search', '[.]conf$') | list + text | regex_findall('(?m)^\s*include\s+"?([^"\s]+)')
+  redis_port: port
+  tls:
+    ports: "['redis'] if not plain else []"
+    ca: config['tls-ca-cert-file']
+    certificate: config['tls-cert-file']
+    client_certificate: >-
+      config['tls-client-cert-file'] | default(config['tls-cert-file'])
+      if config['tls-auth-clients'] | default('yes') == 'yes' else none
+    client_key: config['tls-client-key-file'] | default(config['tls-key-file'])
+  unsupported:
+    this server is part of a Redis Cluster (`cluster-enabled yes`), which raftfleet does not support:
+      when: >-
+        '[cluster]' in arguments or options['cluster-enabled'] | default(config['cluster-enabled']) == 'yes'
+      hint: the system `redis` drills one master with its replicas and Sentinels, but not the shards of a Redis Cluster
+
 ways:
   redis:
     tcp: redis
@@ -35,6 +56,8 @@ ways:
     login: "{% if redis_password %}AUTH {{ redis_user }} {{ redis_password | to_json(ensure_ascii=false) }}{% endif %}"
     denied:                         # responses that deny access, each with a hint
       ^-NOAUTH|^-WRONGPASS: "{{ 'redis_password (or redis_user) is wrong' if redis_password else 'set redis_password' }}"
+      ^-(MOVED|CLUSTERDOWN): this server is part of a Redis Cluster, which raftfleet does not support
+      ^-DENIED: "Redis is in protected mode: set `api_via: ssh`"
       ^-NOPERM: "the user needs +info +config|get +get +set +del and ~raftfleet-*: ACL SETUSER"
   sentinel:
     tcp: sentinel
@@ -43,6 +66,7 @@ ways:
     login: "{% if redis_sentinel_password %}AUTH {{ redis_sentinel_password | to_json(ensure_ascii=false) }}{% endif %}"
     denied:
       ^-NOAUTH|^-WRONGPASS: "{{ 'redis_sentinel_password is wrong' if redis_sentinel_password else 'set redis_sentinel_password' }}"
+      ^-ERR No such master: "set `redis_sentinel_name` to a name from `redis-cli -p {{ redis_sentinel_port }} info sentinel`"
 
 version: {ask: {redis: INFO server}, value: fields.valkey_version | default(fields.redis_version)}
 
@@ -51,6 +75,7 @@ settings:
   ask: {redis: CONFIG GET min-replicas-*}
   also:
     sentinel: {sentinel: "SENTINEL MASTER {{ redis_sentinel_name }}\r\nINFO sentinel\r\nPING"}
+    replication: {redis: INFO replication}
     shutdown: {redis: CONFIG GET shutdown-timeout}
     saving: {redis: INFO persistence}
     log: {redis: CONFIG GET logfile}
@@ -65,6 +90,12 @@ settings:
   redis_appendfsync: >-
     appends.answer.partition('appendfsync')[2].split()[1]
     if appends.answer.partition('appendonly')[2].split()[1] == 'yes' else 'never'
+  # The Sentinels' name for the master that this server is or follows, or else their only master.
+  redis_sentinel_name: >-
+    (sentinel.answer | regex_findall('name=([\w.-]+),status=\w+,address=(?:'
+    ~ ([replication.fields.master_host] if replication.fields.role == 'slave' else addresses) | map('regex_escape') | join('|')
+    ~ '):' ~ replication.fields.master_port | default(redis_port) ~ ',')
+    + (sentinel.answer | regex_findall('name=([\w.-]+),status=') if 'sentinel_masters:1\r' in sentinel.answer else []))[0]
   redis_masters: sentinel.answer.partition('sentinel_masters:')[2].split()[0] | int
   redis_down_after: (sentinel.answer.partition('down-after-milliseconds')[2].split()[1] | int) / 1000
   redis_failover_timeout: (sentinel.answer.partition('failover-timeout')[2].split()[1] | int) / 1000

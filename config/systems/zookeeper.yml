@@ -6,6 +6,8 @@ variables:
   zookeeper_client_port: 2181
   zookeeper_quorum_port: 2888
   zookeeper_election_port: 3888
+  zookeeper_client_address: 127.0.0.1     # clientPortAddress, if it is set
+  zookeeper_logs: output            # or the log file
   zookeeper_data_dir: /var/lib/zookeeper
   zookeeper_client: /usr/lib/zookeeper/bin/cli_mt    # used for writes and reads; apt-get install zookeeper-bin
   zookeeper_user: ""                # for digest authentication
@@ -17,7 +19,26 @@ variables:
 
 ports: {client: "{{ zookeeper_client_port }}", election: "{{ zookeeper_election_port }}"}
 beside: {quorum: "{{ zookeeper_quorum_port }}"}      # only the leader listens there
+programs: [org.apache.zookeeper.server.quorum.QuorumPeerMain]
 data: "{{ zookeeper_data_dir }}"
+
+# A server's own entry is `server.ID=HOST:QUORUM_PORT:ELECTION_PORT[:ROLE][;[HOST:]CLIENT_PORT]`, with the ID from `myid`.
+discovery:
+  values:
+    myid: config.dataDir ~ '/myid'
+    entry: config['server.' ~ files[myid] | trim]
+    peer_ports: entry | regex_search(':(\d+):(\d+)(?:[:;|]|$)', '\1', '\2')
+  files: "[arguments | last, myid | default(''), config.dynamicConfigFile | default('')]"
+  zookeeper_client_port: (config.clientPort if config.clientPort is defined else entry | regex_search('\d+$')) | int
+  zookeeper_client_address: none if config.clientPortAddress in ['0.0.0.0', '::'] else config.clientPortAddress
+  zookeeper_quorum_port: peer_ports[0] | int
+  zookeeper_election_port: peer_ports[1] | int
+  zookeeper_data_dir: config.dataDir
+  zookeeper_tick_time: config.tickTime | int
+  zookeeper_init_limit: config.initLimit | int
+  zookeeper_sync_limit: config.syncLimit | int
+  zookeeper_logs: >-
+    options['Dzookeeper.log.dir'] ~ '/zookeeper*.log' if options['Dzookeeper.root.logger'] is match('\w+, *ROLLINGFILE$') else none
 
 ways:
   words:
@@ -25,10 +46,13 @@ ways:
     denied: {not in the whitelist: "set 4lw.commands.whitelist=srvr,hash in zoo.cfg"}
   files: {program: [sh], mark: "echo {{ mark }}"}
   client:
-    program: [sh, -c, "exec {{ zookeeper_client }} 127.0.0.1:{{ zookeeper_client_port }} 2>&1"]
+    program: [sh, -c, "exec {{ zookeeper_client }} {{ zookeeper_client_address | quote }}:{{ zookeeper_client_port }} 2>&1"]
     mark: "get /{{ mark }}"
     login: "{% if zookeeper_user %}addauth digest {{ zookeeper_user }}:{{ zookeeper_password }}{% endif %}"
     quotes: url
+    denied:
+      exec. .*not found: install ZooKeeper's C client on the host (`apt-get install zookeeper-bin`), or set `zookeeper_client` to its path
+      rc = -(102|115): set `zookeeper_user` and `zookeeper_password` to a user who can create nodes below /
 
 version: {ask: {words: srvr}, value: "answer | regex_search('version: ([\\d.]+)', '\\1') | first"}
 
@@ -37,7 +61,7 @@ version: {ask: {words: srvr}, value: "answer | regex_search('version: ([\\d.]+)'
 status:
   ask: {words: srvr}
   also:
-    epoch: {files: "read epoch <{{ zookeeper_data_dir }}/version-2/currentEpoch; echo $epoch"}
+    epoch: {files: "read epoch <{{ zookeeper_data_dir | quote }}/version-2/currentEpoch; echo $epoch"}
   leader: fields.Mode == 'leader'
   learner: fields.Mode == 'observer'
   term: epoch.answer
@@ -68,6 +92,7 @@ digest:
 # In 3.8.0, a starting server can have duplicate transactions in its log. Its digests mismatch only while it replays
 # them, so `line` excludes those messages.
 logs:
+  files: ["{{ zookeeper_logs }}"]
   line: '^(?P<time>\S+ \S+)( \[myid:\d*\])? - (?P<level>[A-Z]+) +\[(?!main:RateLogger)(.*?:)?(?P<target>[\w$.]+)@\d+\] - (?P<message>.*)'
   zone: host
   markers: {recovering: Reading snapshot, joining: "Creating new log file: log.100000001"}

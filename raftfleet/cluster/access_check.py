@@ -5,6 +5,7 @@ The check runs first, because during a drill a wrong password would look like an
 
 from __future__ import annotations
 
+import re
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Final
 
@@ -26,6 +27,7 @@ __all__ = ["check_access", "refusals"]
 
 _TIMEOUT: Final = 15.0
 """Timeout in seconds. The helper process can be slow to start on a busy host."""
+_CLIENT_CERTIFICATE: Final = re.compile("ALERT_.*CERTIFICATE|ALERT_UNKNOWN_CA")
 
 
 def check_access(control: Control, *, writes: bool) -> None:
@@ -73,6 +75,16 @@ def _tls_mismatch(
         return None
     port, settings = ports[0], api_settings_of(node, [other.name for other in ports])
     if port.name in settings.tls_ports([port.name]):
+        if "CERTIFICATE_VERIFY_FAILED" in reason:
+            return AuthenticationError(
+                f"{node.name}: its certificate is not trusted: {reason}",
+                hint="set `api_ca_file` to the issuing CA, and `api_server_name` to a name in the certificate",
+            )
+        if _CLIENT_CERTIFICATE.search(reason):
+            return AuthenticationError(
+                f"{node.name}: the node requires a valid client certificate: {reason}",
+                hint="set `api_cert_file` and `api_key_file` to a client certificate that the node trusts",
+            )
         if "WRONG_VERSION_NUMBER" not in reason:
             return None
         text = f"{node.name}: port {port.number} does not use TLS, but api_scheme is https"

@@ -24,6 +24,7 @@ from .members import Members
 from .nodes import user_to_become
 from .quorum_guard import check_fault_allowed, is_too_soon, may_stop
 from .selection import view_of
+from .status_check import describe_no_status, status_errors
 from .triggers import Triggers
 from .upgrades import Upgrades
 from .waits import Waits, silent_nodes
@@ -48,6 +49,7 @@ if TYPE_CHECKING:
 __all__ = ["Control"]
 
 _ASK_TIMEOUT: Final = 20.0
+_WITHOUT_QUORUM: Final = 5.0
 
 
 class Control:
@@ -88,6 +90,8 @@ class Control:
         self._heals = False
         self.limit = limit
         self.given_up = ""
+        self.unobservable = ""
+        """Why the next drill cannot start, if running nodes are known to return no status."""
         self._stop = stop
         self._claiming = threading.Lock()
 
@@ -222,7 +226,12 @@ class Control:
             return f"{phrases.NO_NODE_UP}: {', '.join(view.down)} not running"
         if foresee and view.down:
             foresee(view)
-        unsteady = self.waits.agreement()
+        # Without a quorum of running nodes, no election can complete.
+        unsteady = self.waits.agreement(_WITHOUT_QUORUM if len(view.up) < view.quorum else None)
+        if unsteady and (errors := status_errors(self.cluster, self.view.up)):
+            unsteady = describe_no_status(self.cluster, errors)
+        elif unsteady and view.down:
+            unsteady += f" ({', '.join(view.down)} not running)"
         if foresee:
             foresee(self.view)
         return unsteady

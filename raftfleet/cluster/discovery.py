@@ -11,15 +11,16 @@ import shlex
 from base64 import b64decode
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import UsageError, nearest
 from raftfleet.systems.protocol import Node, RunningProcess
 
-from .api.settings import ON_HOST
 from .container_setup import ContainerSetup
 from .host_shell import HostShell, plain
+from .node_certificates import with_certificates
 from .nodes import identity_of
 from .pod_setup import PodSetup
 from .program_names import is_interpreter, matching_program, program_name
@@ -33,7 +34,11 @@ if TYPE_CHECKING:
 
     from .host_shell import Reply
 
-__all__ = ["find_setup"]
+__all__ = ["UNREAD_CONFIG", "find_setup"]
+
+UNREAD_CONFIG: Final = "raft_unread_config"
+"""The variable that names a node's configuration file if the login user could not read it."""
+_INCLUDE_DEPTH: Final = 4
 
 _TIMEOUT: Final = 20.0
 _ARGUMENTS: Final = re.compile(r"argv\[\]=(.*?) ; ", re.DOTALL)
@@ -61,17 +66,7 @@ def find_setup(
     if "refused" in reply:
         raise _no_such(shell.node, reply)
     container = _container(reply, system, f"{name}: {supervisor}")
-    discovered: dict[str, Any] = {}
-    if system.discovery:
-        process = _process(reply, container, system.discovery, f"{name}: {supervisor}")
-        readable = "environment" in reply or not system.reads_environment
-        hidden = [] if readable else reply.all("unreadable")
-        if files := system.discovery.config_files(process):
-            process = replace(process, files=_read(shell, files))
-            hidden += [path for path in files if path not in process.files]
-        if hidden and "raft_node_id" not in variables:
-            raise _hidden(name, plain(hidden[0]))
-        discovered = _with_certificates(system.discovery.variables(process), variables, shell)
+    discovered = _settings_of_process(system, shell, reply, container)
     reply_keys = {"raft_addresses": "addresses", "raft_output_file": "output"}
     reply_keys |= {
         name: name for name in ("kubernetes_config", "kubernetes_server", "kubernetes_port")
@@ -92,23 +87,46 @@ def find_setup(
     return {**discovered, **variables}
 
 
-def _with_certificates(
-    discovered: Mapping[str, object], variables: Mapping[str, object], shell: HostShell
+def _settings_of_process(
+    system: System, shell: HostShell, reply: Reply, container: ContainerSetup | PodSetup | None
 ) -> dict[str, Any]:
-    """Return a node's discovered settings, with the TLS files made usable for API requests.
+    """Return the variables that the product's adapter derives from a node's process and files."""
+    discovery, node = system.discovery, shell.node
+    if discovery is None:
+        return {}
+    try:
+        process = _process(reply, container, discovery, f"{node.name}: {shell.supervisor}")
+    except UsageError as error:
+        if "raft_system" not in node.variables:
+            error.hint = "set `raft_system`, or run `raftfleet init` to detect the product"
+        raise
+    readable = "environment" in reply or not system.reads_environment
+    process, missed = _with_files(process, discovery, shell)
+    hidden = [] if readable else reply.all("unreadable")
+    hidden = [*hidden, *missed] if system.needs_config_files else hidden
+    if hidden and "raft_node_id" not in node.variables:
+        raise _hidden(node.name, plain(hidden[0]))
+    try:
+        settings = discovery.variables(process)
+    except UsageError as error:
+        raise UsageError(f"{node.name}: {error.message}", hint=error.hint) from None
+    unread = {UNREAD_CONFIG: plain(missed[0])} if missed and not process.files else {}
+    read_files = partial(_read, shell)
+    return with_certificates(settings, node.variables, node.identity.address, read_files) | unread
 
-    If the node's host has a client certificate and the inventory sets none, requests are sent from
-    that host. Otherwise the content of the host's CA file is copied into ``api_ca``.
-    """
-    path = discovered.get("api_ca_file")
-    usable = {
-        key: value for key, value in discovered.items() if key not in {*ON_HOST, "api_ca_file"}
-    }
-    if "api_host_cert_file" in discovered and "api_cert_file" not in variables:
-        return usable | {key: value for key, value in discovered.items() if key in ON_HOST}
-    if path:  # the file may not exist on the controller
-        usable["api_ca"] = "".join(_read(shell, [str(path)]).values())
-    return usable
+
+def _with_files(
+    process: RunningProcess, discovery: Discovery, shell: HostShell
+) -> tuple[RunningProcess, list[str]]:
+    """Return a node's process with its configuration files read, and the paths that were missed."""
+    asked: list[str] = []
+    for _ in range(_INCLUDE_DEPTH):
+        paths = [path for path in discovery.config_files(process) if path not in asked]
+        if not paths:
+            break
+        asked += paths
+        process = replace(process, files={**process.files, **_read(shell, paths)})
+    return process, [path for path in asked if path not in process.files and "*" not in path]
 
 
 def _container(reply: Reply, system: System, source: str) -> ContainerSetup | PodSetup | None:
@@ -133,15 +151,16 @@ def _process(
         environment = container.environment
     else:
         environment = _environment(reply)
+    if container:
+        arguments = planned = container.arguments
+    else:
+        arguments = planned = _planned_arguments(_text(reply.last("planned.command")), environment)
     if "arguments" in reply:
         arguments = _text(reply.last("arguments")).removesuffix("\0").split("\0")
-    elif container:
-        arguments = container.arguments
-    else:
-        arguments = _planned_arguments(_text(reply.last("planned.command")), environment)
     if program := plain(reply.last("program")):
         _check_program(discovery.programs, program, arguments, source)
-    return RunningProcess(arguments, environment, folder=plain(reply.last("folder", "")))
+    folder = plain(reply.last("folder", ""))
+    return RunningProcess(arguments, environment, folder=folder, started_with=planned)
 
 
 def _check_program(

@@ -29,7 +29,7 @@ class PortStatus(Record, frozen=True):
     The node listens on the ports in ``held``, and nothing listens on those in ``missing``.
     ``foreign`` maps ports that other processes occupy to their socket inodes. If /proc/PID/fd is
     not readable, every open port is attributed to the node. ``asked_at`` is when the controller
-    sent the query.
+    sent the query. ``unexpected`` lists the other TCP ports that the node is known to listen on.
     """
 
     process: Process | None
@@ -37,6 +37,7 @@ class PortStatus(Record, frozen=True):
     foreign: dict[Port, tuple[str, ...]]
     missing: tuple[Port, ...]
     asked_at: float = 0.0
+    unexpected: tuple[int, ...] = ()
 
 
 def look(shell: HostShell, ports: Sequence[Port]) -> PortStatus:
@@ -61,9 +62,14 @@ def _port_status(reply: Reply, ports: Sequence[Port]) -> PortStatus:
             foreign[port] = tuple(sorted(inodes))
         else:
             missing.append(port)
-    return PortStatus(
-        process_in(reply, alive=alive), tuple(held), foreign, tuple(missing), reply.sent
-    )
+    listening = {
+        number
+        for (protocol, number), inodes in sockets.items()
+        if protocol == "tcp" and inodes & owned
+    }
+    unexpected = tuple(sorted(listening - {port.number for port in ports}))
+    process = process_in(reply, alive=alive)
+    return PortStatus(process, tuple(held), foreign, tuple(missing), reply.sent, unexpected)
 
 
 def holders(shell: HostShell, foreign: dict[Port, tuple[str, ...]]) -> list[str]:

@@ -11,6 +11,8 @@ from raftfleet.faults import injected, undo, undo_first
 from raftfleet.journal import phrases
 from raftfleet.journal.events import DrillEnded, DrillStarted
 
+from .setup import set_up
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
@@ -40,13 +42,19 @@ def run_drill(
     cleanup.
     """
     control.system.check(control.nodes)
+    if reason := control.unobservable:
+        control.unobservable = ""
+        control.cluster.describe()
+        control.recorder.record(_started(declaration, control))
+        _end(control, declaration, f"{phrases.NO_STEADY_STATE}: {reason}")
+        return
     check_access(control, writes=declaration.writes)
     control.cluster.settings.compare()
     control.acquire_lock()
     control.cluster.describe()
     undo_first(control)
     control.cluster.supervision(fresh=True)
-    with control.cluster.observing():
+    with set_up(control, keep=declaration.keep_data), control.cluster.observing():
         control.given_up = ""
         unsteady = control.await_steady(foresee)
         control.cluster.sample()  # observation coverage is measured from this sample

@@ -9,7 +9,13 @@ from __future__ import annotations
 import shlex
 from typing import TYPE_CHECKING
 
-from raftfleet.cluster import LockStatus, refusals
+from raftfleet.cluster import (
+    LockStatus,
+    describe_no_status,
+    is_setup_missing,
+    refusals,
+    status_errors,
+)
 from raftfleet.errors import ExitCode, worst
 from raftfleet.journal import ProcessState, failover_obstacles
 from raftfleet.journal.agreement import stalled_replicas
@@ -17,7 +23,7 @@ from raftfleet.journal.values import MemberState
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Collection, Iterator
 
     from raftfleet.cluster import Control
     from raftfleet.errors import RaftfleetError
@@ -57,6 +63,7 @@ def look_at_cluster(session: Session) -> ClusterStatus:
         notes.append(f"no node is up: start them with {_command('up', session.options)}")
     else:
         notes += failover_obstacles(session.recorder.cluster_state)
+        notes += _why_unknown(control, silent) if trouble and not refused else ()
     notes += [
         *_advice_for_unready_nodes(control, session.options),
         *_lock_and_residue(control),
@@ -71,6 +78,16 @@ def look_at_cluster(session: Session) -> ClusterStatus:
         code = worst(error.exit_code for error in silent.values())
     cluster_state = session.recorder.cluster_state if answered else None
     return ClusterStatus(cluster_state, errors, tuple(notes), code)
+
+
+def _why_unknown(control: Control, unreachable: Collection[str]) -> Iterator[str]:
+    """Yield the reason why running nodes have no status or no role, if there is a known reason."""
+    cluster, setup = control.cluster, control.system.setup
+    unknown = control.recorder.cluster_state.nodes_in_state(ProcessState.UNKNOWN)
+    if errors := status_errors(cluster, [name for name in unknown if name not in unreachable]):
+        yield describe_no_status(cluster, errors)
+    elif setup and is_setup_missing(cluster):
+        yield f"there is no leader, because {setup.name} does not exist: each drill creates it"
 
 
 def advice_for_stuck_nodes(

@@ -61,6 +61,7 @@ __all__ = [
     "Refused",
     "RunningProcess",
     "SeenStatus",
+    "Setup",
     "Store",
     "StoreDigest",
     "Swaps",
@@ -292,8 +293,14 @@ class System(Protocol):
     """Whether even an idle node logs every minute, so that a long gap means missing log lines."""
     log_rules_in: str = ""
     """The place, shown in hints, where users can add a rule that marks a log line as harmless."""
+    port_variables: tuple[str, ...] = ()
+    """The inventory variables that set a node's ports. Errors about unreachable nodes name them."""
+    access_hint: str = ""
+    """A sentence for the user on what to check if a running node does not respond to requests."""
     reads_environment: bool = True
     """Whether `discovery` needs the environment variables of a node's process."""
+    needs_config_files: bool = True
+    """Whether it is an error if `discovery` cannot read a node's configuration files."""
     asked_by_host: bool = False
     """Whether status is polled on the node's host (`Access.latest`), which requires python3 there."""
     says_when_stuck: bool = False
@@ -346,6 +353,7 @@ class System(Protocol):
     timing: Timings | None = None
     deploy: Deploy | None = None
     discovery: Discovery | None = None
+    setup: Setup | None = None
     after_start: AfterStart | None = None
 
     def node_id(self, name: str, variables: Mapping[str, object]) -> str:
@@ -624,6 +632,28 @@ class Writes(Protocol):
         etcd). On failure, raise `AccessError`, because an empty result would be reported as lost
         writes.
         """
+        ...
+
+
+class Setup(Protocol):
+    """An optional adapter component for an object that drills need, such as a replicated stream.
+
+    If the object is missing, a drill creates it before it observes the cluster, and removes it
+    afterwards. ``name`` describes it in messages. The methods raise `AccessError`.
+    """
+
+    name: str
+
+    def is_missing(self, at: Access, *, timeout: float) -> bool:
+        """Return whether the object does not exist in the cluster."""
+        ...
+
+    def create(self, at: Access, nodes: int, *, timeout: float) -> None:
+        """Create the object in a cluster of this many nodes. Creating it twice must succeed."""
+        ...
+
+    def remove(self, at: Access, *, timeout: float) -> None:
+        """Remove the object. Removing it twice must succeed."""
         ...
 
 
@@ -942,19 +972,23 @@ class RunningProcess:
             command line that its next start will use.
         files: Maps the path of each configuration file to its content.
         folder: The working directory, or "" if unknown.
+        started_with: The command line in the node's unit or container, if it is known. It differs
+            from ``arguments`` if the process has changed its title.
     """
 
     arguments: Sequence[str]
     environment: Mapping[str, str]
     files: Mapping[str, str] = field(default_factory=dict)
     folder: str = ""
+    started_with: Sequence[str] = ()
 
 
 class Discovery(Protocol):
     """An optional adapter component that derives inventory variables from a node's running process.
 
     It is used for nodes that raftfleet did not deploy. ``programs`` lists the names of the
-    product's binaries, as they appear in /proc/PID/comm.
+    product's binaries or, under an interpreter or JVM, of its script, module, jar or main class. A
+    name can be followed by words that the command line has to contain.
     """
 
     programs: tuple[str, ...]
@@ -962,7 +996,8 @@ class Discovery(Protocol):
     def config_files(self, process: RunningProcess) -> Sequence[str]:
         """Return the paths of the configuration files that the process reads, if any.
 
-        Relative paths are resolved against the process's working directory.
+        Relative paths are resolved against the process's working directory, and globs are expanded.
+        The method is called again after the files were read, so that it can add included files.
         """
         ...
 
@@ -970,7 +1005,8 @@ class Discovery(Protocol):
         """Return inventory variables, such as the node's id and ports, derived from its process.
 
         Omit any variable that cannot be derived. Variables that are set in the inventory take
-        precedence.
+        precedence. `api_ca_file` and `api_server_cert_file` (the node's own certificate) are paths
+        on the host. Raises `UsageError` if the node's configuration cannot be drilled.
         """
         ...
 

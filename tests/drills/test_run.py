@@ -31,6 +31,7 @@ class Scene:
     names = ("n1", "n2", "n3")
     nodes = ()
     reaction = 7.0
+    unobservable = ""
 
     def __init__(
         self,
@@ -52,7 +53,10 @@ class Scene:
         self.watch_store = nullcontext
         self.writes = self
         self.system = SimpleNamespace(
-            check=lambda _: self.did.append("check"), writes=("register",), forwards_reads=False
+            check=lambda _: self.did.append("check"),
+            writes=("register",),
+            setup=None,
+            forwards_reads=False,
         )
         self.cluster = SimpleNamespace(
             names=self.names,

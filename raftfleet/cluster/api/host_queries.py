@@ -95,11 +95,11 @@ class HostQueries:
 
         Each operating system user that runs queries has a separate helper process.
         """
-        users = {
-            query.user if isinstance(query, ProgramQuery) else "root"
-            for query in questions
-            if isinstance(query, ProgramQuery) or query.port in self._as_root
-        }
+        users = {query.user for query in questions if isinstance(query, ProgramQuery)}
+        ports = {query.port for query in questions if not isinstance(query, ProgramQuery)}
+        # The product's own user can read the client certificate too.
+        if ports & self._as_root and not any(users):
+            users = {"root"}
         if len(users) > 1:
             raise UsageError(
                 f"the status commands are configured to run as different users: {', '.join(sorted(users))}",

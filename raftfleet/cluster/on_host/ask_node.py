@@ -38,6 +38,7 @@ import time
 from typing import Any
 
 BOOT_CLOCK = 7  # Python 3.6 has no name for it
+PARTIAL_CHAIN = 0x80000  # trusts a certificate without its issuer; Python 3.6 has no name for it
 SILENCE = 6
 SIGN_OF_LIFE = 0.1
 CTRL_C = 0.2  # seconds for a program to exit after SIGINT
@@ -161,6 +162,7 @@ def under_tls(
         )
         files = None
     context = ssl.create_default_context(cafile=files["ca"] if files else None, cadata=ca or None)
+    context.verify_flags = context.verify_flags & ~ssl.VERIFY_X509_STRICT | PARTIAL_CHAIN
     if not verify:
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE

@@ -11,6 +11,12 @@ can_start || { known_names; exit 0; }
 update_record
 if [ $# -gt 0 ]; then
   [ -z "$life_pid" ] || cd "/proc/$life_pid/cwd" 2>/dev/null || cd /
+  IFS= # globs are expanded, but not split into words
+  for pattern; do
+    shift
+    set -- "$@" $pattern
+  done
+  unset IFS
   for file; do
     text=$(read_file "$file" 2>/dev/null | encoded) && [ -n "$text" ] && echo "file $text $file"
   done

@@ -64,5 +64,5 @@ behind() { echo "$1"; }
 
 # read_file PATH: prints a configuration file. The path is resolved as the node would resolve it.
 read_file() {
-  if [ -r "$1" ]; then cat -- "$1"; else as_root cat -- "$1"; fi
+  if [ -r "$1" ]; then cat -- "$1"; elif [ -n "$sudo" ] && $sudo -l cat -- "$1" >/dev/null; then as_root cat -- "$1"; else false; fi
 }

@@ -25,6 +25,7 @@ from .logs import DescribedLogs
 from .members import Members
 from .membership import DescribedMembership
 from .settings import hosts_in, ports_of, settings_of
+from .setup import DescribedSetup
 from .status import StatusView
 from .timing import DescribedTimings, seconds_of
 from .writes import DescribedWrites
@@ -51,6 +52,7 @@ class Described(System):
     logs_when_idle = False
     log_rules_in = "`logs: harmless:` in the system's description"
     reads_environment = False
+    needs_config_files = False
     asked_by_host = True
     discards = True
     rejoins_with_data = True
@@ -67,6 +69,9 @@ class Described(System):
         self.answers_alone = bool(part.not_ready)
         self.discards_late = part.discards
         self.why_lacking = description.lacks
+        templates = " ".join(description.ports.values())
+        self.port_variables = tuple(name for name in description.variables if name in templates)
+        self.access_hint = description.unreachable
         self.stop_signal = description.stop_signal or self.stop_signal
         self.choosers = tuple(store.systems) if (store := description.votes.store) else ()
         self.watchers_in = description.votes.hosts
@@ -95,8 +100,10 @@ class Described(System):
             self.logs = DescribedLogs(description, description.logs)
         if description.timing:
             self.timing = DescribedTimings(description, description.timing)
+        if description.setup:
+            self.setup = DescribedSetup(description.setup, self._client)
         if description.programs:
-            self.discovery = DescribedDiscovery(description.programs)
+            self.discovery = DescribedDiscovery(description.programs, description.discovery)
 
     def node_id(self, name: str, variables: Mapping[str, object]) -> str:
         """Return the node's id: the inventory variable `raft_node_id` if set, or else ``name``."""
@@ -250,10 +257,17 @@ class Described(System):
         asks = [status.ask, *status.also.values()]
         if writes and (part := self.description.writes):
             asks += [part.read.ask, *([part.harmless] if part.harmless else [])]
+        if writes and (setup := self.description.setup):
+            asks.append(setup.missing.ask)
+        failures = []
         for ask in asks:
-            with suppress(AccessError):  # only a denial matters here
+            try:
                 left = max(0.001, until - time.monotonic())
                 client.check_allowed(ask, {"key": UNUSED_KEY}, timeout=left)
+            except AccessError as error:  # a denial of a later query is more informative
+                failures.append(error)
+        if failures:
+            raise failures[0]
 
     def version(self, at: Access, *, timeout: float) -> str:
         """Return the node's product version, or "" if the YAML description has no `version` query."""

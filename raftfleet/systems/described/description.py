@@ -26,6 +26,7 @@ __all__ = [
     "Ask",
     "Description",
     "DigestPart",
+    "DiscoveryPart",
     "FirstStartPart",
     "LogsPart",
     "MayLosePart",
@@ -33,9 +34,11 @@ __all__ = [
     "ReadPart",
     "Seconds",
     "SettingsPart",
+    "SetupPart",
     "StatusPart",
     "StorePart",
     "TimingPart",
+    "Unsupported",
     "VotesPart",
     "Way",
     "WritePart",
@@ -172,6 +175,42 @@ class ReadPart(Record, frozen=True):
     missing: str = ""
     forwarded: bool = False
     """Whether followers forward the query to the leader instead of reading their own data."""
+
+
+class Unsupported(Record, frozen=True):
+    """A configuration of a product that cannot be drilled. The expression ``when`` detects it."""
+
+    when: str
+    problem: str
+    hint: str
+
+
+class DiscoveryPart(Record, frozen=True):
+    """The parsed `discovery` section of a YAML description. Its strings are Jinja expressions.
+
+    Attributes:
+        files: Returns the paths of the node's configuration files.
+        format: The syntax of these files, such as ``yaml``.
+        values: Named expressions that the other expressions can use.
+        variables: The expression for each inventory variable.
+        tls: The expressions for the names of the TLS ports, and for the paths of the TLS files.
+    """
+
+    files: str = ""
+    format: str = "lines"
+    values: Mapping[str, str] = field(default_factory=dict)
+    variables: Mapping[str, str] = field(default_factory=dict)
+    tls: Mapping[str, str] = field(default_factory=dict)
+    unsupported: tuple[Unsupported, ...] = ()
+
+
+class SetupPart(Record, frozen=True):
+    """How to create and remove an object that drills need: `setup` in a YAML system description."""
+
+    name: str
+    missing: ReadPart
+    create: WritePart
+    remove: WritePart
 
 
 class DigestPart(Record, frozen=True):
@@ -373,8 +412,12 @@ class Description(Record, frozen=True):
     programs: tuple[str, ...]
     processes: tuple[str, ...]
     status: StatusPart
+    discovery: DiscoveryPart
     votes: VotesPart = VotesPart()
     settings: SettingsPart | None = None
+    setup: SetupPart | None = None
+    unreachable: str = ""
+    """A hint for the user on what to check if a running node does not respond."""
     writes: WritesPart | None = None
     digest: DigestPart | None = None
     logs: LogsPart | None = None

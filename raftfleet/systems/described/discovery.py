@@ -1,29 +1,119 @@
-"""Lets `raftfleet init` find the running nodes of a product that is defined in YAML."""
+"""The `discovery` section of a YAML system description: settings from a node's process and files."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from pathlib import PurePosixPath
+from typing import TYPE_CHECKING, Any, Final
+
+from raftfleet.errors import UsageError
+
+from .client import Expressions, UnexpectedResponseError
+from .config_formats import FORMATS, options_in, parse_config
+from .description import DiscoveryPart, Unsupported
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from raftfleet.systems.protocol import RunningProcess
 
-__all__ = ["DescribedDiscovery"]
+    from .section import Section
+
+__all__ = ["DescribedDiscovery", "read_discovery"]
+
+_NAMES: Final = ("arguments", "options", "environment", "files", "text", "config")
+"""The variables that the section's expressions can use."""
+_GENERAL: Final = ("api_address", "api_via", "raft_output_file")
+"""The variables that the section can set in addition to the product's own."""
+_TLS_FILES: Final = {
+    "ca": ("api_ca_file", "api_host_ca_file"),
+    "certificate": ("api_server_cert_file",),
+    "client_certificate": ("api_host_cert_file",),
+    "client_key": ("api_host_key_file",),
+}
+"""The variables that `Discovery.variables` returns for each file under `discovery.tls`."""
+
+
+def read_discovery(top: Section, variables: Collection[str]) -> DiscoveryPart:
+    """Validate and parse the `discovery` section of a description that declares ``variables``."""
+    settable = (*variables, *_GENERAL)
+    section = top.section(
+        "discovery", ("files", "format", "values", "tls", "unsupported", *settable)
+    )
+    values, cases = section.names("values"), section.names("unsupported")
+    names = (*_NAMES, *values)
+    tls = section.section("tls", ("ports", *_TLS_FILES))
+    if "tls" in section:
+        tls.need("ports")
+    unsupported = []
+    for problem in cases:
+        case = cases.section(problem, ("when", "hint"))
+        case.need("when")
+        unsupported.append(Unsupported(case.expression("when", names), problem, case.text("hint")))
+    return DiscoveryPart(
+        files=section.expression("files", names),
+        format=section.word("format", FORMATS, "lines"),
+        values={name: values.expression(name, names) for name in values},
+        variables={name: section.expression(name, names) for name in settable if name in section},
+        tls={name: tls.expression(name, names) for name in tls},
+        unsupported=tuple(unsupported),
+    )
 
 
 class DescribedDiscovery:
-    """Tells `raftfleet init` which process names to look for, from a YAML system description."""
+    """Derives inventory variables from a node's process, as a YAML system description specifies.
 
-    def __init__(self, programs: tuple[str, ...]) -> None:
+    An expression that cannot be evaluated sets no variable, so that the variable's default applies.
+    """
+
+    def __init__(self, programs: tuple[str, ...], part: DiscoveryPart) -> None:
         self.programs = programs
+        self._part = part
 
     def config_files(self, process: RunningProcess) -> Sequence[str]:
-        """Return no paths, because `raftfleet init` does not parse this product's config files."""
-        del process
-        return ()
+        """Return the paths of the node's configuration files, including those that they refer to."""
+        paths = _value(self._expressions(process), self._part.files)
+        return [str(path) for path in (paths if isinstance(paths, list) else [paths]) if path]
 
     def variables(self, process: RunningProcess) -> Mapping[str, object]:
-        """Return no variables, because only Python adapters can derive them from a process."""
-        del process
-        return {}
+        """Return the node's inventory variables. Raise `UsageError` if it cannot be drilled."""
+        expressions = self._expressions(process)
+        for case in self._part.unsupported:
+            if _value(expressions, case.when):
+                raise UsageError(case.problem, hint=case.hint or None)
+        values = {name: _value(expressions, text) for name, text in self._part.variables.items()}
+        tls = {name: _value(expressions, text) for name, text in self._part.tls.items()}
+        if ports := tls.pop("ports", None):
+            values["api_scheme"] = dict.fromkeys(map(str, ports), "https")
+            values |= {
+                name: str(PurePosixPath(process.folder, str(path)))
+                for key, path in tls.items()
+                for name in _TLS_FILES[key]
+                if path
+            }
+        return {name: value for name, value in values.items() if value not in (None, "")}
+
+    def _expressions(self, process: RunningProcess) -> Expressions:
+        arguments = list(process.arguments)
+        if (
+            len([word for word in arguments if word.strip()]) == 1
+        ):  # the process has replaced its title
+            arguments = [*arguments[0].split(), *process.started_with[1:]]
+        known = {
+            "arguments": arguments,
+            "options": options_in(arguments),
+            "environment": dict(process.environment),
+            "files": dict(process.files),
+            "text": "\n".join(process.files.values()),
+            "config": parse_config(self._part.format, process.files.values()),
+        }
+        for name, expression in self._part.values.items():
+            if (value := _value(Expressions((known,)), expression)) is not None:
+                known = {**known, name: value}
+        return Expressions((known,))
+
+
+def _value(expressions: Expressions, expression: str) -> Any:
+    try:
+        return expressions.value(expression)
+    except UnexpectedResponseError:
+        return None

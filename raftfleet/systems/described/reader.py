@@ -30,6 +30,7 @@ from .description import (
     ReadPart,
     Seconds,
     SettingsPart,
+    SetupPart,
     StatusPart,
     StorePart,
     TimingPart,
@@ -39,6 +40,7 @@ from .description import (
     WritesPart,
     prefix_of,
 )
+from .discovery import read_discovery
 from .quotes import QUOTES
 from .section import Section, check_pattern, checked_template
 
@@ -55,6 +57,9 @@ _KEYS: Final = (
     "ports",
     "beside",
     "programs",
+    "discovery",
+    "setup",
+    "unreachable",
     "processes",
     "ways",
     "status",
@@ -172,9 +177,12 @@ class _Reader:
             programs=tuple(map(str, top.texts("programs"))),
             processes=tuple(map(str, top.texts("processes"))),
             status=self._status(),
+            discovery=read_discovery(top, self._variables),
             votes=self._votes(),
             settings=self._settings(),
             writes=self._writes(),
+            setup=self._setup(),
+            unreachable=top.text("unreachable"),
             digest=self._digest(),
             logs=_logs(top, self._known),
             timing=_timing(top, self._known),
@@ -459,6 +467,20 @@ class _Reader:
             else None,
             swap=self._swap(section) if "swap" in section else None,
             read_many=self._read_many(section) if "read_many" in section else None,
+        )
+
+    def _setup(self) -> SetupPart | None:
+        if "setup" not in self._top:
+            return None
+        section = self._top.section("setup", ("name", "missing", "create", "remove"))
+        section.need("name", "missing", "create", "remove")
+        missing = section.section("missing", ("ask", "value"))
+        missing.need("value")
+        return SetupPart(
+            section.text("name"),
+            ReadPart(self._ask(missing), missing.expression("value", (*self._known, *ANSWER))),
+            self._change(section, "create", (), ("nodes",)),
+            self._change(section, "remove", ()),
         )
 
     def _digest(self) -> DigestPart | None:

@@ -141,7 +141,10 @@ def test_a_leader_may_be_known_by_another_address_than_its_inventory_has() -> No
 def test_settings_are_those_of_servers_and_sentinels() -> None:
     answers = {
         "MASTER": listed(**{"down-after-milliseconds": "3000", "failover-timeout": "10000"})
-        + "$30\r\n# Sentinel\r\nsentinel_masters:2\r\n\r\n+PONG\r\n",
+        + "$30\r\n# Sentinel\r\nsentinel_masters:2\r\n"
+        + "master0:name=carts,status=ok,address=10.0.0.2:6380,slaves=2\r\n"
+        + "master1:name=orders,status=ok,address=10.0.0.2:6379,slaves=2\r\n\r\n+PONG\r\n",
+        "replication": "$9\r\nrole:slave\r\nmaster_host:10.0.0.2\r\nmaster_port:6379\r\n\r\n",
         "min-replicas": listed(**{"min-replicas-to-write": "1", "min-replicas-max-lag": "5"}),
         "shutdown-timeout": listed(**{"shutdown-timeout": "20"}),
         "persistence": "$9\r\nrdb_last_bgsave_time_sec:4\r\n\r\n",
@@ -164,6 +167,7 @@ def test_settings_are_those_of_servers_and_sentinels() -> None:
         "redis_data_dir": "/srv/the data",
         "redis_appendfsync": "everysec",
         "redis_masters": 2,
+        "redis_sentinel_name": "orders",
         "redis_down_after": 3,
         "redis_failover_timeout": 10,
     }

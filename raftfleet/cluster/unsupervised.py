@@ -1,0 +1,86 @@
+"""Derives `raft_commands` for a node that was started in the background, for example with `nohup`."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from base64 import b64decode
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.redaction import is_secret_name
+from raftfleet.transport.protocol import Command
+
+from .host_shell import Reply, host_script
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from raftfleet.transport.protocol import Transport
+
+__all__ = ["unsupervised_commands"]
+
+_TIMEOUT: Final = 20.0
+_OF_THE_LOGIN: Final = re.compile(
+    r"(SSH|XDG|DBUS|SUDO|TMUX|LESS|HIST|BASH_FUNC).*|LS_COLORS|TERM|SHLVL|OLDPWD|MAIL|MOTD_SHOWN|_"
+)
+"""Environment variables that describe the login session in which a node was started."""
+_SUPERVISORS: Final = ("supervisord", "runsv", "s6-")
+_UNSAFE: Final = re.compile(r"://[^/\s]*@|\{[{%#]|[\x00-\x1f\x7f\ufffd]")
+"""Text that must not get into an inventory: URLs with credentials, templates and binary data."""
+
+
+def unsupervised_commands(transport: Transport, pid: str) -> dict[str, str]:
+    """Return `start` and `pid` commands that repeat how a background process was started.
+
+    The result is empty if that cannot be done safely: if the process has a supervisor, has
+    overwritten its command line, has secrets in its arguments or environment, or is not readable
+    by the login user.
+    """
+    script = f"pid={shlex.quote(pid)}\n{host_script('unsupervised.sh')}"
+    reply = Reply.of(transport.run(Command(script, label="unsupervised.sh"), timeout=_TIMEOUT))
+    parent, _, parent_name = reply.last("parent").partition(" ")
+    arguments, folder = _words(reply.last("arguments")), reply.last("folder")
+    environment = {
+        name: value
+        for name, _, value in (word.partition("=") for word in _words(reply.last("environment")))
+        if not _OF_THE_LOGIN.fullmatch(name)
+    }
+    is_orphan = (parent == "1" or parent_name == "systemd") and not parent_name.startswith(
+        _SUPERVISORS
+    )
+    if not (is_orphan and folder.startswith("/") and _is_repeatable(arguments, environment)):
+        return {}
+    pattern = re.sub(r"[][.^$*+?(){}|\\]", r"\\\g<0>", " ".join(arguments))
+    # The pattern must select only this process, or a drill could kill another instance.
+    matches = transport.run(Command(f"pgrep -xf {shlex.quote(pattern)}"), timeout=_TIMEOUT)
+    start = _start_command(reply, arguments, environment)
+    if matches.out.split() != [pid] or _UNSAFE.search(start):
+        return {}
+    return {"start": start, "pid": f"pgrep -oxf {shlex.quote(pattern)}"}
+
+
+def _is_repeatable(arguments: Sequence[str], environment: Mapping[str, str]) -> bool:
+    options = [word.lstrip("-").partition("=")[0] for word in arguments if word.startswith("-")]
+    names = [name for name in (*options, *environment) if name != "PWD"]
+    has_own_title = not arguments or " " in arguments[0] or "" in arguments
+    return "PATH" in environment and not has_own_title and not any(map(is_secret_name, names))
+
+
+def _start_command(reply: Reply, arguments: Sequence[str], environment: Mapping[str, str]) -> str:
+    words = ["env", "-i", *(f"{name}={value}" for name, value in environment.items()), "nohup"]
+    if "owner" in reply:
+        user, group = reply.last("owner").split()
+        words = ["setpriv", f"--reuid={user}", f"--regid={group}", "--init-groups", *words]
+    limits = "".join(
+        f"{command} {reply.last(key)}; "
+        for command, key in (("ulimit -Sn", "files"), ("umask", "umask"))
+        if reply.last(key).isdecimal()
+    )
+    output = shlex.quote(reply.last("output", "/dev/null"))
+    folder = shlex.quote(reply.last("folder"))
+    return f"cd {folder} || exit; {limits}{shlex.join([*words, *arguments])} >>{output} 2>&1 &"
+
+
+def _words(encoded: str) -> list[str]:
+    text = b64decode(encoded).decode("utf-8", "replace")
+    return text.removesuffix("\0").split("\0") if text else []

@@ -1,0 +1,66 @@
+"""Creates the objects that a product needs for a drill, such as a stream, and removes them again."""
+
+from __future__ import annotations
+
+import time
+from contextlib import contextmanager, suppress
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.cluster import is_setup_missing
+from raftfleet.errors import TaskError
+from raftfleet.systems.protocol import AccessError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from raftfleet.cluster import Control
+    from raftfleet.systems.protocol import Access
+
+__all__ = ["set_up"]
+
+_TIMEOUT: Final = 5.0
+_PATIENCE: Final = 20.0
+"""For how many seconds failed requests are repeated, because an election may be in progress."""
+_RETRY: Final = 0.25
+
+
+@contextmanager
+def set_up(control: Control, *, keep: bool) -> Iterator[None]:
+    """Create the adapter's `Setup` object for the `with` block, unless it already exists.
+
+    An object that was created here is removed afterwards, unless ``keep`` is true. Raises
+    `TaskError` if it cannot be created or removed.
+    """
+    setup = control.system.setup
+    if setup is None or not is_setup_missing(control.cluster):
+        yield
+        return
+    nodes = len(control.nodes)
+    _until_done(
+        control, f"create {setup.name}", lambda at: setup.create(at, nodes, timeout=_TIMEOUT)
+    )
+    try:
+        yield
+    except BaseException:
+        if not keep:
+            with suppress(TaskError):  # the first error is more important
+                _until_done(control, "", lambda at: setup.remove(at, timeout=_TIMEOUT))
+        raise
+    if not keep:
+        _until_done(control, f"remove {setup.name}", lambda at: setup.remove(at, timeout=_TIMEOUT))
+
+
+def _until_done(control: Control, action: str, act: Callable[[Access], None]) -> None:
+    """Try an action on one node after the other, until it succeeds or the time is up."""
+    until, failure = time.monotonic() + _PATIENCE, ""
+    while time.monotonic() < until:
+        for name in control.cluster.names:
+            try:
+                return act(control.cluster.access(name))
+            except AccessError as error:
+                failure = f"{name}: {error}"
+        time.sleep(_RETRY)
+    raise TaskError(
+        f"could not {action}: {failure}",
+        hint="check the cluster and the user's permissions with the product's own client",
+    )

@@ -1,0 +1,53 @@
+"""The `setup` section of a YAML system description: an object that exists only during a drill."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.systems.protocol import AccessError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from raftfleet.systems.protocol import Access
+
+    from .client import Expressions, NodeClient
+    from .description import SetupPart, WritePart
+
+__all__ = ["DescribedSetup"]
+
+_SHOWN: Final = 300
+
+
+class DescribedSetup:
+    """Creates and removes the object that drills write to, with the queries of a YAML description."""
+
+    def __init__(self, part: SetupPart, client_for: Callable[[Access], NodeClient]) -> None:
+        self.name = part.name
+        self._part = part
+        self._client_for = client_for
+
+    def is_missing(self, at: Access, *, timeout: float) -> bool:
+        """Return whether the object does not exist. Raise `AccessError` if that is unknown."""
+        result = self._client_for(at).send(self._part.missing.ask, timeout=timeout)
+        missing = result.holds(self._part.missing.value)
+        if missing is None:
+            raise _unexpected(result)
+        return missing
+
+    def create(self, at: Access, nodes: int, *, timeout: float) -> None:
+        """Create the object for a cluster of this many nodes. Raise `AccessError` on failure."""
+        self._change(at, self._part.create, {"nodes": nodes}, timeout)
+
+    def remove(self, at: Access, *, timeout: float) -> None:
+        """Remove the object. Raise `AccessError` on failure."""
+        self._change(at, self._part.remove, {}, timeout)
+
+    def _change(self, at: Access, part: WritePart, values: dict[str, int], timeout: float) -> None:
+        result = self._client_for(at).send(part.ask, values, timeout=timeout)
+        if not result.holds(part.acknowledged):
+            raise _unexpected(result)
+
+
+def _unexpected(result: Expressions) -> AccessError:
+    return AccessError(f"unexpected response: {result.text('{{ answer }}')[-_SHOWN:]!r}")

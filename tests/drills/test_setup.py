@@ -1,0 +1,51 @@
+"""A drill removes the object that it needs only if it has created that object."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from types import SimpleNamespace
+from typing import Any, cast
+
+import pytest
+
+from raftfleet.drills.setup import set_up
+from raftfleet.systems import AccessError
+
+
+class Stream:
+    """A fake `Setup` in a cluster whose first node is down."""
+
+    name = "the stream"
+
+    def __init__(self, replicas: int) -> None:
+        self.replicas = replicas
+
+    def is_missing(self, at: str, *, timeout: float) -> bool:
+        self.create(at, self.replicas, timeout=timeout)
+        return not self.replicas
+
+    def create(self, at: str, nodes: int, *, timeout: float) -> None:
+        if at == "n1":
+            raise AccessError(f"no answer within {timeout} s")
+        self.replicas = nodes
+
+    def remove(self, at: str, *, timeout: float) -> None:
+        self.create(at, 0, timeout=timeout)
+
+
+@pytest.mark.parametrize("fails", [False, True])
+@pytest.mark.parametrize(
+    ("before", "keep", "during", "after"), [(0, False, 2, 0), (0, True, 2, 2), (5, False, 5, 5)]
+)
+def test_the_cluster_is_left_as_found(
+    before: int, during: int, after: int, *, keep: bool, fails: bool
+) -> None:
+    stream, names = Stream(before), ("n1", "n2")
+    system = SimpleNamespace(setup=stream)
+    cluster = SimpleNamespace(system=system, names=names, access=str)
+    control = cast("Any", SimpleNamespace(system=system, cluster=cluster, nodes=names))
+    with suppress(KeyboardInterrupt), set_up(control, keep=keep):
+        assert stream.replicas == during
+        if fails:
+            raise KeyboardInterrupt
+    assert stream.replicas == after
