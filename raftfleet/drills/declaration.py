@@ -78,6 +78,8 @@ class Declaration(Record, frozen=True):
     leaves: str = "running"
     """The state in which the drill leaves the cluster: ``running`` or ``down``."""
     allow_quorum_loss: bool = False
+    quorum_loss_template: str = ""
+    """The template that `allow_quorum_loss` was set to, if any. `resolved` evaluates it."""
     rates: Rates = field(default_factory=Rates)
     """The write rates of the workload. `resolved` reads them from the play's variables."""
     verification: Verification = field(default_factory=Verification)
@@ -120,6 +122,7 @@ def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
             mark_of(value) or mark,
             hint=f"list at least one of these checks in `expects`: {', '.join(sorted(CHECKS))}",
         )
+    templated = has_template(value.get("allow_quorum_loss"))
     return Declaration(
         id=str(name),
         expects=expects,
@@ -128,7 +131,8 @@ def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
         budget=_budget(value),
         watch=_seconds(value, "watch"),
         leaves=_leaves(value),
-        allow_quorum_loss=_flag(value, "allow_quorum_loss"),
+        allow_quorum_loss=not templated and _flag(value, "allow_quorum_loss"),
+        quorum_loss_template=value["allow_quorum_loss"] if templated else "",
         requires=_words(value, "requires", REQUIREMENTS),
         suite=_suite(value),
     )
@@ -232,6 +236,13 @@ def resolved(
 
     Raises `SourceError` for an invalid count and `UsageError` for an invalid variable.
     """
+    if raw_flag := declaration.quorum_loss_template:
+        allowed = as_boolean(given := template(raw_flag))
+        if allowed is None:
+            raise SourceError(
+                f"allow_quorum_loss: must be true or false, not {given!r}", mark_of(raw_flag)
+            )
+        declaration = replace(declaration, allow_quorum_loss=allowed)
     counts = {}
     for key, raw in declaration.evidence.items():
         given = template(raw)  # a string if it was set with -e, as in -e times=3

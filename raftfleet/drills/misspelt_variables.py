@@ -60,6 +60,7 @@ _CLUSTER: Final = (
     "raft_service_manager",
     "raft_static_pod",
     "raft_system",
+    "raft_zone",
     "store_group",
 )
 """Variables that describe the cluster."""

@@ -178,6 +178,20 @@ class Fleet:
         """Return a `Fleet` for the same inventory that selects the cluster in another group."""
         return Fleet(self._options.for_group(group), self._find_setups)
 
+    def location(self, name: str) -> dict[str, str]:
+        """Return the variables that locate an inventory host: its SSH address and its zone."""
+        host = self.hosts.get(name) or self._loaded.hosts[name]
+        names = ("ansible_connection", "ansible_host", "ansible_port", "raft_zone")
+        values = {key: self._setting(host, key) for key in names}
+        values["ansible_host"] = self._setting(host, "ansible_ssh_host") or values["ansible_host"]
+        values["raft_zone"] = values["raft_zone"] or self._setting(
+            self._loaded.hosts[name], "raft_zone"
+        )
+        return {
+            key: value or str(self._options.connection.get(key, ""))
+            for key, value in values.items()
+        }
+
     def no_cluster(self) -> UsageError:
         """Return the error to raise when a command needs a cluster and none is selected."""
         if len(self.clusters) > 1 and "raft_group" not in self._options.extra_vars:
@@ -211,7 +225,13 @@ class Fleet:
         if has_template(value):
             with suppress(RaftfleetError):  # reported when the node is used
                 value = _value(self._scope(host), name)
-        return str(value.get("name", "described") if isinstance(value, dict) else value or "")
+        return str(
+            value.get("name", "described")
+            if isinstance(value, dict)
+            else ""
+            if value is None
+            else value
+        )
 
     def _has_coordinator(self, host: Host) -> bool:
         with suppress(RaftfleetError, KeyError):  # reported when the node is used

@@ -54,6 +54,7 @@ from .options import PROJECT
 from .playbooks import read_playbook, read_playbooks, read_stubbed_playbook
 from .privileges import by_reason, find_watchdogs, privileges_missing_for, unsupported_faults
 from .raftfleet_toml import project_settings
+from .related import RelatedClusters
 from .shipped_drills import steps_of
 from .template_view import current_view
 
@@ -116,8 +117,11 @@ class Session:
             given = {**selection, **options.extra_vars}
             self.options = options = replace(options, extra_vars=given)
         self.inventory = self.fleet.inventory
+        self.related = RelatedClusters(self.fleet, self._related_cluster)
         keep = bool(self.fleet.hosts) if options.keep is None else options.keep
-        self.folder = make_run_folder(options.runs, options.name, self.clock) if keep else None
+        self.folder = (
+            make_run_folder(options.runs, options.folder_name, self.clock) if keep else None
+        )
         self.recorder = Recorder(self.folder, self.clock)
         self.connections = Connections(
             PROJECT / "known_hosts",
@@ -178,7 +182,7 @@ class Session:
                 self.recorder.record(as_event(problem))
             self.recorder.record(RunEnded(exit_code=error.exit_code, reason=error.message))
         self.signals.disarm()
-        for control in {self.__dict__.get(name) for name in ("_control", "_store", "_neighbour")}:
+        for control in (self.__dict__.get("_control"), *self.related.controls.values()):
             if control is not None:
                 control.release()
                 control.cluster.close()
@@ -494,16 +498,14 @@ class Session:
         from raftfleet.cluster.coordinator_members import stop_store_members  # noqa: PLC0415 - only for a cluster
         from raftfleet.cluster.coordinator_watch import watching_dcs  # noqa: PLC0415
 
-        def dcs() -> Control:
-            return self._store
-
+        related, dcs = self.related, self.related.store
         cluster = self._cluster_of(self.fleet, self.recorder)
         uses_dcs = self.fleet.system.votes(self.fleet.nodes[0]).elsewhere
         return Control(
             cluster,
             self.signals.stop,
             limit=self.limited_nodes(),
-            neighbour=lambda: self._neighbour,
+            neighbour=related.neighbour,
             stop_store=lambda control, count, seconds: stop_store_members(
                 control, dcs, count, seconds
             ),
@@ -533,44 +535,16 @@ class Session:
             period=period or PERIOD,
         )
 
-    @cached_property
-    def _store(self) -> Control:
-        """The `Control` object for the DCS, the store that holds Patroni's leader lock.
-
-        Its hosts are in the inventory group `store`, or in the group that `store_group` names. The
-        DCS is a separate cluster, so its events are not part of this run's journal or verdict.
-        """
-        group = self._store_group
-        if group not in self.inventory.groups:
-            raise UsageError(
-                f"the inventory has no group {group!r}, so the DCS of {self.fleet.group} is unknown",
-                hint="add the DCS hosts to an inventory group named store, or set store_group to their group",
-            )
-        return self._related_cluster(group)
-
-    @property
-    def _store_group(self) -> str:
-        return str(self.fleet.nodes[0].variables.get("store_group", "store"))
-
-    @cached_property
-    def _neighbour(self) -> Control | None:
-        """The `Control` object for the second cluster of a pair, such as Patroni and its DCS.
-
-        If Patroni is under test, this is its configuration store (DCS). If the DCS is under test,
-        this is the Patroni cluster. It is None if the inventory has no such cluster.
-        """
-        if self.fleet.group == self._store_group:
-            return self._related_cluster("raft") if "raft" in self.inventory.groups else None
-        return self._store if self._store_group in self.inventory.groups else None
-
-    def _related_cluster(self, group: str) -> Control:
+    def _related_cluster(self, fleet: Fleet) -> Control:
+        """Connect to another cluster. Its events are not part of this run's journal or verdict."""
         from raftfleet.cluster import Control  # noqa: PLC0415 - only for a cluster
 
-        given = {**self.options.extra_vars, "raft_group": group}
-        fleet = Fleet(replace(self.options, cluster=None, extra_vars=given), self._find_setups)
         cluster = self._cluster_of(fleet, Recorder(None, self.clock), period=_STORE_PERIOD)
         return Control(
-            cluster, self.signals.stop, limit=self.limited_nodes(), neighbour=lambda: self._control
+            cluster,
+            self.signals.stop,
+            limit=self.limited_nodes(),
+            neighbour=lambda: self._control if self.fleet.hosts else None,
         )
 
     def _find_setups(self, fleet: Fleet, variables: Variables) -> Variables:
