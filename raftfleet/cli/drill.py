@@ -28,29 +28,14 @@ if TYPE_CHECKING:
     from .output import OutputOptions
 
 
-def _list_drills(context: click.Context, _: click.Parameter, wanted: bool) -> None:  # noqa: FBT001
-    """Print the built-in drills for `--list`, and exit before Click requires a drill name."""
-    if not wanted or context.resilient_parsing:
-        return
-    from raftfleet.session.shipped_drills import FULL, drills
-
-    known = {**drills(), FULL: "Run drills A, B, D, E, C and F in that sequence, as a single run."}
-    width = max(map(len, known))
-    for name, line in known.items():
-        click.echo(f"{name:<{width}}  {line}")
-    context.exit(0)
-
-
 @click.command("drill")
-@click.argument("names", nargs=-1, required=True, metavar="DRILL...", shell_complete=drill_names)
+@click.argument("names", nargs=-1, metavar="DRILL...", shell_complete=drill_names)
 @shared_options
 @click.option(
     "--list",
+    "listing",
     is_flag=True,
-    is_eager=True,
-    expose_value=False,
-    callback=_list_drills,
-    help="List the built-in drills and exit.",
+    help="List the built-in drills and exit. With -i or --cluster, show which apply to the cluster.",
 )
 @click.option(
     "--rounds", type=click.IntRange(min=1), help="Number of rounds, for drills that have rounds."
@@ -92,6 +77,7 @@ def command(
     repeat: int | None,
     output: OutputOptions,
     *,
+    listing: bool,
     resume: bool,
     clean: bool,
     plan: bool,
@@ -113,6 +99,12 @@ def command(
 
     from .run_and_show import run_and_show
 
+    if listing:
+        from .drill_list import list_drills
+
+        return list_drills(shared)
+    if not names:
+        raise click.UsageError("Missing argument 'DRILL...'.", click.get_current_context())
     if percentiles and not (repeat or resume):
         raise UsageError(
             f"{percentiles[0].source}: a percentile limit requires a series of runs",

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from raftfleet.errors import ExitCode
 from raftfleet.report import Terminal
 from raftfleet.report.text import one_line, wrapped
 from raftfleet.session import Session, Step
@@ -15,18 +16,24 @@ from raftfleet.session.shipped_drills import FULL, UPGRADE, drills, playbook_of
 if TYPE_CHECKING:
     from raftfleet.session import RunOptions
 
-__all__ = ["list_applicability", "list_drills"]
+    from .options import SharedOptions
+
+__all__ = ["list_drills"]
 
 
-def list_drills() -> None:
-    """Print the name and the description of each built-in drill."""
+def list_drills(shared: SharedOptions) -> int:
+    """Print the built-in drills: their descriptions or, if a cluster is named, their applicability."""
+    if shared.inventories or shared.cluster:
+        _list_applicability(shared.for_session("list", keep=False, read_only=True))
+        return ExitCode.PASSED
     known = {**drills(), FULL: "Run drills A, B, D, E, C and F in that sequence, as a single run."}
     width = max(map(len, known))
     for name, line in known.items():
         click.echo(f"{name:<{width}}  {line}")
+    return ExitCode.PASSED
 
 
-def list_applicability(options: RunOptions) -> None:
+def _list_applicability(options: RunOptions) -> None:
     """Print whether each built-in drill applies to the selected cluster, and if not, why."""
     names = [name for name in drills() if name != UPGRADE]
     with Session(options) as session:

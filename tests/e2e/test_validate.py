@@ -104,6 +104,19 @@ def test_a_missed_objective_fails_and_the_clusters_are_left_running(staging: Fle
         assert f"{name}-crash" in staging.run("runs", "--cluster", name).text
 
 
+def test_the_list_of_drills_shows_which_apply(staging: Fleet) -> None:
+    output = staging.run("drill", "--list", "-i", staging.inventory, "--cluster", "east")
+    assert output.code == 0, output.text
+    for expected in (
+        "isolate-leader applies, about",
+        "replace-member applies, about",
+        "crash-process not applicable: a node of etcd has only one process",
+        "busy-leader not applicable: n1 runs on the controller",
+        "snapshot-rejoin not applicable: count is too small",
+    ):
+        assert expected in output.unwrapped
+
+
 @contextmanager
 def holding(fleet: Fleet, *more: str) -> Iterator[Popen[str]]:
     """Start a validation, and yield it when a follower of every cluster is partitioned."""
