@@ -1,8 +1,9 @@
 """Determines whether a drill or a fault applies to a cluster, and if not, why.
 
 `raftfleet validate`, `raftfleet drill --list -i` and `raftfleet explore` all use this module. A
-drill applies if the cluster meets the requirements under its `requires:` key, if the login user has
-the privileges for it, and if a dry run on a healthy cluster of this size carries out all its tasks.
+drill applies if the product's adapter supports its checks, if the cluster meets the requirements
+under its `requires:` key, if the login user has the privileges for it, and if a dry run on a healthy
+cluster of this size carries out all its tasks.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from raftfleet.checks.evidence import NEEDS
 from raftfleet.clock import boot_id
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import TaskError
@@ -20,6 +22,7 @@ from raftfleet.plan.dry_run import dry_run
 from raftfleet.plan.dry_run_cluster import fresh_view
 from raftfleet.plan.impact import impact_of
 from raftfleet.record import Record
+from raftfleet.systems.protocol import PARTS
 from raftfleet.transport import Command
 
 from .privileges import by_reason
@@ -30,6 +33,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster import Control
     from raftfleet.plan.dry_run import DryRun
     from raftfleet.playbook import Playbook
+    from raftfleet.systems.protocol import System
 
     from .session import Session
     from .shipped_drills import Step
@@ -72,8 +76,10 @@ def assess(session: Session, drills: Sequence[tuple[Step, Playbook]]) -> Iterato
     healthy = fresh_view(control.system, control.nodes)
     healthy = replace(healthy, log_keeps=control.view.log_keeps)
     for step, playbook in drills:
-        required = [name for drill in declarations(playbook) for name in drill.requires]
-        reason = _why_unmet(control, required)
+        reason = _first(
+            _why_unverifiable(control.system, drill) or _why_unmet(control, drill.requires)
+            for drill in declarations(playbook)
+        )
         if not reason and unprivileged:
             missing = session.privileges_missing_for([playbook])
             reason = next((f"{p}; {p.hint}" for p in missing if p.use != "read"), "")
@@ -102,6 +108,16 @@ def why_fault_inapplicable(control: Control, module: str, requirements: Iterable
 
 def _first(reasons: Iterable[str]) -> str:
     return next(filter(None, reasons), "")
+
+
+def _why_unverifiable(system: System, drill: Declaration) -> str:
+    """Return why a product's adapter cannot supply the data for a drill's checks, or "" if it can."""
+    for check in (*drill.expects, *drill.forbids):
+        part = NEEDS.get(check, "")
+        if part in PARTS and getattr(system, part) is None and part not in system.inapplicable:
+            missing = f"the adapter of {system.name} does not support {part}"
+            return f"{missing}: {why}" if (why := system.why_lacking.get(part)) else missing
+    return ""
 
 
 def _on_every_node(

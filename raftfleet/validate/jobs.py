@@ -9,7 +9,7 @@ from contextlib import ExitStack
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Protocol
 
-from raftfleet.errors import ExitCode, RaftfleetError, TaskError, UnreachableError
+from raftfleet.errors import ExitCode, RaftfleetError, TaskError, UnreachableError, UsageError
 from raftfleet.journal.events import DrillStarted
 from raftfleet.record import Record
 from raftfleet.redaction import mask_concealed
@@ -72,12 +72,18 @@ class Survey(Record, frozen=True):
                 product=self.cluster.system,
                 machines=self.cluster.hosts,
                 depends_on=self.cluster.depends_on,
+                holds_data=session.fleet.system.writes is not None,
                 limits=limits_of(session),
                 accepted=accepted_failures(session, sorted(known)),
                 drills=[
                     PlannedDrill(name=d.name, exclusive=d.suite.exclusive) for d in self.drills
                 ],
             )
+            if "failover" in plan.limits and "leaders" in session.fleet.system.inapplicable:
+                raise UsageError(
+                    f"`max_failover` cannot be checked, because {self.cluster.system} has no leader",
+                    hint="set `max_failover` only for the other clusters, and `max_outage` for this one",
+                )
             try:
                 self._complete(plan, session)
             except (TaskError, UnreachableError) as error:

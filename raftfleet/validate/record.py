@@ -17,7 +17,7 @@ from raftfleet.journal.run_folder import VALIDATION, is_validation
 from .outcomes import Acceptance, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
     from pathlib import Path
 
 __all__ = [
@@ -25,6 +25,7 @@ __all__ = [
     "ClusterPlan",
     "PlannedDrill",
     "Validation",
+    "blocker",
     "latest_validation",
     "read_validation",
     "resume_validation",
@@ -65,6 +66,7 @@ class ClusterPlan(msgspec.Struct, kw_only=True):
         product: The name of the product, with its version if that is known.
         machines: The inventory names and the addresses of the cluster's hosts.
         depends_on: The names of the clusters that elect this cluster's leader.
+        holds_data: False if the cluster accepts no writes, which is the case for Redis Sentinels.
         limits: The objectives in seconds, under ``failover``, ``outage`` and ``data_loss``.
         problem: Why the cluster cannot be drilled (any further), or "" if it can.
     """
@@ -73,6 +75,7 @@ class ClusterPlan(msgspec.Struct, kw_only=True):
     product: str
     machines: tuple[str, ...] = ()
     depends_on: tuple[str, ...] = ()
+    holds_data: bool = True
     limits: dict[str, float] = {}
     accepted: tuple[Acceptance, ...] = ()
     drills: list[PlannedDrill] = []
@@ -96,6 +99,18 @@ class Validation(msgspec.Struct, kw_only=True):
     needs_opt_in: dict[str, tuple[str, ...]] = {}
     interrupted: bool = False
     baseline: Result | None = None
+
+
+def blocker(plan: ClusterPlan, plans: Sequence[ClusterPlan]) -> str:
+    """Return why a cluster cannot pass whatever its drills find, or "" if it can.
+
+    A cluster needs at least one applicable drill. The exception is a cluster that holds no data and
+    only elects the leader of another cluster in ``plans``, whose drills then exercise it.
+    """
+    coordinates = not plan.holds_data and any(plan.name in other.depends_on for other in plans)
+    if plan.problem or coordinates or any(not drill.inapplicable for drill in plan.drills):
+        return plan.problem
+    return "no drill of the suite applies to this cluster, so it cannot be validated"
 
 
 def write_validation(folder: Path, validation: Validation) -> None:

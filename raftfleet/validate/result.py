@@ -23,6 +23,7 @@ from .outcomes import (
     Problem,
     Result,
 )
+from .record import blocker
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -147,7 +148,10 @@ def result_of(
     ``evaluate`` returns the result of one run. Nothing else is read, not even the current date.
     """
     today = dt.datetime.fromtimestamp(validation.started, tz=dt.UTC).date()
-    clusters = tuple(_cluster_result(plan, today, evaluate) for plan in validation.clusters)
+    clusters = tuple(
+        _cluster_result(plan, blocker(plan, validation.clusters), today, evaluate)
+        for plan in validation.clusters
+    )
     baseline = validation.baseline
     return Result(
         name=name,
@@ -163,13 +167,10 @@ def result_of(
 
 
 def _cluster_result(
-    plan: ClusterPlan, today: dt.date, evaluate: Callable[[Attempt], AttemptResult]
+    plan: ClusterPlan, problem: str, today: dt.date, evaluate: Callable[[Attempt], AttemptResult]
 ) -> ClusterResult:
     drills = tuple(_drill_result(drill, plan, today, evaluate) for drill in plan.drills)
     outcomes = {drill.outcome for drill in drills}
-    problem = plan.problem
-    if not problem and outcomes <= {Outcome.NOT_APPLICABLE}:
-        problem = "no drill of the suite applies to this cluster, so nothing was validated"
     if any(drill.outcome is Outcome.FAILED and not drill.accepted for drill in drills):
         verdict = Verdict.FAIL
     elif problem or outcomes & {Outcome.INCONCLUSIVE, Outcome.NOT_RUN}:

@@ -13,6 +13,7 @@ from raftfleet.session.messages import say
 
 from .baseline import REGRESSED
 from .outcomes import Outcome
+from .record import blocker
 from .wording import (
     OBJECTIVES,
     change_text,
@@ -104,8 +105,8 @@ def show_plan(
         if conflicts := schedule.conflicts[plan.name]:
             text = f"not in parallel with: {', '.join(conflicts)} (a shared host or a dependency)"
             show_wrapped(terminal, text, 2)
-        if plan.problem or not drills:
-            show_wrapped(terminal, f"blocker: {plan.problem or 'no drill applies'}", 2, "red")
+        if problem := blocker(plan, plans):
+            show_wrapped(terminal, f"blocker: {problem}", 2, "red")
         terminal.line()
     for line in opt_in_lines(selection.needs_opt_in):
         show_wrapped(terminal, line)

@@ -22,7 +22,7 @@ from raftfleet.session.options import PROJECT
 from raftfleet.session.raftfleet_toml import project_settings
 
 from .baseline import read_baseline
-from .record import Validation, resume_validation, write_validation
+from .record import Validation, blocker, resume_validation, write_validation
 from .result import Attempts, result_of
 from .runner import Runner
 from .schedule import Schedule
@@ -105,7 +105,7 @@ class Validator:
                 needs_opt_in=self._selection.needs_opt_in,
                 seconds=round(expected_seconds(plans, schedule)),
             )
-        return all(not p.problem and any(not d.inapplicable for d in p.drills) for p in plans)
+        return not any(blocker(plan, plans) for plan in plans)
 
     def validate(self, *, resume: bool) -> tuple[Path, Result]:
         """Run a new validation, or the rest of the latest one. Return its directory and result."""

@@ -39,7 +39,23 @@ def test_a_cluster_on_which_nothing_ran_fails_the_job(project: Project) -> None:
     assert project.validate("--plan") == 6
     assert project.validate() == 6
     assert project.outcomes("west") == PASSED
-    assert "nothing was validated" in project.unwrapped
+    assert "no drill of the suite applies" in project.unwrapped
+
+
+@pytest.mark.parametrize(
+    ("holds_data", "words", "code"),
+    [(False, [], 0), (True, [], 6), (False, ["--cluster", "east"], 6)],
+)
+def test_a_coordinator_without_data_needs_no_drill_of_its_own(
+    project: Project, words: list[str], code: int, *, holds_data: bool
+) -> None:
+    def east_coordinates_west(plan: ClusterPlan) -> None:
+        plan.depends_on = ("east",) * (plan.name == "west")
+        plan.holds_data = holds_data or plan.name == "west"
+
+    project.workers.change_plan = east_coordinates_west
+    project.workers.inapplicable = {f"east {drill}" for drill in QUICK}
+    assert project.validate("--plan", *words) == project.validate(*words) == code
 
 
 @pytest.mark.parametrize(
