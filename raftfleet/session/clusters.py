@@ -115,7 +115,10 @@ class ClusterFinder:
         return inventory.without_group_variables(inventory.groups[group].hosts, hidden)
 
     def systems_in(self, group: str) -> set[str]:
-        """Return the products that the hosts of an inventory group run."""
+        """Return the products that the hosts of an inventory group run.
+
+        A product is listed once for each `raft_cluster` that its nodes have, as "PRODUCT (NAME)".
+        """
         view = self.view_of(group, self._inventory)
         names = set(view.groups[group].hosts)
         hosts = [view.hosts[name] for name in names]
@@ -123,7 +126,14 @@ class ClusterFinder:
             for other in self._overlapping:
                 other_view = self.view_of(other, self._inventory)
                 hosts += [other_view.hosts[n] for n in names & set(view.groups[other].hosts)]
-        return {self._setting(host, "raft_system") for host in hosts if _is_node(host)}
+        nodes = filter(_is_node, hosts)
+        kinds = {tuple(self._setting(host, name) for name in _DECLARING) for host in nodes}
+        named = {system for system, label in kinds if label}
+        return {
+            f"{system} ({label})" if label else system
+            for system, label in kinds
+            if label or system not in named
+        }
 
     def _family(self, group: str) -> set[str]:
         """Return an inventory group and its descendants."""

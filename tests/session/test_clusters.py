@@ -62,6 +62,10 @@ def test_clusters_are_listed_with_their_dependencies(tmp_path: Path) -> None:
         ({"raft": {"children": {"etcd": ETCD, "redis": REDIS}}}, {"etcd": 3, "redis": 2}),
         ({"raft": BY_HOST}, {"etcd": 1, "redis": 1}),
         (SHARED, {"kv": 3, "redis": 3}),
+        (
+            {"raft": group("a b"), **{n: group("a b", "etcd", raft_cluster=n) for n in "xy"}},
+            {"x": 2, "y": 2},
+        ),
         ({"a": ETCD, "b": group("f1 f2 f3", "etcd")}, {"a": 3, "b": 3}),
         ({"a": ETCD, "b": group("f1", "etcd", raft_cluster="events")}, {"a": 3, "events": 1}),
         ({"site1": ETCD, "site2": group("f1 f2", "etcd")}, {"all": 5}),
