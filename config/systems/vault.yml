@@ -22,11 +22,34 @@ variables:
   vault_shamir_threshold: 0
   vault_performance_multiplier: 5
   vault_data_path: ""
-  vault_log_file: output
 
 ports: {api: "{{ vault_port }}", cluster: "{{ vault_cluster_port }}"}
 programs: [vault server]            # not `vault agent` or `vault proxy`
 data: "{{ vault_data_path }}"
+
+# -config names a file or a directory. Of several listeners, the first one that is not bound to loopback is used.
+discovery:
+  format: blocks
+  values:
+    paths: arguments | join(' ') | regex_findall('-config[= ](\S+)')
+    listeners: (text | regex_replace('(?m)^\s*(#|//).*', '')).split('listener "tcp"')[1:]
+    listener: (listeners | reject('search', '(?<!_)address\s*=\s*"(127\.|localhost)') | list + listeners)[0]
+    merged: config.listener.tcp
+    address: (listener | regex_findall('(?<!_)address\s*=\s*"(.*)"'))[0] if listener is defined else merged.address
+    plain: listener is search('tls_disable\s*=\s*"?(true|1)') if listener is defined else merged.tls_disable | default(false) | bool
+  files: paths + paths | map('regex_replace', '/?$', '/*.hcl', count=1) | list + paths | map('regex_replace', '/?$', '/*.json', count=1) | list
+  vault_port: address.rpartition(':')[2] | int or none
+  vault_cluster_port: merged.cluster_address.rpartition(':')[2] | int or none
+  vault_data_path: config.storage.raft.path if config.storage.raft.path is match('/') else none
+  vault_performance_multiplier: config.storage.raft.performance_multiplier | int or none
+  tls:
+    ports: "['api'] if merged.tls_cert_file is defined and not plain else []"
+    ca: config.storage.raft.retry_join.leader_ca_cert_file | default(merged.tls_client_ca_file)
+    certificate: merged.tls_cert_file
+  unsupported:
+    this Vault does not use integrated storage:
+      when: options.dev is defined or (config.storage is defined and config.storage.raft is undefined)
+      hint: raftfleet supports only `storage "raft"`. With another backend, drill the cluster of that backend
 
 ways:
   api:
@@ -98,7 +121,6 @@ lacks:
 
 # The pattern also matches the lines of log_format = "json".
 logs:
-  files: ["{{ vault_log_file }}"]
   line: '^(?=(?:.*"@timestamp":")?(?P<time>\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[-+][\d:]+)))(?:\S+ \[|\{.*?"@level":")(?P<level>\w+)(?:\] +|",.*?"@message":")(?P<message>.*)'
   markers:
     recovering: "initial configuration"

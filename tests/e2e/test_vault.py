@@ -29,7 +29,7 @@ WARNING = "a host restarts its node but does not run the step `unseal`"
 def vault(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     """A three-node cluster with the settings of the bundled inventory, and with TLS."""
     folder = tmp_path_factory.mktemp("vault")
-    with vault_hosts(folder, "vault") as (fleet, text):
+    with vault_hosts(folder) as (fleet, text):
         inventory = yaml.safe_load(text)
         shipped = yaml.safe_load((REPOSITORY / "inventory/vault-sandbox.yml").read_text())
         inventory["all"]["vars"] |= shipped["all"]["children"]["raft"]["vars"] | {

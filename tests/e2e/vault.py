@@ -22,6 +22,8 @@ if TYPE_CHECKING:
     from .conftest import Fleet
 
 VERSION = "2.0"
+DISK = ("--disk-mb", "700")
+"""The sandbox option that leaves room for the binary of 400 MB."""
 OFFLINE = "DBUS_SESSION_BUS_ADDRESS=/dev/null SNOWFLAKE_DISABLE_PLATFORM_DETECTION=true"
 """Keeps a driver inside the binary from looking for D-Bus and for cloud metadata services.
 
@@ -29,19 +31,28 @@ The binary runs only on sandbox hosts, which have no route to other networks eit
 """
 
 
+def vault_binary() -> Path:
+    """Return the path of `vault`. Skip the test if Vault or sandbox hosts are unavailable."""
+    need_hosts()
+    return from_conda_forge(f"vault-{VERSION}", f"vault={VERSION}", program="vault")
+
+
+def copy_to_hosts(binary: Path, fleet: Fleet) -> None:
+    """Install the binary on sandbox hosts, which do not see the tests' cache."""
+    for host in hosts_of(fleet):
+        shutil.copy(binary, host.root / "usr/local/bin/vault")
+
+
 @contextmanager
-def vault_hosts(folder: Path, name: str) -> Iterator[tuple[Fleet, str]]:
+def vault_hosts(folder: Path) -> Iterator[tuple[Fleet, str]]:
     """Create three hosts that have the `vault` binary, and yield them with their inventory text.
 
     `cert.pem` and `key.pem` in ``folder`` are a self-signed certificate for the hosts and its key.
     """
-    need_hosts()
     need("openssl")
-    binary = from_conda_forge(f"vault-{VERSION}", f"vault={VERSION}", program="vault")
-    sandbox = sandbox_hosts(folder, f"{name}-{os.getpid()}", "--disk-mb", "700", systemd=True)
-    with sandbox as (fleet, text):
-        for host in hosts_of(fleet):
-            shutil.copy(binary, host.root / "usr/local/bin/vault")
+    binary = vault_binary()
+    with sandbox_hosts(folder, f"vault-{os.getpid()}", *DISK, systemd=True) as (fleet, text):
+        copy_to_hosts(binary, fleet)
         names = ",".join(f"IP:{host.address}" for host in hosts_of(fleet))
         request = "req -x509 -newkey rsa:2048 -nodes -subj /CN=vault -keyout key.pem -out cert.pem"
         command = ["openssl", *request.split(), "-addext", f"subjectAltName={names}"]

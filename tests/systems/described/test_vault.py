@@ -16,6 +16,7 @@ from raftfleet.systems.described.trial import try_after_start, try_status, try_w
 from raftfleet.systems.queries import HttpQuery, Query, Response
 from raftfleet.testing.recorded_access import RecordedAccess
 from tests.systems.described.examples import node, saying
+from tests.systems.described.test_discovery import discovered
 
 if TYPE_CHECKING:
     from raftfleet.systems import WriteOutcome
@@ -181,3 +182,49 @@ def test_both_log_formats_are_parsed(line: str) -> None:
     ((at, level, _, message),) = logs.parse(line.encode())
     assert (at, level) == (pytest.approx(1798283043.068), "WARN")
     assert logs.markers["terminating"] in message
+
+
+HCL = """
+listener "tcp" {
+  address     = "127.0.0.1:8100"
+  tls_disable = "true"
+}
+# listener "tcp" { address = "0.0.0.0:1" }
+listener "tcp" {
+  cluster_address = "[::]:8400"
+  address         = "{{ GetPrivateIP }}:8300"
+  tls_cert_file   = "/tls/cert.pem"
+  telemetry { unauthenticated_metrics_access = true }
+}
+storage "raft" {
+  path                   = "/data"
+  performance_multiplier = 1
+  retry_join { leader_ca_cert_file = "/tls/ca.pem" }
+}
+"""
+
+
+@pytest.mark.parametrize("option", ["-config=/etc/vault.d/vault.hcl", "-config /etc/vault.d/"])
+def test_ports_tls_and_timing_are_read_from_the_configuration(option: str) -> None:
+    assert discovered("vault", f"vault server {option}", {"/etc/vault.d/vault.hcl": HCL}) == {
+        "vault_port": 8300,
+        "vault_cluster_port": 8400,
+        "vault_data_path": "/data",
+        "vault_performance_multiplier": 1,
+        "api_scheme": {"api": "https"},
+        "api_ca_file": "/tls/ca.pem",
+        "api_host_ca_file": "/tls/ca.pem",
+        "api_server_cert_file": "/tls/cert.pem",
+    }
+
+
+def test_a_json_configuration_without_tls() -> None:
+    config = {"listener": {"tcp": {"address": "0.0.0.0:8300", "tls_disable": True}}}
+    files = {"/v.json": json.dumps(config, indent=2)}
+    assert discovered("vault", "vault server -config=/v.json", files) == {"vault_port": 8300}
+    assert discovered("vault", "vault server -config=/unreadable.hcl", {}) == {}
+
+
+def test_another_storage_backend_is_refused() -> None:
+    with pytest.raises(RaftfleetError, match="does not use integrated storage"):
+        discovered("vault", "vault server -config=/v.hcl", {"/v.hcl": 'storage "consul" {\n}'})
