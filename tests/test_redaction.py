@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.redaction import HIDDEN, redact, register_secrets
+from raftfleet.redaction import HIDDEN, redact, register_secrets, without_secrets
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -95,3 +95,9 @@ def test_a_registered_secret_does_not_hide_the_syntax_of_another(
     monkeypatch.setattr("raftfleet.redaction._registered", {"-----BEGIN", "password"})
     assert "CANARY" not in redact("-----BEGIN RSA PRIVATE KEY-----\nCANARY")
     assert "CANARY" not in redact("tool --password CANARY")
+
+
+def test_a_recorded_command_line_keeps_password_options_but_no_password() -> None:
+    options = ("--vault-password-file", "secrets/password", "--become-password-file=pw", "-K")
+    masked = without_secrets([*options, "-e", "ansible_ssh_pass=hunter2"])
+    assert masked == (*options, "-e", "ansible_ssh_pass***")

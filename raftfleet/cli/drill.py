@@ -145,7 +145,7 @@ def series_options(options: RunOptions) -> dict[str, str]:
     The result is keyed by option name, such as `-i`. `--continue` compares it with the stored
     values. Secrets in `-e` values are masked.
     """
-    from raftfleet.session.session import without_secrets
+    from raftfleet.redaction import without_secrets
 
     variables = [f"{name}={value}" for name, value in sorted(options.extra_vars.items())]
     return {

@@ -17,6 +17,7 @@ from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, near
 
 from .options import shared_options
 from .output import output_options
+from .password_options import password_arguments
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
@@ -131,8 +132,8 @@ def command(
     Each sequence runs as a separate drill with the checks of the `mix` drill. The shortest sequence
     that still fails is saved as a playbook, which you can run with `raftfleet drill`.
     """
+    from raftfleet.redaction import without_secrets
     from raftfleet.session.series import Request, continue_series
-    from raftfleet.session.session import without_secrets
 
     from .drill import series_options
 
@@ -160,18 +161,20 @@ def command(
     given = [("-i", str(inventory)) for inventory in shared.inventories]
     given += [("--cluster", shared.cluster)] if shared.cluster else []
     given += [("-e", variables) for variables in shared.extra_vars]
-    drill_args = shlex.join(without_secrets([word for pair in given for word in pair]))
+    drill_args = shlex.join(
+        [*without_secrets([word for pair in given for word in pair]), *password_arguments()]
+    )
     return _explore(options, folder, output, seconds, drill_args)
 
 
 def _begin(options: RunOptions, request: Request, seed: int | None) -> Path:
     from raftfleet.explore.applicability import describe_settings, exploration_limits
     from raftfleet.explore.trials import Plan, begin_exploration
+    from raftfleet.redaction import without_secrets
     from raftfleet.session import Session
     from raftfleet.session.disk_space import check_free_space
     from raftfleet.session.messages import warn
     from raftfleet.session.series import begin_series
-    from raftfleet.session.session import without_secrets
 
     check_free_space(options.runs)
     beyond_quorum = bool(request.words["--allow-quorum-loss"])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -10,6 +11,7 @@ import click
 from raftfleet.errors import UsageError
 
 from .options import shared_options
+from .password_options import password_arguments
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -112,7 +114,8 @@ def _show(attached: Attached, path: Path) -> None:
         privilege.hint for privilege in attached.missing if privilege.use == "read"
     ):
         click.echo(f"the nodes' logs cannot be read yet: {hint}")
-    click.echo(f"next: raftfleet drill crash -e victim=leader --plan {attached.options}")
+    words = " ".join([attached.options, *map(shlex.quote, password_arguments())])
+    click.echo(f"next: raftfleet drill crash -e victim=leader --plan {words}")
 
 
 def _show_nodes(cluster: FoundCluster) -> None:

@@ -8,9 +8,12 @@ from pathlib import PurePosixPath
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
+from msgspec.structs import replace
+
 from raftfleet.errors import UnreachableError
 from raftfleet.record import Record
 from raftfleet.transport.protocol import Command, Exited
+from raftfleet.transport.sudo import ROOT_IF_PASSWORD
 
 from .host_shell import Reply, host_script, plain
 from .program_names import INTERPRETERS, matching_program, program_name
@@ -25,6 +28,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RunningNode", "listening_services", "running_nodes"]
 
+_IN_CONTAINER = "in the container"
 _TIMEOUT: Final = 20.0
 _SSH_PORT: Final = 22
 _UNIT: Final = re.compile(r"/([\w@:.\\-]+\.service)(?:/|$)")
@@ -51,9 +55,26 @@ def running_nodes(transport: Transport, programs: Collection[str]) -> tuple[Runn
     Processes in the same systemd unit or container count as one node, and so do a process and its
     forks. Raises `UnreachableError` if the host does not respond.
     """
+    nodes = _running_nodes(transport, programs, None)
+    if any(node.place.startswith(_IN_CONTAINER) for node in nodes):
+        # The script can inspect root's containers only if it runs as root or sudo needs no password.
+        as_root = _running_nodes(transport, programs, ROOT_IF_PASSWORD)
+        if sum(not node.place for node in as_root) > sum(not node.place for node in nodes):
+            return tuple(
+                replace(node, variables={**node.variables, "ansible_become": True})
+                if node.variables
+                else node
+                for node in as_root
+            )
+    return nodes
+
+
+def _running_nodes(
+    transport: Transport, programs: Collection[str], become: str | None
+) -> tuple[RunningNode, ...]:
     names = dict.fromkeys(program.partition(" ")[0] for program in programs)
     given = f"interpreters={quote(INTERPRETERS)}; set -- {' '.join(map(quote, names))}"
-    reply = _run(transport, "running.sh", given, IN_MANIFEST, UNIT_OF_CONTAINER)
+    reply = _run(transport, "running.sh", given, IN_MANIFEST, UNIT_OF_CONTAINER, become=become)
     processes = _processes(reply)
     matches = {pid: matching_program(programs, *process) for pid, process in processes.items()}
     parents = dict(line.partition(" ")[::2] for line in reply.all("parent"))
@@ -87,9 +108,9 @@ def listening_services(transport: Transport) -> dict[str, list[int]]:
     return {name: sorted(ports) for name, ports in sorted(services.items())}
 
 
-def _run(transport: Transport, script: str, *preamble: str) -> Reply:
+def _run(transport: Transport, script: str, *preamble: str, become: str | None = None) -> Reply:
     text = "\n".join([*preamble, host_script(script)])
-    outcome = transport.run(Command(text, label=script), timeout=_TIMEOUT)
+    outcome = transport.run(Command(text, become=become, label=script), timeout=_TIMEOUT)
     if not isinstance(outcome, Exited):
         raise UnreachableError(
             f"{transport.host}: could not list the running processes: the command did not finish",
@@ -125,7 +146,7 @@ def _node(
                 needed = {ExternalUnit.variable: runner, **become}
             return RunningNode(program, name, {ExternalContainer.variable: name, **needed}, "")
         if container:
-            return RunningNode(program, pid, {}, f"in the container {container[1][:12]}")
+            return RunningNode(program, pid, {}, f"{_IN_CONTAINER} {container[1][:12]}")
         if not unit or "/user.slice/" in group:
             continue
         name = unit[1].removesuffix(".service")

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec.structs import replace
 
 from raftfleet.cluster import missing_privileges, refusals
+from raftfleet.inventory.vault import is_from_vault
 from raftfleet.record import Record
 from raftfleet.redaction import is_secret_name
 from raftfleet.session.fleet import Fleet
@@ -148,7 +149,7 @@ def _with_variables(
     public = {
         name: _absolute_if_file(name, value)
         for name, value in extra.items()
-        if name != "raft_group" and not is_secret_name(name)
+        if name != "raft_group" and not is_secret_name(name) and not is_from_vault(value)
     }
 
     def added(member: FoundNode) -> FoundNode:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 import yaml
 
 from raftfleet.cluster import missing_timing_hint
+from raftfleet.inventory.vault import is_from_vault
 from raftfleet.inventory.yaml_loader import plain
 from raftfleet.redaction import is_secret_name
 from raftfleet.transport import CONNECTION_VARIABLES
@@ -81,7 +82,9 @@ def _connection(member: FoundNode, *, with_hosts: bool) -> dict[str, Any]:
     if not (with_hosts or renamed):
         return {}
     known = member.host.own_variables if with_hosts else member.host.variables
-    connection = {name: known[name] for name in CONNECTION_VARIABLES if name in known}
+    connection = _without_secrets(
+        {name: known[name] for name in CONNECTION_VARIABLES if name in known}
+    )
     return {"ansible_host": member.host.name, **connection} if renamed else connection
 
 
@@ -99,7 +102,7 @@ def _without_secrets(variables: Mapping[str, Any]) -> dict[str, Any]:
     return {
         name: _without_secrets(value) if isinstance(value, dict) else value
         for name, value in variables.items()
-        if not (is_secret_name(name) or name == "api_ca")
+        if not (is_secret_name(name) or name == "api_ca" or is_from_vault(value))
     }
 
 

@@ -7,9 +7,8 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import UsageError
 from raftfleet.explore.sequences import KINDS, MAX_NODES, Limits
-from raftfleet.redaction import is_secret_name
+from raftfleet.redaction import is_secret_name, without_secrets
 from raftfleet.session.applicability import why_fault_inapplicable
-from raftfleet.session.session import without_secrets
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

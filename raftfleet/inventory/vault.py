@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec.structs import replace
 
 from raftfleet.errors import DecryptedText, SourceError, UsageError
-from raftfleet.redaction import conceal, is_secret_name
+from raftfleet.redaction import conceal, is_secret_name, mask_concealed
+from raftfleet.unavailable import Unavailable
 
 from .marked import MarkedStr
 from .vault_format import is_encrypted, parse_envelope
@@ -33,6 +34,7 @@ __all__ = [
     "Vault",
     "VaultPassword",
     "conceal_variables",
+    "is_from_vault",
     "quoting_nothing_of",
 ]
 
@@ -218,6 +220,15 @@ def quoting_nothing_of(text: str) -> Iterator[None]:
             error.mark and replace(error.mark, source=None),
             hint="correct it with `ansible-vault edit`",
         ) from None
+
+
+def is_from_vault(value: object) -> bool:
+    """Return whether a variable's value is encrypted or contains a decrypted secret."""
+    if isinstance(value, dict | list):
+        return any(map(is_from_vault, value.values() if isinstance(value, dict) else value))
+    if isinstance(value, EncryptedValue | DecryptedValue | Unavailable):
+        return True
+    return isinstance(value, str) and mask_concealed(value) != value
 
 
 def conceal_variables(variables: Any) -> None:

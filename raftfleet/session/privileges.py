@@ -4,9 +4,14 @@ from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext, suppress
+from itertools import compress
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import UnreachableError
+from raftfleet.transport import Command
+from raftfleet.transport.sudo import ROOT_IF_PASSWORD
+
+from .messages import say
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -24,6 +29,7 @@ __all__ = [
     "unsupported_faults",
 ]
 
+_TIMEOUT: Final = 10.0
 _USES: Final = {
     "raft_kill": {"kill", "stop"},
     "raft_stop": {"stop"},
@@ -37,7 +43,7 @@ def privileges_missing_for(
 ) -> list[MissingPrivilege]:
     """Return the privileges that these playbooks need but the login user is missing.
 
-    The check runs no command as root. Unreachable hosts are skipped, because running the playbook
+    The check changes nothing on the hosts. Unreachable hosts are skipped, because running the playbook
     reports them anyway.
     """
     if any(map(_wipes_nodes, playbooks)):
@@ -48,7 +54,30 @@ def privileges_missing_for(
         heals = {"start"} if needed and any(play.extensions for play in playbook.plays) else set()
         uses |= needed | heals
     missing = all_missing_privileges(control, skip_unreachable=True)
+    if names := _nodes_with_root_scripts(control):
+        say(
+            f"note: on {', '.join(names)}, sudo does not work without a password, so raftfleet's "
+            "scripts run as root (see docs/security.md)"
+        )
     return [privilege for privilege in missing if privilege.use in uses]
+
+
+def _nodes_with_root_scripts(control: Control) -> list[str]:
+    """Return the externally managed nodes whose scripts run as root because of a sudo password."""
+
+    def runs_as_root(name: str) -> bool:
+        shell = control.cluster.process(name).shell
+        if shell.user == ROOT_IF_PASSWORD:
+            with suppress(UnreachableError):
+                command = Command('[ -n "$SUDO_USER" ]', become=shell.user)
+                return shell.transport.run(command, timeout=_TIMEOUT).ok
+        return False
+
+    names = [
+        name for name in control.cluster.names if control.limit is None or name in control.limit
+    ]
+    with ThreadPoolExecutor(len(names) or 1, "privileges") as pool:
+        return list(compress(names, pool.map(runs_as_root, names)))
 
 
 def all_missing_privileges(

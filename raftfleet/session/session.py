@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import math
 import os
-import re
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -39,6 +38,7 @@ from raftfleet.journal.events import DrillStarted, FindingMade, RunEnded, RunSta
 from raftfleet.playbook import Engine, FactCache, Options, undefined, which_starts
 from raftfleet.playbook.syntax.problems import raise_together
 from raftfleet.playbook.templating.other_functions import close_others
+from raftfleet.redaction import without_secrets
 from raftfleet.shipped import shipped
 from raftfleet.transport import SILENT_HOST_TIMEOUT, add_defaults
 
@@ -76,15 +76,11 @@ if TYPE_CHECKING:
     from .options import RunOptions
     from .shipped_drills import Step
 
-__all__ = ["RunResult", "Session", "without_secrets"]
+__all__ = ["RunResult", "Session"]
 
 _STORE_PERIOD = 0.5
 """Seconds between status polls of the DCS. Only its leader matters, so this can be coarse."""
 _PACKAGES = ("raftfleet", "fabric", "paramiko", "jinja2", "msgspec", "pyyaml")
-_SECRET = re.compile(
-    r"(passw|secret|token|credential|private_key|api_key).*", re.IGNORECASE | re.DOTALL
-)
-_LOGIN = re.compile(r"(^|//|=)[^\s/@:=]+:[^\s/@]+@")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -719,8 +715,3 @@ def _acts_on_cluster(playbook: Playbook) -> bool:
     Targeting the inventory group `raft` is not enough, because ordinary playbooks can do that too.
     """
     return _is_drill(playbook) or any(name.startswith("raft_") for name in playbook.modules)
-
-
-def without_secrets(argv: Sequence[str]) -> tuple[str, ...]:
-    """Return a command line with possible secrets masked, so that it is safe to record."""
-    return tuple(_LOGIN.sub(r"\1***@", _SECRET.sub(r"\1***", word)) for word in argv)

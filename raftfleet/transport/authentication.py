@@ -89,9 +89,11 @@ class Keyring:
         self._deadline = deadline
         self._key_accepted = False
         self._notes: list[str] = []
+        if not options.use_keys:
+            self._notes.append("the SSH settings have `PubkeyAuthentication no`")
         self._agent = self._open_agent(deadline)
         try:
-            self._candidates = list(self._candidates_in_order())
+            self._candidates = list(self._candidates_in_order()) if options.use_keys else []
         except BaseException:
             self.close()
             raise

@@ -177,6 +177,7 @@ class CommandTransport(abc.ABC):
             # If sudo is missing, the shell prefixes its error with our whole script. Strip that.
             lines = (line for line in output.splitlines() if re.search("sudo|not allowed", line))
             reason = "; ".join(re.sub(r".*(?=sudo: )", "", line) for line in lines)
+            reason = re.sub(r" '/bin/sh -c .*' as ", " `/bin/sh` as ", reason)
             return TaskError(
                 f"{self._host}: cannot become {command.become}: {reason}",
                 hint=_sudo_hint(reason, self._sudo_password),

@@ -85,6 +85,8 @@ class SshOptions(Record, frozen=True, kw_only=True):
     """The login user. None means the user who runs raftfleet."""
     key_file: Path | None = None
     """A private key file that must exist. If set, only this key and ``identities`` are tried."""
+    use_keys: bool = True
+    """Whether to try SSH keys (PubkeyAuthentication)."""
     password: Password = Password()
     """The SSH password, which is sent if the server accepts none of the keys."""
     sudo_password: Password = Password()

@@ -32,14 +32,14 @@ _IGNORED = (
     "GSSAPIAuthentication", "GSSAPIDelegateCredentials", "HashKnownHosts",
     "HostbasedAuthentication", "IPQoS", "KbdInteractiveAuthentication", "KexAlgorithms", "LogLevel",
     "LogVerbose", "MACs", "NumberOfPasswordPrompts", "ObscureKeystrokeTiming",
-    "PasswordAuthentication", "PreferredAuthentications", "PubkeyAcceptedAlgorithms",
+    "PasswordAuthentication", "PubkeyAuthentication", "PreferredAuthentications", "PubkeyAcceptedAlgorithms",
     "PubkeyAcceptedKeyTypes", "RekeyLimit", "RequestTTY", "SendEnv", "TCPKeepAlive",
     "UpdateHostKeys", "VisualHostKey", "WarnWeakCrypto", "XAuthLocation",
 )  # fmt: skip
 
 _SWITCHES = "46CTaknqvx"
 _FLAGS_WITH_VALUE = {"-F", "-J", "-b", "-c", "-i", "-l", "-m", "-o", "-p"}
-_FIXED_VALUES = {"ForwardAgent": "no", "PubkeyAuthentication": "yes", "PermitLocalCommand": "no"}
+_FIXED_VALUES = {"ForwardAgent": "no", "PermitLocalCommand": "no"}
 _YES_NO = {"true": "yes", "false": "no"}
 
 

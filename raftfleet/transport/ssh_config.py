@@ -43,7 +43,6 @@ _UNSUPPORTED = {
     "bindinterface": {"none"},
     "knownhostscommand": {"none"},
     "proxyusefdpass": {"no"},
-    "pubkeyauthentication": {"true", "yes", "unbound", "host-bound"},
 }
 _NOT_GIVEN = {"none", "0", ""}
 
@@ -117,6 +116,7 @@ class _Reader(Record, frozen=True):
             port=int(self.setting("port") or 22),
             user=self.setting("user"),
             strict=self.setting("stricthostkeychecking") in {"true", "yes"},
+            use_keys=self.setting("pubkeyauthentication") not in {"false", "no"},
             identities=identities,
             identities_only=self.setting("identitiesonly") == "yes" or given.key_file is not None,
             known_hosts=known_hosts,

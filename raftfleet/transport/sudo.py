@@ -58,7 +58,9 @@ class SudoDialogue:
                 if asks_again or (not running.started and "incorrect" in output.lower()):
                     attempt.accepted = False
                     raise self._wrong_password("the password was rejected")
-                attempt.accepted = running.started or None
+                # sudo checks its rules only after it has accepted the password.
+                not_permitted = "sudoers" in output or "not allowed" in output
+                attempt.accepted = running.started or not_permitted or None
         except PasswordWithheldError as error:
             raise self._wrong_password(str(error)) from None
 

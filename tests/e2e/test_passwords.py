@@ -51,6 +51,7 @@ def protected(members: Fleet) -> Fleet:  # noqa: F811
     output = members.run("init", "-i", "existing.ini", "-o", "hosts.yml", *OPTIONS[2:])
     assert output.code == 0, output.text
     assert "sudoers" not in output.text
+    assert "-i hosts.yml --vault-password-file vault-password" in output.unwrapped
     return members
 
 
@@ -87,7 +88,8 @@ def test_a_drill_works_and_leaks_no_secret(protected: Fleet) -> None:
     assert any(line.startswith(b"sudo\0-S") for line in sampled.result())
     assert not any(map(has_secret, sampled.result()))
     assert not has_secret(output.text.encode())
-    assert "--vault-password-file vault-password" in output.unwrapped  # the command to run it again
+    assert "raftfleet's scripts run as root" in output.unwrapped
+    assert "--vault-password-file" in output.text.partition("again  ")[2]
     files = [path for path in protected.folder.rglob("*") if path.is_file()]
     assert [path.name for path in files if has_secret(path.read_bytes())] == ["vault-password"]
 
@@ -112,10 +114,19 @@ def test_hosts_undo_a_fault_after_the_controller_is_killed(protected: Fleet, dri
         places = "/run/raftfleet /home/ops /tmp /var/log /proc/[0-9]*/environ"
         assert on(protected, host, f"grep -rls '{LOGIN[:-1]}[{LOGIN[-1]}]' {places} || :") == ""
     assert eventually(lambda: not faulty(), 120)
+    assert eventually(lambda: protected.run("heal", "-i", "existing.ini", *OPTIONS).code == 0, 120)
 
 
-def test_a_missing_password_is_named(protected: Fleet) -> None:
-    output = protected.run("status", "-i", "existing.ini", "-i", "hosts.yml")
-    assert output.code == 4, output.text
+def test_without_the_vault_password_only_needed_values_are_missed(protected: Fleet) -> None:
+    options = ("-i", "existing.ini", "-i", "hosts.yml", "-e", "other={{ unrelated }}")
+    protected.write("login", LOGIN)
+    files = ("--connection-password-file", "login", "--become-password-file", "login")
+    try:
+        output = protected.run("status", *options, *files)
+    finally:
+        (protected.folder / "login").unlink()
     assert "group_vars/all/vault.yml is encrypted" in output.unwrapped
+    assert "leader" in output.text
+    output = protected.run("status", *options)
+    assert output.code == 4, output.text
     assert "`ansible_ssh_pass` cannot be read" in output.unwrapped

@@ -149,6 +149,13 @@ def test_a_wrong_sudo_password_is_sent_once(odd: Odd) -> None:
         connection(odd, name).run(Command("true", become="root"), timeout=TIMEOUT)
 
 
+def test_a_command_that_sudo_does_not_permit_is_no_wrong_password(odd: Odd) -> None:
+    transport = connection(odd, account(odd, "ALL=(root) /usr/bin/id"), sudo=PASSWORD)
+    for _ in range(3):
+        with pytest.raises(TaskError, match=r"(?s)cannot become root: .*not allowed.*all commands"):
+            transport.run(Command("true", become="root"), timeout=TIMEOUT)
+
+
 @pytest.mark.parametrize(
     ("rule", "as_root"),
     [
@@ -181,5 +188,6 @@ def test_a_module_that_runs_in_ansible_gets_both_passwords(
         " tasks: [{who: {}, register: who}, {assert: {that: who.user == 'root'}}]}"
     )
     files = ["--connection-password-file", "password", "--become-password-file", "password"]
+    no_keys = ["--ssh-common-args", "-o PubkeyAuthentication=no"]
     inventory = f"{odd.made.host('n1').address}:{port},"
-    assert run(["play", "play.yml", "-i", inventory, "-u", name, *files]) == 0
+    assert run(["play", "play.yml", "-i", inventory, "-u", name, *no_keys, *files]) == 0

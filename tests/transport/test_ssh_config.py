@@ -191,7 +191,6 @@ def test_a_jump_host_is_resolved_with_its_own_settings(config: Path) -> None:
     ("line", "complaint"),
     [
         ("KnownHostsCommand /bin/keys", "knownhostscommand /bin/keys, which is not supported"),
-        ("PubkeyAuthentication no", "pubkeyauthentication"),
         ("IdentityFile /a/%C", "the token %C is not supported"),
         ("IdentityFile ${RAFTFLEET_ABSENT}/a", r"\$\{RAFTFLEET_ABSENT\} is not set"),
         ("Hostnam n1", "config.* line 1: Bad configuration option: hostnam"),
