@@ -88,7 +88,7 @@ class Workers:
         with process.stdout as lines:
             for line in lines:
                 if line.startswith(REPLY) and line.endswith(b"\n"):
-                    reply = pickle.loads(base64.b64decode(line[1:]))  # noqa: S301 - from our worker
+                    reply = _decoded(line[1:])
                     self._messages.put((cluster, reply))
                     if not isinstance(reply, RunCreated):
                         return
@@ -97,6 +97,17 @@ class Workers:
         status = process.wait()
         how = f"was killed by signal {-status}" if status < 0 else f"exited with status {status}"
         self._messages.put((cluster, Failure(f"raftfleet's worker process {how}")))
+
+
+def _decoded(line: bytes) -> Message:
+    try:
+        reply: Message = pickle.loads(base64.b64decode(line))  # noqa: S301 - from our own worker
+    except Exception as error:  # noqa: BLE001 - without a last reply, the validation would hang
+        return Failure(
+            f"cannot read the reply of raftfleet's worker process ({error}). "
+            "Was raftfleet upgraded while the validation was running?"
+        )
+    return reply
 
 
 def _send(pipe: IO[bytes] | None, data: bytes) -> None:

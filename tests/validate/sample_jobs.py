@@ -24,6 +24,19 @@ class AwaitStop:
         return f"{options.cluster} stopped"
 
 
+class UnreadableResult:
+    """Returns a result that cannot be unpickled, as a worker of another version might."""
+
+    def run(self, options: RunOptions, context: Context) -> object:
+        del options, context
+        return _Unreadable()
+
+
+class _Unreadable:
+    def __reduce__(self) -> tuple[object, ...]:
+        return int, ("no number",)
+
+
 @dataclass
 class Variable:
     """Returns a variable of the cluster's first node."""

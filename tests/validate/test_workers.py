@@ -63,6 +63,13 @@ def test_an_internal_error_is_reported(workers: Workers) -> None:
     assert (reply.exit_code, "KeyError" in reply.message) == (ExitCode.DEFECT, True)
 
 
+def test_an_unreadable_reply_ends_the_job(workers: Workers) -> None:
+    workers.start("east", sample_jobs.UnreadableResult(), RunOptions())
+    reply = receive(workers)
+    assert isinstance(reply, Failure)
+    assert "cannot read the reply" in reply.message
+
+
 def test_a_vault_password_reaches_a_worker_without_its_file(
     workers: Workers, tmp_path: Path
 ) -> None:
