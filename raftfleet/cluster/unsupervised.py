@@ -7,10 +7,11 @@ import shlex
 from base64 import b64decode
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.errors import TaskError
 from raftfleet.redaction import is_secret_name
 from raftfleet.transport.protocol import Command
 
-from .host_shell import Reply, host_script
+from .host_shell import Reply, host_script, plain
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -32,9 +33,8 @@ _UNSAFE: Final = re.compile(r"://[^/\s]*@|\{[{%#]|[\x00-\x1f\x7f\ufffd]")
 def unsupervised_commands(transport: Transport, pid: str) -> dict[str, str]:
     """Return `start` and `pid` commands that repeat how a background process was started.
 
-    The result is empty if that cannot be done safely: if the process has a supervisor, has
-    overwritten its command line, has secrets in its arguments or environment, or is not readable
-    by the login user.
+    Raises `TaskError` with the reason if that cannot be done safely, for example because the
+    process has a supervisor or has secrets in its environment.
     """
     script = f"pid={shlex.quote(pid)}\n{host_script('unsupervised.sh')}"
     reply = Reply.of(transport.run(Command(script, label="unsupervised.sh"), timeout=_TIMEOUT))
@@ -45,25 +45,25 @@ def unsupervised_commands(transport: Transport, pid: str) -> dict[str, str]:
         for name, _, value in (word.partition("=") for word in _words(reply.last("environment")))
         if not _OF_THE_LOGIN.fullmatch(name)
     }
-    is_orphan = (parent == "1" or parent_name == "systemd") and not parent_name.startswith(
-        _SUPERVISORS
-    )
-    if not (is_orphan and folder.startswith("/") and _is_repeatable(arguments, environment)):
-        return {}
-    pattern = re.sub(r"[][.^$*+?(){}|\\]", r"\\\g<0>", " ".join(arguments))
-    # The pattern must select only this process, or a drill could kill another instance.
-    matches = transport.run(Command(f"pgrep -xf {shlex.quote(pattern)}"), timeout=_TIMEOUT)
-    start = _start_command(reply, arguments, environment)
-    if matches.out.split() != [pid] or _UNSAFE.search(start):
-        return {}
-    return {"start": start, "pid": f"pgrep -oxf {shlex.quote(pattern)}"}
-
-
-def _is_repeatable(arguments: Sequence[str], environment: Mapping[str, str]) -> bool:
+    if (parent != "1" and parent_name != "systemd") or parent_name.startswith(_SUPERVISORS):
+        raise TaskError(f"its parent process {plain(parent_name)} may be supervising it")
+    if not (folder.startswith("/") and "PATH" in environment):
+        raise TaskError("its environment is not readable")
+    if not arguments or " " in arguments[0] or "" in arguments:
+        raise TaskError("it has overwritten its command line")
     options = [word.lstrip("-").partition("=")[0] for word in arguments if word.startswith("-")]
-    names = [name for name in (*options, *environment) if name != "PWD"]
-    has_own_title = not arguments or " " in arguments[0] or "" in arguments
-    return "PATH" in environment and not has_own_title and not any(map(is_secret_name, names))
+    if secrets := [
+        name for name in (*options, *environment) if name != "PWD" and is_secret_name(name)
+    ]:
+        raise TaskError(f"it was started with the secret `{plain(secrets[0])}`")
+    start = _start_command(reply, arguments, environment)
+    if _UNSAFE.search(start):
+        raise TaskError("it was started with credentials or special characters")
+    pattern = shlex.quote(re.sub(r"[][.^$*+?(){}|\\]", r"\\\g<0>", " ".join(arguments)))
+    # The pattern must select only this process, or a drill could kill another instance.
+    if transport.run(Command(f"pgrep -xf {pattern}"), timeout=_TIMEOUT).out.split() != [pid]:
+        raise TaskError("`pgrep` cannot identify it by its command line")
+    return {"start": start, "pid": f"pgrep -oxf {pattern}"}
 
 
 def _start_command(reply: Reply, arguments: Sequence[str], environment: Mapping[str, str]) -> str:

@@ -7,6 +7,7 @@ from base64 import b64encode
 import pytest
 
 from raftfleet.cluster import unsupervised_commands
+from raftfleet.errors import TaskError
 from raftfleet.testing.transport import FakeTransport
 from raftfleet.transport import Exited
 
@@ -51,4 +52,5 @@ def test_the_directory_user_environment_and_output_are_kept() -> None:
     ],
 )
 def test_no_commands_are_guessed(process: dict[str, str]) -> None:
-    assert commands(**process) == {}
+    with pytest.raises(TaskError):
+        commands(**process)
