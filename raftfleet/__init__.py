@@ -7,17 +7,22 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from raftfleet.one_drill import drill
+    from raftfleet.session.host_connection import fabric_connection
 
-__all__ = ["__version__", "drill"]
+__all__ = ["__version__", "drill", "fabric_connection"]
 __version__ = "0.1.0"
 
 logging.getLogger(__name__).addHandler(logging.NullHandler())
 
 
 def __getattr__(name: str) -> Any:
-    """Import `drill` lazily: the import is slow, and the command line does not need it."""
+    """Import the public functions lazily, because that is slow and commands do not need them."""
     if name == "drill":
         from raftfleet.one_drill import drill  # noqa: PLC0415 - see above
 
         return drill
+    if name == "fabric_connection":
+        from raftfleet.session.host_connection import fabric_connection  # noqa: PLC0415 - see above
+
+        return fabric_connection
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

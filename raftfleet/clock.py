@@ -11,13 +11,13 @@ import re
 import time
 from typing import TYPE_CHECKING, Protocol
 
-from raftfleet.portability import boot_id, boottime
+from raftfleet.portability import boottime
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
     import threading
 
-__all__ = ["Clock", "Deadline", "FakeClock", "HostClock", "SystemClock", "boot_id", "seconds_in"]
+__all__ = ["Clock", "Deadline", "FakeClock", "HostClock", "SystemClock", "seconds_in"]
 
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
 _DURATION = re.compile(r"(\d+(?:\.\d+)?)(ms|s|m|h|d|w)")

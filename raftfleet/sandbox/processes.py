@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ctypes
 import os
 import select
 import signal
@@ -34,6 +35,8 @@ TAG = "RAFTFLEET_SANDBOX"
 PROC = Path("/proc")
 
 _TIMEOUT = 10.0
+# Some Python builds, such as conda-forge's, have no functions for these two system calls.
+_PIDFD_SEND_SIGNAL, _PIDFD_OPEN = 424, 434
 
 
 class Process(msgspec.Struct, frozen=True):
@@ -100,16 +103,24 @@ def _kill(processes: Iterable[Process]) -> Iterator[tuple[Process, int]]:
     """Send SIGKILL and yield a pidfd for each process that was still alive."""
     for process in processes:
         try:
-            descriptor = os.pidfd_open(process.pid)
+            descriptor = _system_call(_PIDFD_OPEN, process.pid, 0)
         except ProcessLookupError:
             continue
         # A pidfd refers to one specific process, so PID reuse after this check is harmless.
         if is_alive(process):
             with suppress(ProcessLookupError):
-                signal.pidfd_send_signal(descriptor, signal.SIGKILL)
+                _system_call(_PIDFD_SEND_SIGNAL, descriptor, signal.SIGKILL, 0, 0)
             yield process, descriptor
         else:
             os.close(descriptor)
+
+
+def _system_call(*arguments: int) -> int:
+    """Make a Linux system call, given its number and arguments. Raise `OSError` if it fails."""
+    result: int = ctypes.CDLL(None, use_errno=True).syscall(*map(ctypes.c_long, arguments))
+    if result < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return result
 
 
 def find_tagged(sandbox: str, kind: str = TAG) -> dict[Process, str]:

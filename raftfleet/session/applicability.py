@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from raftfleet.checks.evidence import NEEDS
-from raftfleet.clock import boot_id
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import TaskError
 from raftfleet.faults import FillDisk, RemoveMember, injected_by, stalls_nodes
@@ -21,6 +20,7 @@ from raftfleet.journal import phrases
 from raftfleet.plan.dry_run import dry_run
 from raftfleet.plan.dry_run_cluster import fresh_view
 from raftfleet.plan.impact import impact_of
+from raftfleet.portability import boot_id
 from raftfleet.record import Record
 from raftfleet.systems.protocol import PARTS
 from raftfleet.transport import Command

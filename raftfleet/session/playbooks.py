@@ -15,6 +15,7 @@ from raftfleet.modules.ansible_library.library import Libraries
 from raftfleet.modules.ansible_library.other_modules import OtherModules
 from raftfleet.modules.ansible_library.plugin_folders import PluginFolders
 from raftfleet.modules.custom_modules import load_custom_modules
+from raftfleet.modules.fabric import fabric_modules
 from raftfleet.modules.raft import raft_modules
 from raftfleet.playbook import load_playbook
 from raftfleet.playbook.chain import chain
@@ -49,10 +50,10 @@ __all__ = [
 def task_modules(control: Callable[[], Control]) -> Mapping[str, Module]:
     """Return the modules that playbook tasks can use, by name.
 
-    These are the project's custom modules, the `raft_*` modules and raftfleet's implementations of
-    Ansible modules. Raises `UsageError` if a custom module is invalid.
+    These are the project's custom modules, the `raft_*` modules, raftfleet's implementations of
+    Ansible modules, and `fabric_task`. Raises `UsageError` if a custom module is invalid.
     """
-    return chain(project_modules(), raft_modules(control), ansible_modules())
+    return chain(project_modules(), raft_modules(control), ansible_modules(), fabric_modules())
 
 
 def libraries(
@@ -67,7 +68,7 @@ def libraries(
     return Libraries(
         ansible_connection(PROJECT / "known_hosts", connection),
         plugins,
-        reserved={*known} - {*ansible_modules()},
+        reserved={*known} - {*ansible_modules(), *fabric_modules()},
         other_folders=project_settings(Path()).modules,
     )
 
@@ -205,7 +206,8 @@ def read_stubbed_playbook(
     ``stub`` is a function that replaces task modules with versions that do not touch hosts. The
     `raft_*` modules need no replacement, because they act on ``control``, the simulated cluster.
     """
-    modules = {**stub({**ansible_modules(), **project_modules()}), **raft_modules(control)}
+    stubs = stub({**ansible_modules(), **fabric_modules(), **project_modules()})
+    modules = {**stubs, **raft_modules(control)}
     plugins = PluginFolders(path.absolute().parent, ansible.plugin_folders)
     load_library = libraries(modules, connection, plugins)
     return load_playbook(

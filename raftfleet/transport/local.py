@@ -24,6 +24,7 @@ from raftfleet.transport import shell
 from raftfleet.transport.capture import Capture, StartMarkerFilter
 from raftfleet.transport.commands import CommandTransport
 from raftfleet.transport.deadline_socket import left
+from raftfleet.transport.options import LocalOptions
 from raftfleet.transport.protocol import Command, Endpoint, Exited, Lost, Outcome, Signalled
 from raftfleet.transport.running_command import SILENCE, BytesFeed
 
@@ -43,6 +44,11 @@ _BLOCK = 64 * 1024
 
 class LocalTransport(CommandTransport):
     """A transport that runs each command on the controller in a new process group."""
+
+    @property
+    def options(self) -> LocalOptions:
+        """The settings with which this transport runs commands."""
+        return LocalOptions(sudo_password=self._sudo_password)
 
     def connect(self, *, timeout: float) -> None:
         """Do nothing, because local commands need no connection."""

@@ -62,6 +62,11 @@ class SshTransport(CommandTransport):
         self._forwarders: set[Forwarder] = set()
         self._records = ResumableRunner(self._run_once)
 
+    @property
+    def options(self) -> SshOptions:
+        """The settings with which this transport connects."""
+        return self._options
+
     def run(self, command: Command, *, timeout: float, stdin: bytes = b"") -> Outcome:
         """Run a command and wait for it to finish.
 

@@ -1,6 +1,6 @@
 """An open SSH connection, built on Fabric and paramiko, whose calls all respect deadlines.
 
-Fabric has no type annotations, so it is used only in this module.
+Fabric has no type annotations, so the transports use it only in this module.
 """
 
 from __future__ import annotations
@@ -108,6 +108,14 @@ class SshConnection:
             return self.wire.reason
         error = self._transport.get_exception()
         return str(error) if error and str(error) else "the host closed the connection"
+
+    def hand_over(self) -> paramiko.SSHClient:
+        """Return the connection's paramiko client, for a caller that manages its own channels."""
+        # Other code expects paramiko to acknowledge by itself that the server closed a channel.
+        stock = paramiko.Transport._channel_handler_table  # type: ignore[attr-defined]  # noqa: SLF001
+        self._transport._channel_handler_table = stock  # type: ignore[attr-defined]  # noqa: SLF001
+        client: paramiko.SSHClient = self._connection.client
+        return client
 
     def session(self, deadline: Deadline, *, spare: bool = False) -> paramiko.Channel:
         """Open an SSH session channel for one command. The caller must close it with `release`.

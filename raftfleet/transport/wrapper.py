@@ -59,6 +59,11 @@ class WrappedTransport:
         """The host's inventory name."""
         return self._within.host
 
+    @property
+    def options(self) -> object:
+        """The wrapped transport's connection settings, or None if it is a fake and has none."""
+        return getattr(self._within, "options", None)
+
     def connect(self, *, timeout: float) -> None:
         """Open the connection."""
         with self._using(TransportCall("connect", "", timeout)):

@@ -27,7 +27,7 @@ pytestmark = [pytest.mark.hosts, pytest.mark.skipif(not PREFIX, reason="make por
 
 # Records the first words of each script, to show that the drill did not fall back to Perl or sh.
 PYTHON3 = """#!/bin/sh
-printf '%s\\n' "$*" | head -c 300 >>/opt/python3.log
+printf '%s\\n' "$*" | head -c 300 >>/run/python3.log
 exec /opt/python36/bin/python3.6 "$@"
 """
 
@@ -63,7 +63,7 @@ def old_hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
 def test_a_drill_runs_its_script(old_hosts: Fleet, drill: str, script: str) -> None:
     output = old_hosts.run("drill", drill, "-i", old_hosts.inventory, "-e", "seconds=3")
     assert output.code == 0, output.text
-    logs = [(host.root / "opt/python3.log").read_text() for host in hosts_of(old_hosts)]
+    logs = [(host.root / "run/python3.log").read_text() for host in hosts_of(old_hosts)]
     assert script in "".join(logs)
 
 
@@ -77,7 +77,7 @@ def test_a_described_system_is_queried(old_hosts: Fleet) -> None:
         shutil.rmtree(folder)
     assert output.code == 0, output.text
     assert (
-        "sys.version_info < (3, 6)" in (hosts_of(old_hosts)[0].root / "opt/python3.log").read_text()
+        "sys.version_info < (3, 6)" in (hosts_of(old_hosts)[0].root / "run/python3.log").read_text()
     )
 
 

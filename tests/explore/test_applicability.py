@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
-from raftfleet.clock import boot_id
 from raftfleet.cluster.watchdogs import Watchdog, refuse_host_reset
 from raftfleet.errors import UsageError
 from raftfleet.explore.applicability import describe_settings, exploration_limits
 from raftfleet.explore.sequences import Step
 from raftfleet.journal.values import Chooser, MayLose, Votes
+from raftfleet.portability import boot_id
 
 
 def control(nodes: int = 3, *, boot: str = "another", **variables: object) -> Any:

@@ -1,0 +1,12 @@
+"""The `fabric_task` module, which calls a task of a `fabfile.py` from a playbook or drill."""
+
+from __future__ import annotations
+
+from raftfleet.modules.lazy_modules import LazyModules
+
+__all__ = ["fabric_modules"]
+
+
+def fabric_modules() -> LazyModules:
+    """Return the task modules for Fabric by name."""
+    return LazyModules({"fabric_task": "fabric.task:FabricTask"})

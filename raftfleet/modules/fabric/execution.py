@@ -1,0 +1,160 @@
+"""Run one call of a Fabric task in a thread, with captured output and a deadline."""
+
+from __future__ import annotations
+
+import io
+import shlex
+import sys
+import threading
+from contextlib import contextmanager, suppress
+from typing import TYPE_CHECKING, Any, ClassVar, Final
+
+import fabric
+from invoke.runners import Local
+
+from raftfleet.errors import InterruptedRun, TaskError
+from raftfleet.transport.fabric_connection import fabric_connection
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from invoke.tasks import Call
+
+    from raftfleet.clock import Deadline
+    from raftfleet.playbook.module import ModuleContext
+    from raftfleet.transport import LocalOptions, SshOptions
+
+__all__ = ["Execution"]
+
+_POLL: Final = 0.1  # seconds between checks for an interruption
+_STOP_TIMEOUT: Final = 2.0  # seconds for a task to end after its commands were terminated
+
+
+class _Cancelled(BaseException):
+    """Ends a Fabric task that tries to run a command after its timeout or after Ctrl-C."""
+
+
+class _ThreadOutput:
+    """A replacement for `sys.stdout` or `sys.stderr` that captures the output of some threads."""
+
+    _lock: ClassVar = threading.Lock()
+
+    def __init__(self, stream: Any) -> None:
+        self.stream = stream
+        self.captures: dict[threading.Thread, io.StringIO] = {}
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.captures.get(threading.current_thread(), self.stream), name)
+
+    @classmethod
+    @contextmanager
+    def capturing(cls, name: str, thread: threading.Thread, into: io.StringIO) -> Iterator[None]:
+        """Capture what ``thread`` writes to the stream ``name``, which is stdout or stderr."""
+        with cls._lock:
+            current = getattr(sys, name)
+            output = current if isinstance(current, cls) else cls(current)
+            output.captures[thread] = into
+            setattr(sys, name, output)
+        try:
+            yield
+        finally:
+            with cls._lock:
+                del output.captures[thread]
+                if not output.captures and getattr(sys, name) is output:
+                    setattr(sys, name, output.stream)
+
+
+class Execution:
+    """One call of a Fabric task on one host.
+
+    After `run`, ``value`` is the task's return value, and ``error`` is the exception that it raised.
+    ``stdout`` and ``stderr`` hold the text that the `fab` command would have printed.
+    """
+
+    def __init__(self, call: Call, config: Any, context: ModuleContext) -> None:
+        self.stdout, self.stderr = io.StringIO(), io.StringIO()
+        self.value: object = None
+        self.error: BaseException | None = None
+        self._call, self._config, self._context = call, config, context
+        self._runners: set[Any] = set()
+        self._cancelled = False
+
+    def run(self, options: SshOptions | LocalOptions, deadline: Deadline) -> None:
+        """Run the task on the host that ``options`` describe.
+
+        Raises `TaskError` at the deadline and `InterruptedRun` after Ctrl-C. The task's running
+        commands are then terminated, and it cannot start further commands.
+        """
+        config, context = self._config, self._context
+        config.run.in_stream = False
+        config.runners.remote = self._runner_class(fabric.Remote)
+        config.runners.local = self._runner_class(Local)
+        connection = fabric_connection(context.host.name, options, config)
+        thread = threading.Thread(target=self._work, args=(connection,), daemon=True)
+        with (
+            _ThreadOutput.capturing("stdout", thread, self.stdout),
+            _ThreadOutput.capturing("stderr", thread, self.stderr),
+        ):
+            thread.start()
+            while thread.is_alive() and not deadline.passed and not context.stopping():
+                thread.join(_POLL)
+            finished = not thread.is_alive()
+            if not finished:
+                self._cancel(connection)
+            connection.close()
+            thread.join(_STOP_TIMEOUT)
+        if not finished and context.stopping():
+            raise InterruptedRun("the run was interrupted")
+        if not finished:
+            raise TaskError(
+                f"the Fabric task timed out after {deadline.seconds:g} s and was stopped",
+                hint="give the task a longer `timeout:`",
+            )
+
+    def _work(self, connection: fabric.Connection) -> None:
+        try:
+            self.value = self._call.task(connection, *self._call.args, **self._call.kwargs)
+        except BaseException as error:  # noqa: BLE001 - user code, which can also call sys.exit
+            self.error = error
+
+    def _cancel(self, connection: fabric.Connection) -> None:
+        def refuse() -> None:
+            raise _Cancelled
+
+        self._cancelled = True
+        vars(connection)["open"] = refuse  # so that file transfers cannot reconnect
+        if connection.is_connected:
+            connection.terminate_commands()
+        for runner in list(self._runners):
+            with suppress(AttributeError, OSError):  # the command has not started, or has exited
+                runner.kill()
+
+    def _runner_class(self, base: type) -> type:
+        """Return a subclass of a Fabric command runner that reports to this execution."""
+        execution = self
+        # Fabric writes the variables into a remote command line without quoting them.
+        quote = shlex.quote if base is fabric.Remote else str
+        environment = {name: quote(value) for name, value in self._context.environment.items()}
+
+        class Runner(base):  # type: ignore[misc]
+            def run(self, command: str, **options: Any) -> Any:
+                if execution._cancelled:
+                    raise _Cancelled
+                execution._runners.add(self)
+                given = options.get("env") or self.context.config.run.env
+                options["env"] = {**environment, **given}
+                return super().run(command, **options)
+
+            def stop(self) -> None:
+                execution._runners.discard(self)
+                super().stop()
+                if process := getattr(self, "process", None):  # Invoke leaves its pipes open
+                    for pipe in (process.stdin, process.stdout, process.stderr):
+                        with suppress(OSError):
+                            pipe.close()
+
+            def write_our_output(self, stream: Any, string: str) -> None:
+                captures = {id(sys.stdout): execution.stdout, id(sys.stderr): execution.stderr}
+                super().write_our_output(captures.get(id(stream), stream), string)
+
+        return Runner
