@@ -21,15 +21,11 @@ FORBIDDEN = {
         for name in names.split()
     ),
     "os.fork",
-    "signal.Signals",  # its numbers are the controller's, and hosts need LinuxSignal
 }
 LINUX_CODE = ("portability.py", "sandbox/", "simulator/", "testing/system_contract/", *SCRIPTS)
-ALLOWED = {
-    "checks/parallel.py": {"os.fork"},  # only if fork_is_safe()
-    "serve/daemon.py": {"signal.Signals"},  # these three name signals of local processes
-    "session/ctrl_c.py": {"signal.Signals"},
-    "transport/local.py": {"signal.Signals"},
-}
+ALLOWED = {"checks/parallel.py": {"os.fork"}}  # only if fork_is_safe()
+# A signal that is looked up by name is meant for a host, and needs LinuxSignal.
+_SIGNAL_BY_NAME = re.compile(r"\bSignals(?:\[|\.__members__)")
 _OPENS_PROC = re.compile(r"""\b(?:Path|open|readlink|listdir|scandir)\(f?["']/(?:proc|sys)\b""")
 
 
@@ -40,7 +36,7 @@ def linux_only_names(source: str) -> set[str]:
             names.add(f"{node.value.id}.{node.attr}")
         elif isinstance(node, ast.ImportFrom):
             names |= {f"{node.module}.{alias.name}" for alias in node.names}
-    return names & FORBIDDEN | set(_OPENS_PROC.findall(source))
+    return names & FORBIDDEN | {*_OPENS_PROC.findall(source), *_SIGNAL_BY_NAME.findall(source)}
 
 
 def test_controller_code_uses_no_linux_only_name() -> None:
@@ -56,7 +52,12 @@ def test_controller_code_uses_no_linux_only_name() -> None:
 
 @pytest.mark.parametrize(
     "source",
-    ["os.eventfd(0)", "from time import CLOCK_BOOTTIME", "Path(f'/proc/{pid}/stat').read_text()"],
+    [
+        "os.eventfd(0)",
+        "signal.Signals[name]",
+        "from time import CLOCK_BOOTTIME",
+        "Path(f'/proc/{pid}/stat').read_text()",
+    ],
 )
 def test_a_planted_name_is_found(source: str) -> None:
     assert linux_only_names(source)
