@@ -14,6 +14,7 @@ variables:
   galera_flush_log: 1               # innodb_flush_log_at_trx_commit
   galera_suspect_timeout: 5         # evs.suspect_timeout of wsrep_provider_options, in seconds
 
+  galera_arbitrators: 0             # how many garbd processes are members of the cluster
 ports: {client: "{{ galera_port }}", cluster: "{{ galera_cluster_port }}"}
 beside: {ist: "{{ galera_ist_port }}", sst: "{{ galera_sst_port }}"}      # open only during a state transfer
 programs: [mariadbd, mysqld]
@@ -54,6 +55,7 @@ settings:
   ask: {sql: SELECT @@wsrep_provider_options;}
   also:
     folder: {sql: SELECT @@datadir;}
+    members: {sql: "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_incoming_addresses');"}
     flush: {sql: SELECT @@innodb_flush_log_at_trx_commit;}
     server: {sql: "SHOW VARIABLES WHERE Variable_name IN ('port', 'log_error', 'wsrep_sst_receive_address');"}
   galera_port: server.fields.port | int or none
@@ -62,6 +64,9 @@ settings:
   galera_sst_port: server.fields.wsrep_sst_receive_address | regex_search(':(\d+)$', '\1') | default([], true) | first | int
   galera_logs: >-
     server.fields.log_error | regex_replace('^[.]/', folder.answer) if server.fields.log_error is search('/') else none
+  # An arbitrator is the only kind of member that has no client address.
+  galera_arbitrators: >-
+    [members.fields.wsrep_cluster_size | int - members.fields.wsrep_incoming_addresses.split(',') | select | list | length, 0] | max
   galera_flush_log: flush.answer | int
   galera_data_dir: folder.answer if folder.answer is match('/') else none
   galera_suspect_timeout: answer | regex_search('evs.suspect_timeout = PT([\d.]+)S', '\1') | first | float
@@ -76,9 +81,10 @@ status:
     fields.wsrep_ready == 'ON' and fields.wsrep_cluster_status == 'Primary' and fields.wsrep_local_state_comment == 'Synced'
   position: fields.wsrep_last_committed
   history: fields.wsrep_cluster_state_uuid
-  sees: fields.wsrep_incoming_addresses.split(',')
+  # Some versions list a node as AUTO instead of by its address.
+  sees: fields.wsrep_incoming_addresses.split(',') | select | list if 'AUTO' not in fields.wsrep_incoming_addresses else none
 
-votes: {stopped_leave: true}
+votes: {stopped_leave: true, arbitrators: galera_arbitrators}
 
 # After a full shutdown, the node that stopped last has the latest data and is marked safe_to_bootstrap. If all nodes
 # crashed, no node is marked, and they restore the primary component together once all of them are back.

@@ -38,13 +38,17 @@ ways:
     denied:
       ^-NOAUTH|^-WRONGPASS: "{{ 'redis_sentinel_password is wrong' if redis_sentinel_password else 'set redis_sentinel_password' }}"
 
-# Sentinels elect a leader only during a failover. This description treats the running Sentinel with the lowest address
+# Sentinels elect a leader only during a failover. This description treats the running Sentinel with the lowest node id
 # as the leader, so all Sentinels agree on the leader once they have discovered each other.
 status:
   ask: {sentinel: "SENTINEL SENTINELS {{ redis_sentinel_name }}\r\nPING"}
-  leader: (answer | regex_findall('\sip\s+\S+\s+(\S+)[^*]+flags\s+\S+\s+sentinel(?:,master_down)?\s') + [address]) | min == address
-  follows: (answer | regex_findall('\sip\s+\S+\s+(\S+)[^*]+flags\s+\S+\s+sentinel(?:,master_down)?\s') + [address]) | min
-  voters: answer | regex_findall('\sip\s+\S+\s+(\S+)') + [address]
+  values:
+    running: >-
+      node_ids(answer | regex_findall('\sip\s+\S+\s+(\S+)\s+\S+\s+port\s+\S+\s+(\d+)[^*]+flags\s+\S+\s+sentinel(?:,master_down)?\s')
+      | map('join', ':')) + [node_id]
+  leader: running | min == node_id
+  follows: running | min
+  voters: answer | regex_findall('\sip\s+\S+\s+(\S+)\s+\S+\s+port\s+\S+\s+(\d+)') | map('join', ':') | list + [node_id]
 
 stop: {signal: TERM, within: 10}
 

@@ -109,14 +109,14 @@ status:
       sentinel: "SENTINEL GET-MASTER-ADDR-BY-NAME {{ redis_sentinel_name }}\r\n\
         SENTINEL REPLICAS {{ redis_sentinel_name }}\r\nSENTINEL MASTER {{ redis_sentinel_name }}\r\nPING"
     quorum: {sentinel: "SENTINEL CKQUORUM {{ redis_sentinel_name }}"}
-  leader: fields.role == 'master' and (sentinel.answer is undefined or sentinel.answer.split()[2] in addresses)
+  values:
+    chosen: sentinel.answer is undefined or node_id in node_ids([sentinel.answer.split()[2:5:2] | join(':')])
+  leader: fields.role == 'master' and chosen
   term: sentinel.answer.partition('config-epoch')[2].split()[1]
   # A replaced master that has come back advances its own offset until it is demoted, so that offset is ignored.
-  position: >-
-    fields.master_repl_offset if fields.role == 'slave' or sentinel.answer is undefined
-    or sentinel.answer.split()[2] in addresses else none
+  position: fields.master_repl_offset if fields.role == 'slave' or chosen else none
   history: fields.master_replid   # a restarted master gets a new id, and its offset restarts at 0
-  follows: fields.master_host
+  follows: fields.master_host ~ ':' ~ fields.master_port
   # Sentinels discover replicas every 10 s and promote only known replicas. A replica that is down has additional flags.
   sees: sentinel.answer | regex_findall('name\s+\S+\s+(\S+)[^*]+flags\s+\S+\s+slave\s')
   no_failover: >-
@@ -137,7 +137,7 @@ votes:
   replicas: redis_min_replicas
   store:                            # `raftfleet init` finds the Sentinels among a server's clients
     ask: {redis: CLIENT LIST}
-    redis-sentinel: answer | regex_findall('\saddr=(\S+):\d+ .* name=sentinel-\w+-cmd ') | unique
+    redis-sentinel: answer | regex_findall('\saddr=\[?([^\s\]]+)\]?:\d+ .* name=sentinel-\w+-cmd ') | unique
 
 writes:
   write:

@@ -82,6 +82,7 @@ status:
   follows: json.leader_cluster_address
   position: json.raft_applied_index
   members: raft.json.data.config.servers | selectattr('voter') | map(attribute='address') | list if raft.status == 200 else none
+  learners: raft.json.data.config.servers | rejectattr('voter') | map(attribute='address') | list if raft.status == 200 else none
 
 start: {within: vault_start_timeout}
 

@@ -27,7 +27,7 @@ discovery:
   values:
     myid: config.dataDir ~ '/myid'
     entry: config['server.' ~ files[myid] | trim]
-    peer_ports: entry | regex_search(':(\d+):(\d+)(?:[:;|]|$)', '\1', '\2')
+    peer_ports: entry | regex_replace('\[.*?\]', 'IPv6') | regex_search(':(\d+):(\d+)(?:[:;|]|$)', '\1', '\2')
   files: "[arguments | last, myid | default(''), config.dynamicConfigFile | default('')]"
   zookeeper_client_port: (config.clientPort if config.clientPort is defined else entry | regex_search('\d+$')) | int
   zookeeper_client_address: none if config.clientPortAddress in ['0.0.0.0', '::'] else config.clientPortAddress

@@ -663,4 +663,4 @@ def _voter_sets(cluster_state: ClusterState, group: str) -> tuple[tuple[str, ...
         for node in cluster_state.nodes.values()
         if (observation := node.groups.get(group)) is not None and observation.status.voters
     ]
-    return shown[0] if shown else (tuple(sorted(cluster_state.nodes)),)
+    return shown[0] if shown else (tuple(sorted(cluster_state.voting)),)

@@ -44,8 +44,9 @@ def times_without_majority(window: Window) -> Mapping[str, list[TimeSpan]]:
     other_drills = [(-math.inf, window.start), (window.end, math.inf)]
     periods = {}
     for node in nodes:
-        others = [[*absent[o], *cut.get((node, o), ())] for o in nodes if o != node]
-        periods[node] = without(_fewer_than(needed - 1, others), [*absent[node], *other_drills])
+        others = [[*absent[o], *cut.get((node, o), ())] for o in window.voters if o != node]
+        least = needed - 1 if node in window.voters else needed
+        periods[node] = without(_fewer_than(least, others), [*absent[node], *other_drills])
     return periods
 
 
@@ -79,4 +80,4 @@ def _smallest_majority(window: Window) -> int:
     """Return the write quorum of the smallest voter set that any node reported."""
     views = (*window.opening, *window.turns)
     sizes = {len(part) for view in views for part in view.status.voters or ()}
-    return window.after.votes.to_write(min(sizes, default=len(window.after.nodes)))
+    return window.after.votes.to_write(min(sizes, default=len(window.voters)))

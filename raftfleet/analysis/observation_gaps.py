@@ -224,7 +224,7 @@ class ObservationGaps:
             for name in vias
         }
         tried = {name: without(there[name], self._unsent(name)) for name in vias}
-        size, votes = len(self._window.after.nodes), self._window.after.votes
+        size, votes = len(self._window.voters), self._window.after.votes
         enough = max(
             majority(size), size + 1 - votes.to_go_on(size)
         )  # the nodes that were not reached cannot form a quorum

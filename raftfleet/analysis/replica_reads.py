@@ -149,7 +149,7 @@ def nodes_not_read(
         known = any(
             name in read_round.usable and not excused(read_round, name) for read_round in late
         )
-        if node.process is not ProcessState.DOWN and not known:
+        if node.process is not ProcessState.DOWN and not (known or name in window.after.witnesses):
             reasons[name] = _reason(name, read, late)
     return reasons
 

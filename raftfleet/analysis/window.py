@@ -399,6 +399,11 @@ class Window(Record, frozen=True, eq=False, dict=True):
         ends = [*(event.since for event in seen[1:]), self.end]
         return [(event.t, end) for event, end in zip(seen, ends, strict=False) if not event.leader]
 
+    @cached_property
+    def voters(self) -> frozenset[str]:
+        """The nodes that count for a quorum: all but those that stayed learners during the drill."""
+        return frozenset(self.after.nodes) - (self.before.learners & self.after.learners)
+
     def without_quorum(self, lo: float, hi: float, *, tolerated: Iterable[FaultSpan] = ()) -> float:
         """Return the seconds from ``lo`` to ``hi`` in which the drill's faults left no quorum.
 
@@ -420,7 +425,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
                 if lo < end < hi
             ),
         }
-        size, seconds = len(self.after.nodes), 0.0
+        size, seconds = len(self.voters), 0.0
         enough = self.after.votes.to_go_on(size)
         for begin, end in pairwise(sorted(ends)):
             down = {
@@ -428,7 +433,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
                 for absence in caused_by_drill
                 if absence.lo <= begin and absence.hi >= end
             }
-            if size - len(down) < enough:
+            if len(self.voters - down) < enough:
                 seconds += end - begin
         return seconds
 

@@ -61,7 +61,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         )
         yield Finding(_NAME, Severity.VIOLATION, text, node, t=writes[0].t)
     for node, spans in sorted(alone.items()):
-        if node not in tried and longer(_LONG, spans):
+        serves = node in window.voters and node not in window.after.witnesses
+        if serves and node not in tried and longer(_LONG, spans):
             text = f"no write was sent to {node} while it could reach {too_few}, so this was not tested"
             hint = "keep the writers running for the whole drill"
             yield Finding(_NAME, Severity.GAP, text, node, hint=hint)

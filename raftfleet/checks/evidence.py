@@ -139,7 +139,8 @@ def _time_of_actions(window: DrillFacts) -> tuple[float, float]:
 
 
 def _nodes_read(window: DrillFacts) -> int:
-    read = len({event.node for event in window.of(ev.StoreRead) if not event.unread})
+    nodes = {event.node for event in window.of(ev.StoreRead) if not event.unread}
+    read = len(nodes | window.after.witnesses) if nodes else 0  # a witness has no data to read
     forwarded = window.cluster is not None and window.cluster.forwards_reads
     return min(read, 1) if forwarded else read  # every read returns the leader's data
 

@@ -240,8 +240,8 @@ def _no_quorum_seen(window: DrillFacts, outage: Outage) -> list[str]:
     """
     unseen = overlapping(window.observation_gaps.hosts, outage.start, outage.end)
     absent = {a.node for a in window.absences if a.lo < outage.end and a.hi > outage.start}
-    left = len(window.after.nodes.keys() - absent - set(unseen))
-    return unseen if left < window.after.votes.to_go_on(len(window.after.nodes)) else []
+    left = len(window.voters - absent - set(unseen))
+    return unseen if left < window.after.votes.to_go_on(len(window.voters)) else []
 
 
 def _was_away(window: DrillFacts, outage: Outage) -> bool:

@@ -46,6 +46,7 @@ from .missing_evidence import HINT_VERSION
 from .parallel import can_fork, in_parallel
 from .progress import longest_outage
 from .trigger_timing import trigger_findings
+from .unseen_paths import arbitrator_notes, incomplete_partitions
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -233,6 +234,8 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         *coverage_gaps(window),
         *emptied_notes(window),
         *trigger_findings(window),
+        *incomplete_partitions(window),
+        *arbitrator_notes(window),
         *checked,
         *log_hints(window, checked),
     )

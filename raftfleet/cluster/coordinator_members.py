@@ -32,8 +32,9 @@ def stop_store_members(
     If the DCS loses its quorum, the journal records a fault on every node that uses the DCS.
     """
     store, record = find_store(), control.recorder.record
-    members = store.look().leaders_last[::-1]
-    breaks_quorum = len(members) - majority(len(members)) + 1
+    view = store.look()
+    members = tuple(sorted(view.leaders_last, key=view.voters.__contains__))[::-1]
+    breaks_quorum = len(view.voters) - majority(len(view.voters)) + 1
     count = breaks_quorum if count is None else count
     if not 0 < count <= len(members):
         raise TaskError(

@@ -71,8 +71,11 @@ def dcs_leader(cluster_state: ClusterState, members: tuple[str, ...], now: float
     Returns "" if there is no leader, and None if too few members responded to decide.
     """
     down = cluster_state.nodes_in_state(ProcessState.DOWN, now=now)
+    members = tuple(name for name in members if name not in cluster_state.learners)
+    down = tuple(name for name in down if name in members)
     for group in cluster_state.groups:
-        views = cluster_state.views(group, now)
+        statuses = cluster_state.views(group, now)
+        views = {name: status for name, status in statuses.items() if name in members}
         named = Counter(
             status.leader
             for status in views.values()

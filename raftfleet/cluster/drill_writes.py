@@ -87,6 +87,7 @@ class DrillWrites:
             for node in cluster_state.live()
             if node != victim and node not in cluster_state.isolated
         ]
+        others = [node for node in others if traffic and node in traffic.vias]
         if traffic is None or not traffic.under_way or not others:
             return None
         before = traffic.acknowledged()
@@ -147,7 +148,13 @@ class DrillWrites:
                 f"{system.name} has no writes of the kind {kind}",
                 hint=f"kinds: {', '.join(kinds)}",
             )
-        acknowledged = traffic.burst(kind, count, names)
+        vias = [name for name in names if name in traffic.vias]
+        if not vias:
+            raise TaskError(
+                f"{', '.join(names)}: a learner or witness of {system.name} does not accept writes",
+                hint="set `node` to a voter that stores data",
+            )
+        acknowledged = traffic.burst(kind, count, vias)
         self._waits.raise_if_interrupted()
         return acknowledged
 

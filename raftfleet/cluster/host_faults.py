@@ -22,6 +22,7 @@ from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
 from .host_resets import await_boots
+from .node_network import NodeNetwork, read_network
 from .privileges import missing_privileges
 from .sudoers import PRINT_ALL
 from .watchdogs import Watchdogs, refuse_host_reset
@@ -109,6 +110,16 @@ class HostFaults:
         Nodes that set `allow_host_reset` are exempt.
         """
         refuse_host_reset(fault, map(self.watchdog, nodes))
+
+    @property
+    def arbitrators(self) -> int:
+        """How many members of the cluster vote but run on hosts that faults cannot reach."""
+        return self._recorder.cluster_state.votes.arbitrators or 0
+
+    def network_of(self, node: str) -> NodeNetwork:
+        """Read a node's IP addresses and listening sockets from its host."""
+        shell = self._cluster.process(node).shell
+        return read_network(shell, [port.number for port in self._cluster.system.ports(shell.node)])
 
     def missing_prerequisites(self, plan: FaultPlan) -> str:
         """Return why a fault cannot be injected on its target hosts, or "" if it can.

@@ -62,8 +62,8 @@ def is_too_soon(cluster_state: ClusterState, nodes: Sequence[str]) -> bool:
         *cluster_state.isolated,
         *cluster_state.nodes_in_state(ProcessState.DOWN, ProcessState.STOPPING),
     }
-    enough = cluster_state.votes.to_go_on(len(cluster_state.nodes))
-    staying = cluster_state.nodes.keys() - away
+    enough = cluster_state.votes.to_go_on(len(cluster_state.voting))
+    staying = cluster_state.voting - away
     if len(staying) < enough:
         return False
     if may_stop(cluster_state, *nodes):
@@ -141,7 +141,8 @@ def _behind(cluster_state: ClusterState, group: str, now: float | None) -> dict[
     The lag is the number of log entries behind the leader, or None if unknown. Without a leader,
     the longest log is the reference.
     """
-    logs = {name: status.last_log for name, status in cluster_state.views(group, now).items()}
+    views = cluster_state.views(group, now)
+    logs = {name: status.last_log for name, status in views.items() if not status.witness}
     leader = cluster_state.leader(group, now)
     mark = logs.get(leader.node) if leader else None
     if mark is None:
@@ -156,7 +157,8 @@ def _needs(votes: Votes, voters: Sequence[str]) -> str:
     """Describe the voters and how many of them have to stay up."""
     names, least = ", ".join(voters), votes.to_go_on(len(voters))
     if not votes.elsewhere:
-        return f"voters {names}, and {least} make a quorum"
+        arbitrators = " together with the arbitrators" if votes.arbitrators else ""
+        return f"voters {names}, and {least} make a quorum{arbitrators}"
     replicas = f" and {least - 1} that a write waits for" if least > 1 else ""
     return f"nodes {names}, and it needs a leader{replicas}"
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RaftView", "in_words", "possible", "select", "view_of"]
 
-SELECTORS = ("all", "any", "down", "follower", "leader", "leader of GROUP")
+SELECTORS = ("all", "any", "down", "follower", "leader", "leader of GROUP", "learner")
 
 
 class RaftView(Record, frozen=True):
@@ -32,6 +32,8 @@ class RaftView(Record, frozen=True):
         stopped_leave: Whether a graceful stop removes a node from the set of voters.
         upgraded: The nodes that this run upgraded and did not roll back.
         quorum: How many nodes must be running to elect a leader.
+        learners: The nodes that replicate the data but do not vote.
+        witnesses: The nodes that vote but store no data.
     """
 
     nodes: tuple[str, ...]
@@ -43,6 +45,13 @@ class RaftView(Record, frozen=True):
     stopped_leave: bool = False
     upgraded: tuple[str, ...] = ()
     quorum: int = 0
+    learners: tuple[str, ...] = ()
+    witnesses: tuple[str, ...] = ()
+
+    @property
+    def voters(self) -> tuple[str, ...]:
+        """The nodes that count for a quorum."""
+        return tuple(node for node in self.nodes if node not in self.learners)
 
     @property
     def up(self) -> tuple[str, ...]:
@@ -68,8 +77,16 @@ class RaftView(Record, frozen=True):
 
     @property
     def followers(self) -> tuple[str, ...]:
-        """The running followers of the first Raft group. Leaders of other groups come last."""
-        return tuple(n for n in self.leaders_last if n in self.up and n != self.leader)
+        """The running nodes other than the first Raft group's leader.
+
+        Ordinary followers come first, then the leaders of other groups, then learners and witnesses.
+        """
+        running = (n for n in self.leaders_last if n in self.up and n != self.leader)
+        return tuple(sorted(running, key=self.is_auxiliary))
+
+    def is_auxiliary(self, node: str) -> bool:
+        """Return whether a node is a learner or a witness, neither of which can become leader."""
+        return node in self.learners or node in self.witnesses
 
     @property
     def leader(self) -> str | None:
@@ -90,6 +107,8 @@ class RaftView(Record, frozen=True):
             "leaders": dict(self.leaders),
             "terms": dict(self.terms),
             "followers": list(self.followers),
+            "voters": list(self.voters),
+            "learners": list(self.learners),
             "leaders_last": list(self.leaders_last),
             "upgraded": list(self.upgraded),
             "imagined": False,
@@ -116,7 +135,9 @@ def view_of(cluster: Cluster) -> RaftView:
         log_keeps=(system.writes.log_keeps if system.writes else None) or 0,
         stopped_leave=cluster_state.votes.stopped_leave,
         upgraded=cluster_state.upgraded,
-        quorum=cluster_state.votes.to_lead(len(cluster.names)),
+        quorum=cluster_state.votes.to_lead(len(set(cluster.names) - cluster_state.learners)),
+        learners=tuple(name for name in cluster.names if name in cluster_state.learners),
+        witnesses=tuple(name for name in cluster.names if name in cluster_state.witnesses),
     )
 
 
@@ -137,6 +158,8 @@ def select(view: RaftView, wanted: str | Sequence[str]) -> tuple[str, ...]:
         return view.down
     if word == "follower":
         return (_first(view.followers, "follower"),)
+    if word == "learner":
+        return (_first([node for node in view.learners if node in view.up], "running learner"),)
     if word == "any":
         _first(view.up, "node that is up")
         return (random.choice(view.up),)  # noqa: S311 - no secret
@@ -153,7 +176,9 @@ def in_words(wanted: str | Sequence[str]) -> str:
     if isinstance(wanted, list | tuple):
         return " or ".join(map(in_words, wanted))
     word = str(wanted)
-    return {"any": "any node", "follower": "a follower", "leader": "a leader"}.get(word, word)
+    if word in {"follower", "leader", "learner"}:
+        return f"a {word}"
+    return "any node" if word == "any" else word
 
 
 def possible(view: RaftView, wanted: str | Sequence[str]) -> frozenset[str]:
@@ -169,7 +194,10 @@ def possible(view: RaftView, wanted: str | Sequence[str]) -> frozenset[str]:
     if word == "any":
         return frozenset(view.nodes)
     if word == "follower":
-        return frozenset(view.followers)
+        ordinary = (node for node in view.followers if not view.is_auxiliary(node))
+        return frozenset(ordinary) or frozenset(view.followers)
+    if word == "learner":
+        return frozenset(view.learners)
     if word == "leader" or word.startswith("leader of "):
         leader = view.leaders.get(_group(view, word))
         return frozenset([leader] if leader else [])

@@ -37,7 +37,7 @@ _MOST_PORTS = 4
 
 
 class Readiness(Record):
-    """Checks whether a started node is up: listening on its ports and recognized as a voter.
+    """Checks whether a started node is up: listening on its ports and recognized as a member.
 
     ``unmet`` describes why the node is not up yet, and is empty once it is.
     """
@@ -71,7 +71,9 @@ class Readiness(Record):
         self.unmet = self._not_ready(closed)
         if self.unmet:
             return False
-        self.unmet, seen_by = _not_a_voter(self.recorder.cluster_state, self.process.name)
+        self.unmet, seen_by = _not_a_member(
+            self.recorder.cluster_state, self.process.name, self.system
+        )
         if self.unmet:
             return False
         self._write(process.incarnation, ports, seen_by)
@@ -141,11 +143,18 @@ def _shown(ports: Sequence[Port]) -> str:
     return ", ".join(some) + (f" and {more} more" if more else "")
 
 
-def _not_a_voter(cluster_state: ClusterState, node: str) -> tuple[str, tuple[str, ...]]:
-    """Check whether a started node has become a working voter.
+def _not_a_member(
+    cluster_state: ClusterState, node: str, system: System
+) -> tuple[str, tuple[str, ...]]:
+    """Check whether a started node has become a working voter, or a learner if it is meant to be.
 
-    Returns ("", the live nodes that list it as a voter) if it has, and (the reason, ()) otherwise.
+    Returns ("", the live nodes) if it has, and (the reason, ()) otherwise.
     """
+    stays_learner = (
+        system.keeps_learners
+        and node in cluster_state.learners
+        and node not in cluster_state.removed
+    )
     live = cluster_state.live()
     if node not in live:
         return "it does not answer", ()
@@ -154,9 +163,14 @@ def _not_a_voter(cluster_state: ClusterState, node: str) -> tuple[str, tuple[str
     for other in live:
         for group in cluster_state.groups:
             status = cluster_state.status(other, group)
+            if other == node and stays_learner and not (status and status.leader):
+                return f"it is a learner and reports no leader of {group}", ()
+            unlisted = status and status.voters is None and status.role is Role.LEARNER
+            if unlisted and (other != node or stays_learner):
+                continue  # a learner may be unable to list the members
             if status is None or not status.voters:
                 return f"{other} reports no voters of {group}", ()
-            if not all(node in voters for voters in status.voters):
+            if not (stays_learner or all(node in voters for voters in status.voters)):
                 return f"{other} does not list it as a voter of {group}", ()
             if other == node and status.role is Role.WAITING:
                 return f"it does not accept writes for {group} yet", ()

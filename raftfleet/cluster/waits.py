@@ -27,6 +27,7 @@ __all__ = ["Failover", "Waits", "failover", "silent_nodes"]
 T = TypeVar("T")
 _CHECK_STOP_EVERY = 0.5
 _FIRST_STATUS = 5.0
+_LEARNERS_LISTED = 2.0
 
 
 class Failover(Record, frozen=True):
@@ -249,6 +250,8 @@ class Waits:
             ):
                 self._cluster.look_again()  # allow a first poll in flight to finish
             self.until(unmet, "the first status of every running node", _FIRST_STATUS)
+            if _misses_a_learner(self._recorder.cluster_state):
+                self.until(_misses_a_learner, "all nodes to list the learners", _LEARNERS_LISTED)
 
     def let_pass(self, seconds: float, what: str) -> None:
         """Sleep for ``seconds``, or raise `InterruptedRun` if the run is interrupted meanwhile.
@@ -315,6 +318,21 @@ class Waits:
         """Raise `InterruptedRun` if the run was interrupted, for example by Ctrl-C."""
         if self._stopped:
             raise InterruptedRun("interrupted by a signal")
+
+
+def _misses_a_learner(cluster_state: ClusterState) -> str | None:
+    """Return a message if a node's latest status still lists a learner as a voter.
+
+    In some products only one node reports that a member is a learner, so the member appears as a
+    voter in the statuses that were read earlier.
+    """
+    for group in cluster_state.groups:
+        views = cluster_state.views(group)
+        learners = {name for status in views.values() for name in status.learners or ()}
+        for name, status in views.items():
+            if any(learners.intersection(voters) for voters in status.voters or ()):
+                return f"{name} lists a learner as a voter"
+    return None
 
 
 def silent_nodes(cluster_state: ClusterState) -> list[str]:

@@ -6,11 +6,15 @@ Examples are Patroni's DCS (its distributed configuration store) and Redis Senti
 from __future__ import annotations
 
 import dataclasses
+import shlex
 from contextlib import suppress
+from itertools import starmap
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from raftfleet.cluster.api.routes import is_loopback
+from raftfleet.cluster.node_network import is_ip_address
 from raftfleet.errors import RaftfleetError
 from raftfleet.inventory import Host
 from raftfleet.journal.values import Chooser
@@ -18,6 +22,7 @@ from raftfleet.record import Record
 from raftfleet.systems import system_names
 from raftfleet.systems.protocol import AccessError
 from raftfleet.transport import CONNECTION_VARIABLES
+from raftfleet.transport.protocol import Command
 
 from .cluster import find_cluster
 from .node import query_node
@@ -26,6 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from raftfleet.session.session import Session
+    from raftfleet.systems import Node, System
 
     from .cluster import FoundCluster
     from .node import FoundNode
@@ -69,7 +75,8 @@ def find_coordinator(session: Session, cluster: FoundCluster) -> FoundCoordinato
         return FoundCoordinator(
             advice=f"the leader is chosen by {where}: drills can partition nodes from it, but cannot stop it"
         )
-    hosts = [_host(session, cluster, address, system) for address in addresses]
+    places = dict.fromkeys(place for address in addresses for place in _places(cluster, address))
+    hosts = [_host(session, cluster, place, system) for place in places]
     taken = {member.host.name for member in cluster.nodes}
     suffix = f"-{system}" if taken & {host.name for host in hosts} else ""
     try:
@@ -96,6 +103,27 @@ def _chosen_on(cluster: FoundCluster) -> tuple[str, tuple[str, ...]]:
     return "", ()
 
 
+def _places(cluster: FoundCluster, address: str) -> list[str]:
+    """Return the names of the nodes' hosts that have an address, or else the address itself.
+
+    A node may reach its coordinator over loopback, on another network than SSH, or by a host name
+    that only the hosts can resolve.
+    """
+    if is_loopback(address):
+        return [member.host.name for member in cluster.nodes]
+    resolved = {address}
+    if not is_ip_address(address):
+        command = Command(f"getent ahosts -- {shlex.quote(address)}")
+        with suppress(RaftfleetError):
+            resolved.update(cluster.nodes[0].transport.run(command, timeout=_TIMEOUT).out.split())
+    names = {
+        member.host.name
+        for member in cluster.nodes
+        if resolved.intersection(str(member.node.variables.get("raft_addresses", "")).split())
+    }
+    return [*names] if len(names) == 1 else [address]
+
+
 def _host(session: Session, cluster: FoundCluster, address: str, system: str) -> Host:
     """Return the inventory host with this address, or create a host if there is none.
 
@@ -110,6 +138,7 @@ def _host(session: Session, cluster: FoundCluster, address: str, system: str) ->
         known = {**session.fleet.variables(cluster.nodes[0].host), "ansible_host": address}
     # Keep only the connection variables. The others describe a different node on the same host.
     reached = {key: value for key, value in known.items() if key.startswith("ansible_")}
+    reached.setdefault("ansible_host", host.name)  # the coordinator's node gets another name
     return Host(host.name, {**reached, "raft_system": system}, own_variables=host.own_variables)
 
 
@@ -134,22 +163,42 @@ def _with_connections(session: Session, store: FoundCluster, like: Host) -> Foun
 
 
 def with_watchers(cluster: FoundCluster, store: FoundCluster) -> FoundCluster:
-    """Return the cluster with the addresses of its Redis Sentinels added to each node's variables.
+    """Return the cluster with the location of its Redis Sentinels added to each node's variables.
 
-    ``store`` holds the Sentinels. If every node has a Sentinel on the same host, no addresses are
-    needed and the cluster is returned unchanged.
+    ``store`` holds the Sentinels. Their addresses are added unless every node has a Sentinel on the
+    same host, and a Sentinel's port is added unless it is the default.
     """
     variable = cluster.system.watchers_in
-    hosts = [member.node.identity.address for member in store.nodes]
-    if not variable or all(member.node.identity.address in hosts for member in cluster.nodes):
+    if not variable:
         return cluster
+    hosts = list(dict.fromkeys(member.node.identity.address for member in store.nodes))
+    colocated = all(member.node.identity.address in hosts for member in cluster.nodes)
 
-    def with_addresses(member: FoundNode) -> FoundNode:
-        known = {variable: hosts}
+    def with_location(index: int, member: FoundNode) -> FoundNode:
+        address = member.node.identity.address
+        near = [other for other in store.nodes if other.node.identity.address == address]
+        watcher = near[index % len(near)] if colocated else store.nodes[0]
+        known: dict[str, object] = {} if colocated else {variable: hosts}
+        known |= _other_ports(cluster.system, member.node, watcher)
+        if not known:
+            return member
         node = dataclasses.replace(member.node, variables={**member.node.variables, **known})
         member = replace(member, added={**member.added, **known}, node=node)
         with suppress(AccessError, RaftfleetError):  # the Sentinels report the failover timing
             return query_node(cluster.system, member)
         return member
 
-    return replace(cluster, nodes=tuple(map(with_addresses, cluster.nodes)))
+    return replace(cluster, nodes=tuple(starmap(with_location, enumerate(cluster.nodes))))
+
+
+def _other_ports(system: System, node: Node, watcher: FoundNode) -> dict[str, object]:
+    """Return the port variables of a Sentinel that a node needs because they are not the default."""
+    ports = {
+        name: value
+        for name, value in watcher.setup.items()
+        if name.startswith(f"{system.name}_")
+        and name.endswith("_port")
+        and name not in node.variables
+    }
+    changed = dataclasses.replace(node, variables={**node.variables, **ports})
+    return {} if system.ports(changed) == system.ports(node) else ports

@@ -17,12 +17,14 @@ from raftfleet.cluster import (
     make_nodes,
     supervisor_of,
 )
+from raftfleet.cluster.host_shell import HostShell
+from raftfleet.cluster.node_network import read_network
 from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.record import Record
 from raftfleet.systems.protocol import AccessError
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from raftfleet.cluster import RunningNode
     from raftfleet.inventory import Host
@@ -94,14 +96,35 @@ def found_node(
         return query_node(system, member)
     except (AccessError, RaftfleetError) as error:
         silent = replace(_with_settings(system, member), silence=str(error))
-    if "api_via" in setup:
-        return silent
-    # Retry through SSH: the name may resolve only in ssh_config, or a firewall may block the port.
-    through = {"api_via": "ssh"}
-    with suppress(AccessError, RaftfleetError):
-        node = dataclasses.replace(node, variables={**node.variables, **through})
-        return query_node(system, replace(member, added={**member.added, **through}, node=node))
+    for route in _other_routes(system, group, member):
+        with suppress(AccessError, RaftfleetError):
+            routed = dataclasses.replace(node, variables={**node.variables, **route})
+            return query_node(system, replace(member, added={**member.added, **route}, node=routed))
     return silent
+
+
+def _other_routes(system: System, group: str, member: FoundNode) -> Iterator[dict[str, str]]:
+    """Yield the `api_*` variables of other ways to reach a node that does not respond directly.
+
+    The node's name may resolve only in ssh_config, a firewall may block its port, or it may listen
+    only on another address than its SSH address.
+    """
+    node = member.node
+    through = {} if "api_via" in node.variables else {"api_via": "ssh"}
+    if through:
+        yield through
+    if "api_address" in node.variables:
+        return
+    supervisor, port = supervisor_of(system, node, group), system.ports(node)[0].number
+    try:
+        network = read_network(
+            HostShell(node, group, member.transport, supervisor=supervisor), [port]
+        )
+    except RaftfleetError:
+        return
+    yield from (
+        {**through, "api_address": address} for address in network.bound_to(port) if address
+    )
 
 
 def query_node(system: System, member: FoundNode) -> FoundNode:

@@ -46,6 +46,7 @@ _COMMON: Final = (
 _CLUSTER: Final = (
     "raft_address",
     "raft_addresses",
+    "raft_peer_address",
     "raft_cluster",
     "raft_commands",
     "raft_container",

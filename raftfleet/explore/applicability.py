@@ -53,7 +53,8 @@ def exploration_limits(
     votes = control.system.votes(control.nodes[0])
     # Stay within a minority even if a coordinator elects the leader, because the coordinator's
     # members may run on the same hosts.
-    spare = min(nodes - votes.to_go_on(nodes), max((nodes - 1) // 2, 1))
+    voters = nodes - len(view.learners)
+    spare = min(voters - votes.to_go_on(voters), max((voters - 1) // 2, 1))
     away = nodes if beyond_quorum else spare
     if away < 1:
         raise UsageError(

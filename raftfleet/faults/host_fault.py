@@ -5,10 +5,12 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Self
 
 from raftfleet.cluster.host_shell import with_includes
+from raftfleet.transport.old_python import for_old_python
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -16,7 +18,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster import Control
     from raftfleet.cluster.host_faults import FaultPlan
 
-__all__ = ["HostFault", "functions_of", "missing_for_disk_fault", "neighbour"]
+__all__ = ["HostFault", "functions_of", "missing_for_disk_fault", "neighbour", "queue_program"]
 
 
 def functions_of(*scripts: str) -> str:
@@ -27,6 +29,20 @@ def functions_of(*scripts: str) -> str:
     here = Path(__file__).parent
     texts = ((here / f"{name}.sh").read_text(encoding="utf-8") for name in scripts)
     return with_includes("".join(texts))
+
+
+def queue_program(name: str) -> str:
+    """Return the source of a Python script in the `faults` package that uses a netfilter queue.
+
+    The script's import of `netfilter_queue` is replaced by that module's source, so that hosts can
+    run the result with `python3 -c`.
+    """
+    library, script = (
+        Path(__file__).with_name(f"{module}.py").read_text(encoding="utf-8")
+        for module in ("netfilter_queue", name)
+    )
+    body = library.partition("from __future__ import annotations\n")[2]
+    return for_old_python(re.sub(r"(?m)^from \.netfilter_queue import .*$", lambda _: body, script))
 
 
 def neighbour(control: Control, target: str) -> str:

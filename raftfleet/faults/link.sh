@@ -1,7 +1,8 @@
 # Shared functions of the network faults, prepended to each fault's script. Every fault puts its rules in a separate
 # nftables table, so deleting the table leaves all other firewall rules intact. Only the system's ports are matched, so
 # SSH keeps working.
-# Inputs: $fault, $ports (this node's ports), $peers (lines of ADDRESS PORT,PORT).
+# Inputs: $fault, $ports (this node's ports), $peers (lines of ADDRESS PORT,PORT), and optionally $cuts (set if the
+# connections that the node opens are handled by process, so that the rules cover only those that it accepts).
 PATH=$PATH:/usr/sbin:/sbin
 table=raftfleet_${fault##*-}
 count
@@ -33,15 +34,30 @@ rules() {
   while read -r address its_ports; do
     case $address in *:*) family=ip6 ;; *) family=ip ;; esac
     case $1 in
-      in) echo "$family saddr $address $both dport { $ports } $2; $family saddr $address $both sport { $its_ports } $2;" ;;
-      out) echo "$family daddr $address $both sport { $ports } $2; $family daddr $address $both dport { $its_ports } $2;" ;;
+      in) accepted="saddr $address $both dport" opened="saddr $address $both sport" ;;
+      out) accepted="daddr $address $both sport" opened="daddr $address $both dport" ;;
     esac
+    echo "$family $accepted { $ports } $2;"
+    [ -n "$cuts" ] || echo "$family $opened { $its_ports } $2;"
   done
 }
 
 firewall_check() {
   command -v nft >/dev/null || { echo "missing nft, which is needed to add firewall rules: apt-get install nftables"; return; }
   as_net_admin nft list tables >/dev/null 2>&1 || echo "missing the privilege to change its firewall: log in as root, or allow nft in sudo"
+}
+
+# list_rules: prints the rules that drop packets. Listing the whole table can fail if it has a rule for a queue.
+list_rules() { for chain in in out; do as_net_admin nft list chain inet "$table" "$chain" 2>/dev/null; done; }
+
+# await_dropped_packet: waits up to 12 s until a rule of the fault that has a counter has dropped a packet.
+await_dropped_packet() {
+  tries=0
+  until list_rules | grep -q 'packets [1-9].* drop'; do
+    tries=$((tries + 1))
+    [ $tries -lt 120 ] || return 1
+    sleep 0.1
+  done
 }
 
 # delete_table FAMILY

@@ -16,13 +16,6 @@ END
 }
 
 # The fault is confirmed once a packet has been dropped. A node and its coordinator exchange packets every few seconds.
-fault_holds() {
-  tries=0
-  until as_net_admin nft list table inet "$table" 2>/dev/null | grep -q 'packets [1-9].* drop'; do
-    tries=$((tries + 1))
-    [ $tries -lt 120 ] || return 1
-    sleep 0.1
-  done
-}
+fault_holds() { await_dropped_packet; }
 
 fault_undo() { delete_table inet; }

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import json
 from typing import TYPE_CHECKING, ClassVar, Final
 
 from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.journal.values import Chooser
 
+from .host_fault import queue_program
 from .link_fault import LinkFault
+from .shared_host import connections_to_cut, why_inseparable
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,10 +50,73 @@ class Partition(LinkFault):
             rights=("network",),
         )
 
-    def _cut(self, control: Control) -> bool:
-        """Return whether test connections confirm the partition.
+    def variables(self, control: Control, target: str) -> dict[str, str]:
+        """Return the shell variables that tell the firewall script which traffic to drop.
 
-        At least one must have succeeded before the fault, and all must fail now.
+        If the host of ``target`` also runs a node that is not a target, they include a script that
+        cuts connections by the process that opened them.
         """
+        variables = super().variables(control, target)
+        if not (neighbours := self._neighbours(control, target)):
+            return {**variables, "cuts": ""}
+        ends = self.ends(control)
+        peers = [ends[peer] for peer in self.peers]
+        ports = {port for end in (ends[target], *peers) for port in end.ports}
+        return {
+            **variables,
+            "cuts": json.dumps(connections_to_cut(ends[target], peers, self.direction)),
+            "program": queue_program("connection_filter"),
+            "slot": str(self.targets.index(target)),
+            "all_ports": ",".join(map(str, sorted(ports))),
+            "local_peers": " ".join(name for name in neighbours if name in self.peers),
+        }
+
+    def _neighbours(self, control: Control, target: str) -> list[str]:
+        """Return the nodes on the host of ``target`` that are not targets of the partition."""
+        machine = control.node(target).identity.machine
+        return [
+            node.name
+            for node in control.nodes
+            if node.name not in self.targets and node.identity.machine == machine
+        ]
+
+    def missing(self, control: Control) -> str:
+        """Return why the partition cannot be injected, or "" if it can."""
+        if control.host_faults.arbitrators:
+            return (
+                "the cluster has an arbitrator whose address raftfleet cannot read. It could relay "
+                "messages around the partition. To test partitions, use a cluster without an arbitrator"
+            )
+        return super().missing(control)
+
+    def why_inseparable(self, control: Control) -> str:
+        """Return why firewall rules cannot separate exactly the chosen nodes, or "" if they can."""
+        if not (shared := super().why_inseparable(control)):
+            return ""
+        votes = control.system.votes(control.nodes[0])
+        if votes.chosen_by is Chooser.WATCHERS and not votes.hosts:
+            return f"{shared}: the coordinators on that host cannot be assigned to one side"
+        return why_inseparable(self.ends(control), self.targets, self.peers)
+
+    def links(self, control: Control) -> list[tuple[str, str]]:
+        """Return the (source, destination) pairs of nodes between which connections are tested.
+
+        A target that shares its host is not a source, because only the connections of its own
+        processes are cut, and test connections are opened by sshd.
+        """
+        return [
+            (source, destination)
+            for source, destination in super().links(control)
+            if source not in self.targets or not self._neighbours(control, source)
+        ]
+
+    def _cut(self, control: Control) -> bool:
+        """Return whether test connections confirm the partition between hosts.
+
+        At least one must have succeeded before the fault, and all must fail now. Within one host,
+        the firewall script confirms the partition instead, by counting the dropped packets.
+        """
+        if not any(self.remote_peers(control, target) for target in self.targets):
+            return True
         could = any(took is not None for took in self.before)
         return could and all(took is None for took in self.connections(control))

@@ -1,18 +1,46 @@
 # Drops the traffic between a node and its peers.
 # Inputs: those of link.sh, and $drops (the directions to block: in, out or both words).
-fault_check() { firewall_check; }
+# If the host also runs nodes that are not targets, connection_filter.py cuts connections by the process that opened
+# them. Its inputs: $program (its source), $cuts (its settings), $slot (a number that is unique on the host), $all_ports
+# (the ports of both sides) and $local_peers (the peers on this host).
+inspect_processes=net_admin,+sys_ptrace,+dac_read_search
+
+fault_check() {
+  firewall_problem=$(firewall_check)
+  if [ -n "$firewall_problem" ]; then echo "$firewall_problem"
+  elif [ -z "$cuts" ]; then :
+  elif ! command -v python3 >/dev/null; then
+    echo "missing python3, which is needed to partition nodes that share a host: apt-get install python3"
+  elif ! with_right "$inspect_processes" readlink /proc/1/exe >/dev/null 2>&1; then
+    echo "missing the privilege to list the sockets of other processes, which is needed to partition nodes that share a host: log in as root, or allow all commands in sudo"
+  fi
+}
 
 fault_inject() {
-  as_net_admin nft -f - <<END
+  as_net_admin nft -f - <<END || return
 table inet $table {
+  $([ -z "$cuts" ] || echo "chain new_$slot { }")
   chain in { type filter hook prerouting priority -350; $(case $drops in *in*) peer_addresses | rules in drop ;; esac)
   }
   chain out { type filter hook postrouting priority 350; $(case $drops in *out*) peer_addresses | rules out drop ;; esac)
+    $([ -z "$cuts" ] || echo "tcp flags & (syn | ack) == syn tcp dport { $all_ports } jump new_$slot;")
   }
 }
 END
+  [ -n "$cuts" ] || return 0
+  run_apart "$inspect_processes" python3 -c "$program" "$table" "$slot" "$cuts"
+  within 1000 filter_runs
 }
 
-fault_holds() { as_net_admin nft list table inet "$table" 2>/dev/null | grep -q drop; }
+filter_runs() { runs && as_net_admin nft list chain inet "$table" "ready_$slot" >/dev/null 2>&1; }
 
-fault_undo() { delete_table inet; }
+# Test connections cannot confirm a partition within one host, so it counts only once a node's packet has been dropped.
+fault_holds() {
+  if [ -z "$cuts" ]; then
+    list_rules | grep -q drop
+  else
+    filter_runs && { [ -z "$local_peers" ] || await_dropped_packet; }
+  fi
+}
+
+fault_undo() { delete_table inet && end_all; }

@@ -54,6 +54,8 @@ class RemoveMember:
                 f"{node} could not be added back: a removed node must be wiped first, and raftfleet "
                 "wipes only nodes that it deployed"
             )
+        if node in control.view.learners:
+            return f"{node} is a learner, and a removed node is always added back as a voter"
         return ""
 
     def inject(self, control: Control) -> bool:

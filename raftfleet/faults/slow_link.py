@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Final
 
 from raftfleet.cluster.host_faults import FaultPlan
-from raftfleet.transport.old_python import for_old_python
 
-from .host_fault import functions_of
+from .host_fault import queue_program
 from .link_fault import LinkFault
 
 if TYPE_CHECKING:
@@ -18,7 +16,6 @@ if TYPE_CHECKING:
 
 __all__ = ["SlowLink"]
 
-_PROGRAM: Final = Path(__file__).with_name("slow_queue.py")
 _MIN_OBSERVED_FRACTION: Final = 0.8
 """Test connections must slow down by this fraction of the injected delay to confirm the fault."""
 _TRIES: Final = 20
@@ -49,7 +46,7 @@ class SlowLink(LinkFault):
     def plan(self, control: Control) -> FaultPlan:
         """Return the shell script that slows the network links, and its inputs for each node."""
         link = {"delay": str(self.delay), "jitter": str(self.jitter), "loss": str(self.loss)}
-        program = for_old_python(_PROGRAM.read_text(encoding="utf-8"))
+        program = queue_program("slow_queue")
         varies = f" +/- {self.jitter * 1000:g}" if self.jitter else ""
         lossy = f", with {self.loss:g}% packet loss" if self.loss else ""
         does = f"delay its inbound traffic from {', '.join(self.peers)} by {self.delay * 1000:g}{varies} ms{lossy}"
@@ -57,7 +54,7 @@ class SlowLink(LinkFault):
             self.kind,
             self.kind,
             self.targets,
-            functions_of("process") + self.functions(),
+            self.functions(),
             {
                 node: {**self.variables(control, node), **link, "program": program}
                 for node in self.targets

@@ -115,11 +115,16 @@ def _unseen(
     cluster_state: ClusterState, group: str, nodes: Sequence[str]
 ) -> Iterator[Disagreement]:
     """Yield a `Disagreement` for each node that does not consider a follower electable."""
+    candidates = {
+        name
+        for name in cluster_state.voting.intersection(nodes)
+        if not ((status := cluster_state.status(name, group)) and status.cannot_lead)
+    }
     for name in nodes:
         observation = cluster_state.node(name).groups.get(group)
         if observation is None or observation.status.sees is None:
             continue
-        if unseen := sorted({*nodes} - {observation.status.leader, *observation.status.sees}):
+        if unseen := sorted(candidates - {observation.status.leader, *observation.status.sees}):
             text = f"{group}: {name} does not see {' and '.join(unseen)} as a failover candidate"
             yield Disagreement(text, observation.t, group, (name,))
 
@@ -194,7 +199,11 @@ def group_disagreements(
         return [
             Disagreement(f"{who}: {_describe_all(disagreeing)}", since, group, tuple(disagreeing))
         ]
-    seen = {name: status.voters for name, status in views.items() if status}
+    seen = {  # a learner may be unable to list the members
+        name: status.voters
+        for name, status in views.items()
+        if status and (status.voters is not None or status.role is not Role.LEARNER)
+    }
     if len(set(seen.values())) > 1:
         text = f"{group}: the nodes see different voters: {describe_views(seen, format_voters)}"
         return [Disagreement(text, since, group, minority(seen))]
@@ -221,7 +230,7 @@ def group_disagreements(
     return [
         Disagreement(f"{group}: {name} {text}", since, group, (name,))
         for name, observation in observations.items()
-        if observation
+        if observation and not observation.status.witness
         for text, since in _overdue(observation, due, now, settles)
     ]
 
@@ -384,7 +393,7 @@ def behind(
     ``marks`` holds the index that a node has to apply in each Raft group.
     """
     lagging: dict[str, str] = {}
-    for name in sorted(nodes):
+    for name in sorted(set(nodes) - cluster_state.witnesses):
         shortfalls = []
         for group, mark in sorted(marks.items()):
             status = cluster_state.status(name, group)
@@ -409,8 +418,9 @@ def awaits_quorum(cluster_state: ClusterState, node: str, launched: Collection[s
     """
     live = set(cluster_state.live())
     if node not in live:
-        least = cluster_state.votes.to_lead(len(cluster_state.nodes))
-        return node in launched and len(live.union(launched)) < least
+        voting = cluster_state.voting
+        least = cluster_state.votes.to_lead(len(voting))
+        return node in launched and len(live.union(launched) & voting) < least
     for group in cluster_state.groups:
         status = cluster_state.status(node, group)
         for voters in (status.voters if status else None) or ():

@@ -177,6 +177,15 @@ class ClusterState(Record, frozen=True):
     """All clock jumps caused by faults, including those that have ended."""
     upgraded: tuple[str, ...] = ()
     """The nodes that raftfleet upgraded and did not roll back, in the order of their upgrade."""
+    learners: frozenset[str] = frozenset()
+    """The nodes that were last reported as non-voting members. They stay listed while down."""
+    witnesses: frozenset[str] = frozenset()
+    """The nodes that have reported that they vote but store no data."""
+
+    @property
+    def voting(self) -> frozenset[str]:
+        """The nodes that count for a quorum: all nodes except the learners."""
+        return frozenset(self.nodes) - self.learners
 
     @property
     def isolated(self) -> dict[str, float]:

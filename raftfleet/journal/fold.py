@@ -75,6 +75,7 @@ def same_but_for_indices(first: GroupStatus, other: GroupStatus) -> bool:
         and first.sees == other.sees
         and first.no_failover == other.no_failover
         and first.cannot_lead == other.cannot_lead
+        and first.witness == other.witness
         and first.not_ready == other.not_ready
     )
 
@@ -307,7 +308,24 @@ def _seen(cluster_state: ClusterState, event: ev.StatusSeen) -> ClusterState:
     node = replace(node, heard=event.t, silent_since=None, groups=groups)
     nodes = {**cluster_state.nodes, node.name: node}
     now = max(cluster_state.t, event.t)
+    for status in event.groups.values():
+        if status.learners or status.witness or cluster_state.learners:
+            cluster_state = _with_member_kinds(cluster_state, event.node, status)
     return replace(cluster_state, nodes=nodes, claims=claims, terms=terms, marks=marks, t=now)
+
+
+def _with_member_kinds(cluster_state: ClusterState, node: str, status: GroupStatus) -> ClusterState:
+    """Return the cluster state with the learners and witnesses that one node's status reveals.
+
+    A follower's list of members can be outdated, so it counts only for the follower itself.
+    """
+    learners, listed = cluster_state.learners, frozenset(status.learners or ())
+    if status.role in {Role.LEADER, Role.PEER}:
+        learners = learners.difference(*status.voters or ()) | listed
+    elif node in listed and not cluster_state.leaders():
+        learners |= {node}
+    witnesses = cluster_state.witnesses | {node} if status.witness else cluster_state.witnesses
+    return replace(cluster_state, learners=learners, witnesses=witnesses)
 
 
 def _observation(

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
     from .cluster_state import ClusterState
 
-__all__ = ["failover_obstacles", "no_failover", "no_successor"]
+__all__ = ["describe_arbitrators", "failover_obstacles", "no_failover", "no_successor"]
 
 
 def failover_obstacles(cluster_state: ClusterState) -> Iterator[str]:
@@ -33,8 +33,17 @@ def failover_obstacles(cluster_state: ClusterState) -> Iterator[str]:
             yield f"{group} has no leader, and these nodes cannot be elected: {who}"
 
 
+def describe_arbitrators(count: int) -> str:
+    """Return a note on the voting members of a cluster whose status raftfleet cannot read."""
+    members = "1 arbitrator" if count == 1 else f"{count} arbitrators"
+    return (
+        f"the cluster also has {members}. An arbitrator votes, but raftfleet cannot read its "
+        "status, and assumes that it stays available"
+    )
+
+
 def _missing_quorum(cluster_state: ClusterState, group: str) -> str:
-    for voters in cluster_state.voters(group) or (tuple(sorted(cluster_state.nodes)),):
+    for voters in cluster_state.voters(group) or (tuple(sorted(cluster_state.voting)),):
         missing = [name for name in voters if name not in cluster_state.live()]
         needed = cluster_state.votes.to_lead(len(voters))
         if len(voters) - len(missing) < needed:
@@ -103,6 +112,8 @@ def _ineligible(
             yield name, status.cannot_lead
         elif status.role is Role.LEARNER:
             yield name, "it is a learner"
+        elif status.witness:
+            yield name, "it is a witness"
         elif seeing and not any(name in seen for seen in seeing.values()):
             yield name, f"not seen as a failover candidate by {' and '.join(seeing)}"
         elif most is not None and reached is not None:

@@ -147,6 +147,11 @@ class Votes(msgspec.Struct, frozen=True, omit_defaults=True):
     The DCS is the external store that holds the leader lock. None means that the setting was not
     read.
     """
+    arbitrators: int | None = None
+    """How many members vote but cannot be observed, such as arbitrators without a client API.
+
+    They are assumed to stay available. None means that the product has no such members.
+    """
 
     @property
     def elsewhere(self) -> bool:
@@ -167,11 +172,16 @@ class Votes(msgspec.Struct, frozen=True, omit_defaults=True):
 
     def to_lead(self, size: int) -> int:
         """Return how many of ``size`` nodes must be available to elect a leader."""
-        return 1 if self.elsewhere else majority(size)
+        return 1 if self.elsewhere else self._majority(size)
 
     def to_write(self, size: int) -> int:
         """Return how many of ``size`` nodes, including the leader, must acknowledge a write."""
-        return majority(size) if self.replicas is None else 1 + self.replicas
+        return self._majority(size) if self.replicas is None else 1 + self.replicas
+
+    def _majority(self, size: int) -> int:
+        """Return how many of ``size`` nodes form a majority together with the arbitrators."""
+        arbitrators = self.arbitrators or 0
+        return max(1, majority(size + arbitrators) - arbitrators)
 
     def to_go_on(self, size: int) -> int:
         """Return how many of ``size`` nodes must be available to both elect a leader and write."""
@@ -201,6 +211,8 @@ class GroupStatus(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The reason why automatic failover is disabled, if it is."""
     cannot_lead: str | None = None
     """The reason why this node cannot be elected, if it cannot."""
+    witness: bool = False
+    """Whether the node votes but stores no data."""
     not_ready: str | None = None
     """The reason why this running node takes no part in the cluster, such as being sealed."""
 

@@ -23,6 +23,7 @@ from raftfleet.cluster import (
     wait_timeout,
 )
 from raftfleet.cluster.after_start import after_start_obstacle, host_undo_warning
+from raftfleet.cluster.node_network import NodeNetwork
 from raftfleet.cluster.supervisors import external_supervisor
 from raftfleet.cluster.watchdogs import refuse_host_reset
 from raftfleet.drills.extension import DrillExtension
@@ -161,10 +162,12 @@ class DryRunCluster:
         self.refused: TaskError | None = None
         self.steps: list[PlanStep] = []
         self._votes = system.votes(self.nodes[0])
+        self.arbitrators = self._votes.arbitrators or 0
         self._led: dict[str, str] = {}
         self.led: dict[str, Mapping[str, int]] = {}
         self._seen = seen or healthy(system, self.nodes)
         self._members = {node.name: MemberState.VOTER for node in self.nodes}
+        self._members |= dict.fromkeys(view.learners, MemberState.LEARNER)
         if seen:
             states = {name: seen.member_state(name) for name in self._members}
             self._members |= {name: state for name, state in states.items() if state}
@@ -397,6 +400,11 @@ class DryRunCluster:
         self.view = replace(self.view, down=down, leaders=leaders)
         return self.reaction if led or self.margin < 0 else 0.0
 
+    def network_of(self, node: str) -> NodeNetwork:
+        """Return no addresses or sockets, because a dry run does not connect to hosts."""
+        del node
+        return NodeNetwork()
+
     def missing_prerequisites(self, plan: FaultPlan) -> str:
         """Return why the hosts cannot run this fault, such as a missing tool, or "" if they can."""
         reasons = [self.unsupported.get((plan.kind, node), "") for node in plan.targets]
@@ -460,7 +468,7 @@ class DryRunCluster:
     def elect(self) -> None:
         """Predict a new leader for each Raft group that has none, provided that there is a quorum.
 
-        The running node that already leads the most Raft groups is assumed to win.
+        The eligible node that already leads the most Raft groups is assumed to win.
         """
         if self.margin < 0:
             return
@@ -468,9 +476,14 @@ class DryRunCluster:
         leaders = dict(self.view.leaders)
         for group, leader in self.view.leaders.items():
             if leader is None:
-                leaders[group] = max(self.view.up, key=list(leaders.values()).count)
+                eligible = [name for name in self.view.up if self._can_lead(name, group)]
+                leaders[group] = max(eligible or self.view.up, key=list(leaders.values()).count)
                 terms[group] = (terms.get(group) or 0) + 1
         self.view = replace(self.view, leaders=leaders, terms=terms)
+
+    def _can_lead(self, name: str, group: str) -> bool:
+        status = self._seen.status(name, group)
+        return not (self.view.is_auxiliary(name) or (status and status.cannot_lead))
 
     def _start_command(self, name: str) -> str:
         if line := self._external_command(name, "start"):
@@ -513,9 +526,8 @@ class DryRunCluster:
 
     def check_removal(self, name: str) -> None:
         """Raise `TaskError` if removing this member would break the quorum."""
-        left = [node for node, state in self._members.items() if state is MemberState.VOTER]
-        left.remove(name)
-        if len(set(left).intersection(self.view.up)) < majority(len(left)):
+        left = self._voters - {name}
+        if len(left.intersection(self.view.up)) < majority(len(left)):
             raise TaskError(
                 f"removing {name} would cost the quorum: too few of the remaining voters are up",
                 hint="start the voters that are down before removing a member",

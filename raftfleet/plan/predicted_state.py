@@ -56,10 +56,11 @@ def predict_state(seen: ClusterState, view: RaftView, voters: Collection[str]) -
             sees = known.sees
             if sees is not None and (led := seen.leader(group)):
                 sees = tuple(sorted({*sees, *were_down, led.node}))
+            follower = Role.FOLLOWER if name in voters else Role.LEARNER
             status = replace(
                 known,
                 term=view.terms.get(group) or 0,
-                role=Role.LEADER if leader == name else Role.FOLLOWER,
+                role=Role.LEADER if leader == name else follower,
                 leader=leader,
                 voters=(tuple(sorted(voters)),),
                 sees=sees,
@@ -67,4 +68,6 @@ def predict_state(seen: ClusterState, view: RaftView, voters: Collection[str]) -
             groups[group] = Observation(status, seen.t, seen.t, seen.t)
         process = ProcessState.DOWN if name in view.down else ProcessState.ALIVE
         nodes[name] = NodeState(name, process=process, heard=seen.t, groups=groups)
-    return ClusterState(t=seen.t, cluster=seen.cluster, nodes=nodes)
+    return ClusterState(
+        t=seen.t, cluster=seen.cluster, nodes=nodes, learners=frozenset(view.learners)
+    )

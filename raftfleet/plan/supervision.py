@@ -105,7 +105,10 @@ class DryRunSupervision:
             yield False
             return
         names = store.view.nodes
-        chosen = names[: members or len(names) - majority(len(names)) + 1]
+        voters = store.view.voters
+        chosen = (*voters, *store.view.learners)[
+            : members or len(voters) - majority(len(voters)) + 1
+        ]
         for name in names:  # which members are stopped depends on the DCS's leader at that time
             store.supervision.note_stop(name, "TERM", heals=True)
         down = self._cluster.view.down

@@ -36,6 +36,10 @@ def show_cluster_state(cluster_state: ClusterState, terminal: Terminal | None = 
                     f"{name} reports alarms in {group}: {', '.join(observation.status.alarms)}",
                     "red",
                 )
+            if observation.status.cannot_lead:
+                out.line(
+                    f"{name} cannot become leader of {group}: {observation.status.cannot_lead}"
+                )
     trouble = disagreement(cluster_state, nodes=cluster_state.nodes)
     if trouble is None:
         out.line("all agree", "green")
@@ -54,7 +58,11 @@ def _rows(cluster_state: ClusterState, name: str) -> Iterator[tuple[str, ...]]:
             name if number == 0 else "",
             first[1] if number == 0 else "",
             group,
-            "not ready" if status.not_ready else _shown(status.role),
+            "not ready"
+            if status.not_ready
+            else "witness"
+            if status.witness
+            else _shown(status.role),
             _shown(status.leader),
             _shown(status.term),
             _shown(status.last_applied),

@@ -177,7 +177,7 @@ def _known_log_size(control: Control) -> str:
 def _membership_changes(control: Control) -> str:
     if control.system.membership is None:
         return f"raftfleet cannot change the membership of a {control.system.name} cluster"
-    return _first(RemoveMember.cannot_put_back(control, node) for node in control.cluster.names)
+    return _first(RemoveMember.cannot_put_back(control, node) for node in control.view.voters)
 
 
 def _replicated_writes(control: Control) -> str:

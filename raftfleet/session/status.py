@@ -19,6 +19,7 @@ from raftfleet.cluster import (
 from raftfleet.errors import ExitCode, worst
 from raftfleet.journal import ProcessState, failover_obstacles
 from raftfleet.journal.agreement import stalled_replicas
+from raftfleet.journal.takeover import describe_arbitrators
 from raftfleet.journal.values import MemberState
 from raftfleet.record import Record
 
@@ -63,6 +64,7 @@ def look_at_cluster(session: Session) -> ClusterStatus:
         notes.append(f"no node is up: start them with {_command('up', session.options)}")
     else:
         notes += failover_obstacles(session.recorder.cluster_state)
+        notes += _arbitrators(control)
         notes += _why_unknown(control, silent) if trouble and not refused else ()
     notes += [
         *_advice_for_unready_nodes(control, session.options),
@@ -88,6 +90,15 @@ def _why_unknown(control: Control, unreachable: Collection[str]) -> Iterator[str
         yield describe_no_status(cluster, errors)
     elif setup and is_setup_missing(cluster):
         yield f"there is no leader, because {setup.name} does not exist: each drill creates it"
+
+
+def _arbitrators(control: Control) -> Iterator[str]:
+    """Yield a note if the cluster has voting members whose status raftfleet cannot read."""
+    if control.system.votes(control.nodes[0]).arbitrators is None:
+        return
+    for name in control.recorder.cluster_state.live()[:1]:
+        if count := control.system.votes(control.cluster.settings.as_running(name)).arbitrators:
+            yield describe_arbitrators(count)
 
 
 def advice_for_stuck_nodes(

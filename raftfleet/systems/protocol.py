@@ -337,6 +337,10 @@ class System(Protocol):
     """The external coordination services that can elect the leader, such as etcd for Patroni."""
     uses_watchdog: bool = False
     """Whether a node might open a Linux watchdog device when it becomes leader."""
+    keeps_learners: bool = False
+    """Whether a node can stay a learner. If not, a started node is up only once it is a voter."""
+    learners_serve_clients: bool = True
+    """Whether a learner accepts or redirects writes. If not, the workload sends it none."""
     watchers_in: str = ""
     """The inventory variable that lists the addresses of external voters, such as Sentinels."""
 

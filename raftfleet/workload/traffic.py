@@ -77,6 +77,8 @@ class Traffic:
     """Runs a drill's writers, readers and lock clients, and deletes their keys afterwards.
 
     Every key begins with ``prefix``. Setting the event ``stop`` interrupts long-running calls.
+    ``vias`` names the nodes that receive client requests: all but witnesses, and learners that
+    reject clients.
     """
 
     def __init__(
@@ -98,6 +100,12 @@ class Traffic:
         if most is None and writes.log_keeps is not None:
             most = writes.log_keeps // 2
         self.budget = EntryBudget(most)
+        state = recorder.cluster_state
+        idle = (
+            state.witnesses if system.learners_serve_clients else state.witnesses | state.learners
+        )
+        serving = {name: access for name, access in accesses.items() if name not in idle}
+        self.vias = tuple(serving)
         self._accesses = accesses
         self._recorder = recorder
         self._clock = clock
@@ -113,8 +121,8 @@ class Traffic:
             settings=verification or Verification(),
             stop=stop,
         )
-        self._reader = Reader(system, accesses, recorder, clock)
-        self._clients = Clients(system, self._client, accesses, recorder, clock, prefix)
+        self._reader = Reader(system, serving, recorder, clock)
+        self._clients = Clients(system, self._client, serving, recorder, clock, prefix)
         self._bursts = 0
         self._failed: dict[str, str] = {}
         self._lock = threading.RLock()
@@ -131,7 +139,7 @@ class Traffic:
         self._writers = [
             self._writer(f"{kind} via {via}", kind, via)
             for kind in self._kinds
-            for via in self._accesses
+            for via in self.vias
         ]
         self._running.set()
         self._reader.start()
@@ -220,17 +228,16 @@ class Traffic:
             self._pace = pace
             if pace not in {None, Pace.STOP} and pace is not None:
                 self._clients.begin()
-                turns = [*self._accesses]
                 for writer in self._writers:  # staggered, to detect short outages
                     period = self._period(writer.kind) / pace.value
-                    writer.begin(period, period * turns.index(writer.via) / len(turns))
+                    writer.begin(period, period * self.vias.index(writer.via) / len(self.vias))
 
     def _period(self, kind: str) -> float:
-        return len(self._accesses) / self._rates.of(kind, self._kinds)
+        return len(self.vias) / self._rates.of(kind, self._kinds)
 
     def acknowledged(self) -> dict[str, int]:
         """Return how many writes through each node have been acknowledged."""
-        return {name: self.written.acknowledged(name) for name in self._accesses}
+        return {name: self.written.acknowledged(name) for name in self.vias}
 
     def await_acknowledged(
         self,
@@ -272,7 +279,9 @@ class Traffic:
     def _nodes_below(self, each: int, before: Mapping[str, int], node: str | None) -> list[str]:
         counts = self.acknowledged()
         names = self._recorder.cluster_state.live() if node is None else [node]
-        return [name for name in names if counts[name] - before.get(name, 0) < each]
+        return [
+            name for name in names if name in counts and counts[name] - before.get(name, 0) < each
+        ]
 
     # --- bursts ------------------------------------------------------------------------------
 
@@ -302,25 +311,29 @@ class Traffic:
 
     def read_back(self, nodes: Sequence[str]) -> dict[str, int]:
         """Read the workload's keys from these nodes; return each node's count of lost writes."""
-        return self._reading.read(nodes, self.written)
+        witnesses = self._recorder.cluster_state.witnesses
+        return self._reading.read([name for name in nodes if name not in witnesses], self.written)
 
     def remove(self) -> int:
         """Delete the workload's keys from the cluster, and return how many could not be deleted."""
         self.written.add(self._clients.keys, "register")
         for _ in range(_REMOVE_ATTEMPTS):
             left = self.written.left
-            live = self._recorder.cluster_state.live()
+            live = self._live_vias()
             if not left or not live or (self._stop.is_set() and not live):
                 break
             self.written.forget(self._client.remove_all(left, live))
         keys = sorted(self.written.left)
         if self.written.total:
             gone = self.written.total - len(keys)
-            rest = keys or self._client.clean_up(self._recorder.cluster_state.live())
+            rest = keys or self._client.clean_up(self._live_vias())
             self._recorder.record(
                 ev.WritesRemoved(prefix=self.prefix, count=gone, left=MissingKeys.of(rest))
             )
         return len(keys)
+
+    def _live_vias(self) -> list[str]:
+        return [name for name in self._recorder.cluster_state.live() if name in self.vias]
 
 
 def _burst_keys(prefix: str, kind: str) -> Keys:

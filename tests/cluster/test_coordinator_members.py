@@ -9,6 +9,7 @@ import pytest
 
 from raftfleet.clock import FakeClock
 from raftfleet.cluster.coordinator_members import stop_store_members
+from raftfleet.cluster.selection import RaftView
 from raftfleet.errors import InterruptedRun, TaskError
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import FaultConfirmed, FaultIntent, FaultUndone
@@ -32,7 +33,7 @@ class Scene:
         self.interrupted = False
 
     def look(self) -> SimpleNamespace:
-        return SimpleNamespace(leaders_last=("e1", "e3", "e2"))
+        return RaftView(("e3", "e1", "e2"), ("raft",), {"raft": "e2"}, ())
 
     def acquire_lock(self) -> None:
         self.did.append("lock")

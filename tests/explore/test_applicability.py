@@ -23,7 +23,7 @@ def control(nodes: int = 3, *, boot: str = "another", **variables: object) -> An
         nodes=made,
         node=lambda _: made[0],
         reaction=2.4,
-        look=lambda: SimpleNamespace(nodes=made, log_keeps=1000),
+        look=lambda: SimpleNamespace(nodes=made, learners=(), log_keeps=1000),
         transport=lambda _: host,
         host_faults=SimpleNamespace(
             missing_prerequisites=lambda _: "", check_watchdogs=lambda *_: None

@@ -2,13 +2,22 @@
 
 from __future__ import annotations
 
+import json
+from pathlib import PurePosixPath
 from types import SimpleNamespace
 from typing import Any, cast
 
 import pytest
 
-from raftfleet.faults import Partition
-from raftfleet.journal.values import Port
+from raftfleet.cluster.node_network import Listener, NodeNetwork
+from raftfleet.faults import Partition, SlowLink
+from raftfleet.journal.values import Chooser, NodeIdentity, Port, Votes
+from raftfleet.systems import Node
+
+
+def node_at(name: str, address: str, **variables: object) -> Node:
+    """Return a node whose host has this SSH address."""
+    return Node(NodeIdentity(name, name, address, f"{address}:22"), PurePosixPath("/"), variables)
 
 
 class Links:
@@ -17,13 +26,16 @@ class Links:
     def __init__(self, *, forwards: bool, cuts: bool) -> None:
         self.open, self.cuts = forwards, cuts
         self.system = SimpleNamespace(ports=lambda _: [Port("peer", 7000)])
-        self.host_faults = SimpleNamespace(inject=self.inject, nodes_with=lambda _: ())
+        self.host_faults = SimpleNamespace(
+            inject=self.inject, nodes_with=lambda _: (), network_of=lambda _: NodeNetwork()
+        )
+        self.nodes = [self.node("n1"), self.node("n2")]
 
-    def node(self, name: str) -> Any:
-        return SimpleNamespace(identity=SimpleNamespace(address=name, machine=f"{name}:22"))
+    def node(self, name: str) -> Node:
+        return node_at(name, f"203.0.113.{name[1:]}")
 
     def transport(self, _: str) -> Any:
-        return SimpleNamespace(tunnel=self.connect, run=lambda *_, **__: SimpleNamespace(out=""))
+        return SimpleNamespace(tunnel=self.connect)
 
     def connect(self, *_: object, **__: object) -> Any:
         if not self.open:
@@ -47,28 +59,126 @@ def test_a_partition_is_confirmed_only_if_a_working_connection_now_fails(
     assert Partition(["n1"], ["n2"]).inject(cast("Any", links)) is seen
 
 
+class Hosts:
+    """Fake hosts that report the given sockets, and record test connections and firewall inputs.
+
+    A node's variable `ports` holds its configured ports.
+    """
+
+    def __init__(self, *nodes: tuple[Node, NodeNetwork], votes: Votes | None = None) -> None:
+        self.nodes = [node for node, _ in nodes]
+        self.node = {node.name: node for node in self.nodes}.__getitem__
+        self.unroutable: set[str] = set()
+        self.probed: set[tuple[str, str, int]] = set()
+        self.variables: dict[str, dict[str, str]] = {}
+        self.system = SimpleNamespace(
+            ports=lambda node: [Port(str(number), number) for number in node.variables["ports"]],
+            votes=lambda _: votes or Votes(),
+        )
+        self.host_faults = SimpleNamespace(
+            inject=self.inject,
+            nodes_with=lambda _: (),
+            network_of={node.name: network for node, network in nodes}.__getitem__,
+            missing_prerequisites=lambda _: "",
+            arbitrators=votes and votes.arbitrators,
+        )
+
+    def transport(self, source: str) -> Any:
+        def connect(address: str, port: int, **_: object) -> Any:
+            if self.variables or address in self.unroutable:
+                raise OSError("no connection")
+            self.probed.add((source, address, port))
+            return SimpleNamespace(close=lambda: None)
+
+        return SimpleNamespace(tunnel=connect)
+
+    def inject(self, plan: Any) -> bool:
+        self.variables = plan.variables
+        return cast("bool", plan.in_effect())
+
+
+def test_a_partition_uses_the_addresses_and_ports_on_which_the_nodes_listen() -> None:
+    def member(number: int) -> tuple[Node, NodeNetwork]:
+        ssh, peer = f"203.0.113.{number}", f"2001:db8::{number}"
+        node = node_at(f"n{number}", ssh, ports=[1, 2], raft_peer_address=f"n{number}.invalid")
+        listeners = (Listener("127.0.0.1", 1), Listener(peer, 2), Listener("", 3))
+        return node, NodeNetwork((ssh, "198.51.100.1"), listeners)
+
+    hosts = Hosts(member(1), member(2))
+    assert Partition(["n1"], ["n2"]).inject(cast("Any", hosts))
+    assert hosts.probed == {("n1", "2001:db8::2", 2), ("n2", "2001:db8::1", 2)}
+    assert hosts.variables["n1"]["ports"] == "1,2,3"
+    assert hosts.variables["n1"]["peers"].splitlines() == [
+        "n2.invalid 1,2,3",
+        "203.0.113.2 1,2,3",
+        "2001:db8::2 1,2,3",
+    ]
+
+
+def test_a_partition_is_confirmed_if_the_hosts_cannot_reach_each_others_ssh_address() -> None:
+    hosts = Hosts(
+        *(
+            (
+                node_at(f"n{number}", f"203.0.113.{number}", ports=[1]),
+                NodeNetwork((f"198.51.100.{number}",), (Listener("", 1),)),
+            )
+            for number in (1, 2)
+        )
+    )
+    hosts.unroutable = {"203.0.113.1", "203.0.113.2"}
+    assert Partition(["n1"], ["n2"]).inject(cast("Any", hosts))
+    assert hosts.probed == {("n1", "198.51.100.2", 1), ("n2", "198.51.100.1", 1)}
+
+
+def instance(name: str, host: int, port: int) -> tuple[Node, NodeNetwork]:
+    """Return a node that listens on one port of all its host's addresses."""
+    network = NodeNetwork((), (Listener("", port),), f"/state/{name}", f"{name}.service")
+    return node_at(name, f"203.0.113.{host}", ports=[port]), network
+
+
+@pytest.mark.parametrize("direction", ["in", "out", "both"])
+def test_the_connections_of_nodes_on_one_host_are_cut_by_process(direction: str) -> None:
+    hosts = Hosts(instance("n1", 1, 7), instance("n2", 1, 9), instance("n3", 3, 7))
+    fault = Partition(["n1"], ["n2", "n3"], direction)
+    assert fault.missing(cast("Any", hosts)) == ""
+    assert fault.inject(cast("Any", hosts))
+    variables = hosts.variables["n1"]
+    assert (variables["peers"], variables["local_peers"]) == ("203.0.113.3 7", "n2")
+    sends, receives = direction != "in", direction != "out"
+    assert [
+        (cut["unit"], cut["to"], cut["requests"], cut["replies"])
+        for cut in json.loads(variables["cuts"])
+    ] == [
+        ("n1.service", [["", 9], ["203.0.113.3", 7]], sends, receives),
+        ("n2.service", [["", 7]], receives, sends),
+    ]
+
+
 @pytest.mark.parametrize(
-    ("targets", "peers", "missing"),
+    ("second", "targets", "peers", "missing"),
     [
-        (["n1"], ["n3"], "n1 and n2 share a host, so the fault must include both or neither"),
-        (["n3"], ["n1"], "n1 and n2 share a host, so the fault must include both or neither"),
-        (["n1", "n2"], ["n3"], ""),
+        (instance("n2", 1, 9), ["n1", "n2"], ["n3"], ""),
+        (instance("n2", 1, 9), ["n1"], ["n3"], ""),
+        (instance("n2", 1, 9), ["n3"], ["n1"], "n1 and n2 share a host, so n3 can only be"),
+        (instance("n2", 1, 7), ["n1"], ["n2", "n3"], "both use port 7"),
     ],
 )
-def test_nodes_on_one_host_can_only_be_partitioned_together(
-    targets: list[str], peers: list[str], missing: str
+def test_a_partition_that_would_affect_another_node_on_a_host_is_refused(
+    second: tuple[Node, NodeNetwork], targets: list[str], peers: list[str], missing: str
 ) -> None:
-    hosts = {"n1": "192.0.2.1", "n2": "192.0.2.1", "n3": "192.0.2.3"}
-    nodes = {
-        name: SimpleNamespace(
-            name=name, identity=SimpleNamespace(address=address, machine=f"{address}:22")
-        )
-        for name, address in hosts.items()
-    }
-    control = SimpleNamespace(
-        nodes=nodes.values(),
-        node=nodes.__getitem__,
-        system=SimpleNamespace(ports=lambda _: [Port("peer", 7000)]),
-        host_faults=SimpleNamespace(missing_prerequisites=lambda _: ""),
-    )
-    assert Partition(targets, peers).missing(cast("Any", control)) == missing
+    hosts = Hosts(instance("n1", 1, 7), second, instance("n3", 3, 7))
+    reason = Partition(targets, peers).missing(cast("Any", hosts))
+    assert missing in reason if missing else not reason
+
+
+def test_slow_links_and_partitions_from_coordinators_need_whole_hosts() -> None:
+    nodes = instance("n1", 1, 7), instance("n2", 1, 9)
+    shared = "n1 and n2 share a host, so the fault must include both or neither"
+    assert SlowLink(["n1"], ["n2"]).missing(cast("Any", Hosts(*nodes))) == shared
+    watched = Hosts(*nodes, votes=Votes(Chooser.WATCHERS))
+    assert Partition(["n1"], ["n2"]).missing(cast("Any", watched)).startswith(shared)
+
+
+def test_a_partition_that_an_arbitrator_could_bridge_is_refused() -> None:
+    hosts = Hosts(instance("n1", 1, 7), instance("n2", 2, 7), votes=Votes(arbitrators=1))
+    assert "could relay messages" in Partition(["n1"], ["n2"]).missing(cast("Any", hosts))

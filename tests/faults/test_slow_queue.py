@@ -1,10 +1,10 @@
-"""slow_queue.py parses the netlink messages that the kernel sends."""
+"""netfilter_queue.py parses the netlink messages that the kernel sends."""
 
 from __future__ import annotations
 
 import struct
 
-from raftfleet.faults.slow_queue import packets
+from raftfleet.faults.netfilter_queue import packets
 
 
 def message(kind: int, number: int, rest: bytes = b"") -> bytes:
@@ -14,5 +14,5 @@ def message(kind: int, number: int, rest: bytes = b"") -> bytes:
 
 def test_packets_are_found_among_other_messages() -> None:
     sent = message(3 << 8, 5, b"abc") + message(2, 6) + message(3 << 8, 7)
-    assert packets(sent) == [5, 7]
+    assert packets(sent) == [(5, b""), (7, b"")]
     assert packets(sent[:20]) == []

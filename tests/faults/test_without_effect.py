@@ -68,6 +68,7 @@ class Idle(Scene):
         super().__init__()
         links = Links(forwards=True, cuts=False)
         self.host_faults = Hosts(self.recorder, **replies).faults  # type: ignore[assignment]
+        self.host_faults.network_of = links.host_faults.network_of
         self.transport = links.transport
         self.nodes = tuple(map(toy, (1, 2)))  # type: ignore[assignment]
         dated = Dated(0)

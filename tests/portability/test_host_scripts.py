@@ -13,6 +13,7 @@ import pytest
 import vermin
 
 import raftfleet
+from raftfleet.faults.host_fault import queue_program
 from raftfleet.transport.old_python import for_old_python
 
 PACKAGE = Path(raftfleet.__file__).parent
@@ -20,7 +21,6 @@ SCRIPTS = (
     *(f"cluster/on_host/{path.name}" for path in sorted(PACKAGE.glob("cluster/on_host/[a-z]*.py"))),
     "faults/cut_power.py",
     "faults/shift_clock.py",
-    "faults/slow_queue.py",
     "modules/ansible/packages/with_dnf.py",
 )
 _IN_SHELL = re.compile(
@@ -48,6 +48,11 @@ def runs_on_python_3_6(source: str) -> bool:
 @pytest.mark.parametrize("name", SCRIPTS)
 def test_a_host_script_needs_only_python_3_6(name: str) -> None:
     assert runs_on_python_3_6(for_old_python((PACKAGE / name).read_text()))
+
+
+@pytest.mark.parametrize("name", ["connection_filter", "slow_queue"])
+def test_a_script_for_a_netfilter_queue_needs_only_python_3_6(name: str) -> None:
+    assert runs_on_python_3_6(queue_program(name))
 
 
 def test_python_code_in_shell_scripts_needs_only_python_3_6() -> None:

@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import ipaddress
+import time
+from contextlib import suppress
 from typing import TYPE_CHECKING, Protocol
 
+from raftfleet.errors import UnreachableError
 from raftfleet.transport.local import SocketTunnel
 from raftfleet.transport.tls import TlsTunnel
 
@@ -15,7 +18,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.values import Port
     from raftfleet.transport.protocol import Transport, Tunnel
 
-__all__ = ["DirectRoute", "HostRoute", "Route", "TlsRoute", "is_loopback"]
+__all__ = ["DirectRoute", "HostRoute", "Route", "SplitRoute", "TlsRoute", "is_loopback"]
 
 _LOOPBACK = "127.0.0.1"
 
@@ -87,6 +90,39 @@ class HostRoute(DirectRoute):
     def connect(self, port: Port, *, timeout: float) -> Tunnel:
         """Open a tunnel to the port through the connection to the host."""
         return self._transport.tunnel(*self.address(port), timeout=timeout)
+
+
+class SplitRoute:
+    """Tunnels through SSH to the ports that listen on another address than the rest of a node.
+
+    ``tunnels`` maps the names of those ports to their routes. All other ports use ``inner``, which
+    is also the fallback if a tunnel cannot be opened.
+    """
+
+    def __init__(self, inner: Route, tunnels: Mapping[str, Route]) -> None:
+        self._inner = inner
+        self._tunnels = tunnels
+
+    @property
+    def over_loopback(self) -> bool:
+        """Whether connections to the node's main ports go to a loopback address."""
+        return self._inner.over_loopback
+
+    def address(self, port: Port) -> tuple[str, int]:
+        """Return the address and TCP port number at which the named port is reached."""
+        return self._tunnels.get(port.name, self._inner).address(port)
+
+    def authority(self, port: Port) -> tuple[str, int]:
+        """Return the address and port number for the Host header."""
+        return self.address(port)
+
+    def connect(self, port: Port, *, timeout: float) -> Tunnel:
+        """Open a connection to the port, through SSH if the port has its own address."""
+        until = time.monotonic() + timeout
+        if port.name in self._tunnels:
+            with suppress(OSError, UnreachableError):  # sshd may forbid port forwarding
+                return self._tunnels[port.name].connect(port, timeout=timeout)
+        return self._inner.connect(port, timeout=max(0.001, until - time.monotonic()))
 
 
 class TlsRoute:

@@ -18,7 +18,7 @@ from raftfleet.transport import UnreachableTransport
 
 from .connections import NodeAccess
 from .host_queries import HostQueries
-from .routes import DirectRoute, HostRoute, Route, TlsRoute
+from .routes import DirectRoute, HostRoute, Route, SplitRoute, TlsRoute
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -53,6 +53,8 @@ class ApiSettings(Record, frozen=True):
     """The address of the API ports, if it differs from the node's address."""
     ports: Mapping[str, int] = field(default_factory=dict)
     """Overridden port numbers, by port name."""
+    tunnels: Mapping[str, str] = field(default_factory=dict)
+    """The addresses of ports that listen elsewhere, by port name. They are reached through SSH."""
     scheme: Mapping[str, str] = field(default_factory=dict)
     """``http`` or ``https`` by port name. The key ``*`` sets the default."""
     ca_file: str = ""
@@ -106,6 +108,7 @@ def api_settings_of(node: Node, ports: Collection[str]) -> ApiSettings:
         via=reader.word("api_via", _VIA, "direct"),
         address=reader.text("api_address"),
         ports=reader.numbers("api_ports"),
+        tunnels=reader.addresses("api_tunnels"),
         scheme=reader.scheme("api_scheme"),
         ca_file=reader.text("api_ca_file"),
         ca="" if reader.text("api_ca_file") else reader.text("api_ca"),
@@ -187,9 +190,17 @@ def route_to(node: Node, ports: Collection[str], transport: Transport) -> Route:
     route: Route
     # Requests through an unreachable transport fail immediately instead of timing out.
     if settings.via == "ssh" or isinstance(transport, UnreachableTransport):
-        route = HostRoute(transport, settings.address or "127.0.0.1", settings.ports)
+        main = settings.address or "127.0.0.1"
+        route = HostRoute(transport, main, settings.ports)
     else:
-        route = DirectRoute(settings.address or node.identity.address, settings.ports)
+        main = settings.address or node.identity.address
+        route = DirectRoute(main, settings.ports)
+    if tunnels := {
+        port: HostRoute(transport, address)
+        for port, address in settings.tunnels.items()
+        if address != main and port not in settings.ports
+    }:
+        route = SplitRoute(route, tunnels)
     tls = settings.tls_ports(ports)
     if tls:
         name = _certified_name(node, settings)
@@ -318,6 +329,13 @@ class _Reader:
                 )
             numbers[str(port)] = number
         return numbers
+
+    def addresses(self, name: str) -> dict[str, str]:
+        given = self._by_port(name)
+        for port, address in given.items():
+            if not isinstance(address, str) or not address:
+                raise self._invalid(name, f"a mapping with an address for {port}")
+        return {port: str(address) for port, address in given.items()}
 
     def scheme(self, name: str) -> dict[str, str]:
         if isinstance(self._variables.get(name), str):

@@ -55,6 +55,7 @@ class Described(System):
     needs_config_files = False
     asked_by_host = True
     discards = True
+    keeps_learners = True
     rejoins_with_data = True
 
     def __init__(self, description: Description) -> None:
@@ -184,6 +185,7 @@ class Described(System):
             hosts=hosts_in(part.hosts, settings_of(self.description, node)),
             stopped_leave=part.stopped_leave,
             failsafe=self._flag(node, "votes.failsafe", part.failsafe),
+            arbitrators=self._number(node, "votes.arbitrators", part.arbitrators),
         )
 
     def watchdog_device(self, config: Mapping[str, object]) -> str:

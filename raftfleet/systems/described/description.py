@@ -142,6 +142,10 @@ class StatusPart(Record, frozen=True):
     voters: str = ""
     learner: str = ""
     """Whether the node replicates the data without voting."""
+    learners: str = ""
+    """The list of non-voting members, for products in which only the leader reports them."""
+    witness: str = ""
+    """Whether the node votes without storing any data."""
     sees: str = ""
     """The nodes that this node considers eligible to become leader in a failover."""
     no_failover: str = ""
@@ -348,6 +352,8 @@ class VotesPart(Record, frozen=True):
     store: StorePart | None = None
     stopped_leave: bool = False
     failsafe: str = ""
+    arbitrators: str = ""
+    """An expression for the number of voting members that have no API and are not in the inventory."""
 
 
 class FirstStartPart(Record, frozen=True):

@@ -22,7 +22,7 @@ __all__ = ["DescribedDiscovery", "read_discovery"]
 
 _NAMES: Final = ("arguments", "options", "environment", "files", "text", "config")
 """The variables that the section's expressions can use."""
-_GENERAL: Final = ("api_address", "api_via", "raft_output_file")
+_GENERAL: Final = ("api_address", "api_via", "raft_output_file", "raft_peer_address")
 """The variables that the section can set in addition to the product's own."""
 _TLS_FILES: Final = {
     "ca": ("api_ca_file", "api_host_ca_file"),

@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
+import ipaddress
 import threading
+from functools import lru_cache
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from .settings import addresses_of
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Callable, Collection, Sequence
 
     from raftfleet.journal.values import Port
     from raftfleet.systems.protocol import Node
 
 __all__ = ["Members"]
+
+_LOOPBACK = ("127.0.0.1", "::1", "localhost")
+"""The addresses by which several nodes on one host can refer to each other."""
 
 
 class Members:
@@ -36,11 +41,11 @@ class Members:
     def add(self, node: Node, ports: Collection[Port]) -> None:
         """Register a node under its id, name, addresses and address:port pairs."""
         identity = node.identity
-        addresses = {identity.name, *addresses_of(node)}
+        addresses = {identity.name, *map(_canonical, addresses_of(node))}
         names = {
             identity.id,
             *addresses,
-            *(f"{a}:{port.number}" for a in addresses for port in ports),
+            *(f"{a}:{port.number}" for a in (*addresses, *_LOOPBACK) for port in ports),
         }
         self.learn(identity.id, *names)
 
@@ -73,22 +78,47 @@ class Members:
 
     @property
     def learners(self) -> tuple[str, ...]:
-        """The ids of the nodes that last reported themselves as learners."""
+        """The ids of the nodes that were last reported as learners."""
         return tuple(sorted(self._learners))
+
+    def set_learners(self, ids: Collection[str]) -> None:
+        """Record the non-voting members that the leader lists."""
+        self._learners = frozenset(ids)
 
     def set_voter(self, node: str, *, votes: bool) -> None:
         """Record whether a node is a voter."""
         with self._lock:
             self._learners = self._learners - {node} if votes else self._learners | {node}
 
-    def find(self, reference: str) -> str:
+    def find(self, reference: str, resolve: Callable[[str], Sequence[str]] | None = None) -> str:
         """Return the id of the node that a name, address or URL refers to.
 
-        Returns ``reference`` unchanged if it does not identify exactly one node.
+        ``resolve`` returns the IP addresses of a host name that is not registered. Returns
+        ``reference`` unchanged if it does not identify exactly one node.
         """
         place = urlsplit(reference).netloc if "://" in reference else reference
+        host, colon, port = place.rpartition(":")
+        if not (colon and port.isdecimal()):
+            host, port = place, ""
+        host = _canonical(host)
+        node = self._only(reference, _canonical(place), f"{host}:{port}", host)
+        if node is None and resolve and host not in self._ids_by_name:
+            addresses = [_canonical(address) for address in resolve(host)]
+            node = self._only(*(f"{address}:{port}" for address in addresses), *addresses)
+        return reference if node is None else node
+
+    def _only(self, *names: str) -> str | None:
+        """Return the node id of the first of these names that belongs to exactly one node."""
         with self._lock:
-            for name in (reference, place, place.rpartition(":")[0]):
-                if len(ids := self._ids_by_name.get(name, ())) == 1:
-                    return next(iter(ids))
-        return reference
+            matches = (self._ids_by_name.get(name, ()) for name in names)
+            return next((next(iter(ids)) for ids in matches if len(ids) == 1), None)
+
+
+@lru_cache(maxsize=1024)
+def _canonical(host: str) -> str:
+    """Return an IPv6 address in its shortest form without brackets, and other text unchanged."""
+    try:
+        address = ipaddress.IPv6Address(host.strip("[]"))
+    except ValueError:
+        return host
+    return str(address.ipv4_mapped or address)

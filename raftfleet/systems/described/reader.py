@@ -106,6 +106,8 @@ _STATUS_KEYS: Final = (
     "follows",
     "voters",
     "learner",
+    "learners",
+    "witness",
     "sees",
     "no_failover",
     "cannot_lead",
@@ -363,14 +365,23 @@ class _Reader:
                     key, "cannot be used with takes_writes, because there is no leader"
                 )
         also, given = self._also(section), section.names("values")
-        names = (*self._known, *ANSWER, *also, *given)
+        names = (*self._known, *ANSWER, *also, *given, "node_id", "node_ids")
         values = {name: given.expression(name, names) for name in given}
         expressions = {key: section.expression(key, names) for key in _STATUS_KEYS}
         discards = section.switch("discards")
         return StatusPart(self._ask(section), also, values=values, discards=discards, **expressions)
 
     def _votes(self) -> VotesPart:
-        known = ("chosen_by", "replicas", "max_lag", "hosts", "store", "stopped_leave", "failsafe")
+        known = (
+            "chosen_by",
+            "replicas",
+            "max_lag",
+            "hosts",
+            "store",
+            "stopped_leave",
+            "failsafe",
+            "arbitrators",
+        )
         section = self._top.section("votes", known)
         return VotesPart(
             chosen_by=Chooser(section.word("chosen_by", tuple(Chooser), Chooser.NODES)),
@@ -380,6 +391,7 @@ class _Reader:
             store=self._store(section) if "store" in section else None,
             stopped_leave=section.switch("stopped_leave"),
             failsafe=section.expression("failsafe", self._known),
+            arbitrators=section.expression("arbitrators", self._known),
         )
 
     def _store(self, votes: Section) -> StorePart:

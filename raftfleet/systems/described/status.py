@@ -8,9 +8,10 @@ from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.systems.protocol import AccessError
 
 from .client import response_variables
+from .host_names import HostNames
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
 
     from raftfleet.systems.queries import Query, Response
 
@@ -32,6 +33,7 @@ class StatusView:
         self._client = client
         self._members = members
         self._latest = latest
+        self._host_names = HostNames(client.at)
         self._asks = (self._part.ask, *self._part.also.values())
         self.queries: Sequence[Query] = tuple(client.query(ask) for ask in self._asks)
 
@@ -47,7 +49,8 @@ class StatusView:
             name: {} if response.error else response_variables(ask, response)
             for (name, ask), response in zip(part.also.items(), responses[1:], strict=True)
         }
-        result = self._client.evaluator(part.ask, responses[0], more)
+        lookup = {"node_id": node.id, "node_ids": self._find_all}
+        result = self._client.evaluator(part.ask, responses[0], {**lookup, **more})
         for name, expression in part.values.items():
             result = result.with_variable(name, expression)
         if called := result.text(part.called):
@@ -64,16 +67,16 @@ class StatusView:
             role = None if serves is None else Role.PEER if serves else Role.WAITING
         elif is_leader:
             leader, term = node.id, self._latest.leads(node.id, term)
-            if self._latest.leader == node.id and (listed := result.value(part.members)):
-                self._members.set_listed(self._ids("members", listed))
+            if self._latest.leader == node.id:
+                self._note_members(result)
         else:
             latest = "" if self._latest.leader == node.id else self._latest.leader
-            leader = self._members.find(result.text(part.follows)) if part.follows else latest
+            leader = self._find(result.text(part.follows)) if part.follows else latest
             followed = self._latest.follows(node.id, leader)
             term = term if part.term else followed
         if (learner := result.holds(part.learner)) is not None:
             self._members.set_voter(node.id, votes=not learner)
-        if learner:
+        if learner or (role is Role.FOLLOWER and node.id in self._members.learners):
             role = Role.LEARNER
         return GroupStatus(
             term=term,
@@ -87,13 +90,34 @@ class StatusView:
             sees=None if sees is None else self._ids("sees", sees),
             no_failover=result.text(part.no_failover) or None,
             cannot_lead=result.text(part.cannot_lead) or None,
+            witness=bool(result.holds(part.witness)),
         )
+
+    def _note_members(self, result: Expressions) -> None:
+        """Record the voters and learners that the leader lists, if only the leader reports them."""
+        if listed := result.value(self._part.members):
+            self._members.set_listed(self._ids("members", listed))
+        if (listed := result.value(self._part.learners)) is not None:
+            self._members.set_learners(self._ids("learners", listed))
 
     def _voters(self, result: Expressions) -> tuple[tuple[str, ...]] | None:
         """Return the ids of the cluster's voters, or None if they are unknown."""
         if not self._part.voters:
             return self._assumed_voters()
-        return (self._ids("voters", result.value(self._part.voters)),)
+        listed, learners = (
+            self._ids("voters", result.value(self._part.voters)),
+            self._members.learners,
+        )
+        return (tuple(node for node in listed if node not in learners),)
+
+    def _find(self, reference: str) -> str:
+        # A bare word is not a host name if the product gives its servers names of their own.
+        named = self._part.called and ":" not in reference
+        return self._members.find(reference, None if named else self._host_names.resolve)
+
+    def _find_all(self, references: Iterable[object]) -> list[str]:
+        """Return the node id for each name or address in a list. Unknown entries stay unchanged."""
+        return [self._find(str(reference)) for reference in references]
 
     def _assumed_voters(self) -> tuple[tuple[str, ...]] | None:
         """Return the voters for a product whose nodes do not each report them, and otherwise None.
@@ -114,4 +138,4 @@ class StatusView:
                 f"status.{key} evaluates to {value!r}, not a list of nodes: "
                 "correct that expression in the YAML system description"
             )
-        return tuple(sorted({self._members.find(str(node)) for node in value}))
+        return tuple(sorted(set(self._find_all(value))))

@@ -8,6 +8,7 @@ from dataclasses import replace
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
+from raftfleet.journal.values import Role
 from raftfleet.systems import host_check
 from raftfleet.systems.neighbours import Neighbour, check_addresses, check_machines
 from raftfleet.systems.program import existing_file, program_artifact
@@ -54,6 +55,8 @@ class Etcd(System):
     answers_alone = False
     logs_when_idle = False
     says_when_stuck = True
+    keeps_learners = True
+    learners_serve_clients = False
     log_rules_in = "config/logs/etcd.yml"
     inapplicable = ("listing", "peers")
 
@@ -98,8 +101,8 @@ class Etcd(System):
         nothing.
         """
         until = time.monotonic() + timeout
-        self.status(at, timeout=timeout)
-        if writes:
+        status = self.status(at, timeout=timeout)[GROUP]
+        if writes and status.role is not Role.LEARNER:
             write_nothing(at, UNUSED_KEY, timeout=max(0.001, until - time.monotonic()))
 
     def version(self, at: Access, *, timeout: float) -> str:
@@ -279,12 +282,13 @@ class _Deploy:
 def _neighbour(settings: Settings) -> Neighbour:
     """Return the ports and directories that a node uses, to check for conflicts on its machine.
 
-    The directories are omitted if raftfleet did not deploy the node.
+    Both are omitted if raftfleet did not deploy the node. Such nodes can use the same port on
+    different addresses.
     """
     home, node = f"{PREFIX}home", settings.node
     managed = node.home != node.home.parent
     directories = [(home, node.home), (f"{PREFIX}data_dir", settings.data_dir)] if managed else []
-    return Neighbour(node, _ports(settings), directories, home)
+    return Neighbour(node, _ports(settings) if managed else [], directories, home)
 
 
 def _ports(settings: Settings) -> list[tuple[str, Port]]:

@@ -57,12 +57,13 @@ class Discovery:
         return [path] if path else []
 
     def variables(self, process: RunningProcess) -> Mapping[str, object]:
-        """Return inventory variables for the member's name, ports, data directory, TLS and timing."""
+        """Return inventory variables for the member's name, addresses, ports, data, TLS and timing."""
         options = _options(process)
         # etcd 3.6 can have a separate HTTP listener, and then serves HTTP only there.
         client = _urls(options, "listen-client-http-urls") or _urls(options, "listen-client-urls")
         peer = _urls(options, "listen-peer-urls")
         variables: dict[str, object] = dict(_access(client, peer))
+        variables |= dict(_advertised(options, client))
         if "name" in options:
             variables["raft_node_id"] = options["name"]
         directory = options.get("data-dir", "")
@@ -177,8 +178,32 @@ def _access(
         yield "api_scheme", tls
     if client and _is_loopback(client[0]):
         yield "api_via", "ssh"
-    elif client and not _is(client[0].hostname, "is_unspecified"):
+    if client and _is_specific(client[0]):
         yield "api_address", client[0].hostname
+    if client and peer and _is_specific(peer[0]) and peer[0].hostname != client[0].hostname:
+        yield "api_tunnels", {"peer": peer[0].hostname}
+
+
+def _advertised(
+    options: Mapping[str, str], client: Sequence[SplitResult]
+) -> Iterator[tuple[str, object]]:
+    """Yield the inventory variables that follow from the URLs that a member advertises.
+
+    ``client`` holds the URLs on which the member listens for clients.
+    """
+    for url in _urls(options, "initial-advertise-peer-urls")[:1]:
+        if not (_is_loopback(url) or _is(url.hostname, "is_unspecified")):
+            yield "raft_peer_address", url.hostname
+    # A member has to listen on IP addresses, but its certificate may have only the advertised name.
+    for url in _urls(options, "advertise-client-urls")[:1]:
+        same = any(url.hostname == listening.hostname for listening in client[:1])
+        if url.scheme == "https" and not (same or _is(url.hostname, "is_unspecified")):
+            yield "api_server_name", url.hostname
+
+
+def _is_specific(url: SplitResult) -> bool:
+    """Return whether a listen URL has an address that raftfleet would not use by default."""
+    return not (url.hostname in {"localhost", "127.0.0.1"} or _is(url.hostname, "is_unspecified"))
 
 
 def _is_loopback(url: SplitResult) -> bool:

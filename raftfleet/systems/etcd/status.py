@@ -30,6 +30,8 @@ __all__ = ["GROUP", "Member", "NodeView", "read_members", "read_version"]
 
 GROUP = "raft"
 _ALARM = re.compile(r"alarm:(\w+)")
+_PEER_PORT_RETRY = 5.0
+"""Seconds between attempts to read a learner's member list from a peer port that is unreachable."""
 _WRITE_BLOCKING_ALARMS = {
     "NOSPACE": "compact and defragment it, then `etcdctl alarm disarm`",
     "CORRUPT": "replace the member whose data differ, then `etcdctl alarm disarm`",
@@ -138,6 +140,7 @@ class NodeView:
         self._names = names
         self._settled: tuple[int, int] | None = None
         self._by_peer_url = by_peer_url
+        self._peer_port_retry = 0.0
         self._listed: tuple[tuple[int, int, int], Sequence[Member]] | None = None
 
     def read(self, *, timeout: float) -> GroupStatus:
@@ -188,13 +191,16 @@ class NodeView:
     def _members(self, status: _Status, until: float) -> Sequence[Member] | None:
         state = (status.header.cluster_id, status.header.member_id, status.raft_applied_index)
         if self._listed is None or self._listed[0] != state:
-            read = _read_at_peer_port if status.is_learner else read_members
-            try:
-                members = read(self._at, timeout=_left(until))
-            except AccessError:
-                if status.is_learner:
+            if not status.is_learner:
+                members = read_members(self._at, timeout=_left(until))
+            elif time.monotonic() < self._peer_port_retry:
+                return None
+            else:
+                try:
+                    members = _read_at_peer_port(self._at, timeout=_left(until))
+                except AccessError:
+                    self._peer_port_retry = time.monotonic() + _PEER_PORT_RETRY
                     return None
-                raise
             self._names.update({member.id: self._label(member) for member in members})
             self._listed = (state, members)
         return self._listed[1]

@@ -106,7 +106,7 @@ def test_a_sentinel_has_the_name_of_its_master() -> None:
 def test_zookeeper_finds_its_own_entry_in_the_dynamic_configuration() -> None:
     files = {
         "/zoo.cfg": "tickTime=500\ndataDir=/zk\ndynamicConfigFile=/dynamic\n",
-        "/dynamic": "server.1=a:1:2;3\nserver.2=10.0.0.2:2889:3889:participant;0.0.0.0:2182\n",
+        "/dynamic": "server.1=a:1:2;3\nserver.2=[2001:db8:1:2::2]:2889:3889:participant;0.0.0.0:2182\n",
         "/zk/myid": "2\n",
     }
     assert discovered("zookeeper", "java -cp x QuorumPeerMain /zoo.cfg", files) == {

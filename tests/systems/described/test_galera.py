@@ -84,3 +84,14 @@ def test_only_definite_failures_count_as_refused(answer: str, outcome: WriteOutc
     writes = system_named("galera").writes
     assert writes
     assert writes.write(saying(node("n1"), answer), "register", "k", "v", timeout=1) == outcome
+
+
+def test_members_without_a_client_address_are_arbitrators() -> None:
+    addresses = ",10.0.0.1:3306,10.0.0.2:3306"
+    assert status(wsrep_incoming_addresses=addresses).sees == ("10.0.0.2:3306", "n1")
+    assert status(wsrep_incoming_addresses="AUTO,AUTO").sees is None
+    members = f"wsrep_cluster_size\t3\nwsrep_incoming_addresses\t{addresses}\n"
+    options = "evs.suspect_timeout = PT5S;"
+    at = saying(node("n1"), lambda asked: members if "cluster_size" in repr(asked) else options)
+    galera = system_named("galera")
+    assert galera.votes(node("n1", **galera.own_settings(at, timeout=1))).arbitrators == 1

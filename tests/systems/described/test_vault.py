@@ -70,7 +70,8 @@ def test_the_active_node_is_the_leader_and_lists_the_voters(voters: int) -> None
     active, standby = (
         system.status(member(name, voters=voters), timeout=1)["vault"] for name in NAMES[:2]
     )
-    assert (active.role, standby.role, standby.leader) == (Role.LEADER, Role.FOLLOWER, "n1")
+    role = Role.FOLLOWER if voters > 1 else Role.LEARNER
+    assert (active.role, standby.role, standby.leader) == (Role.LEADER, role, "n1")
     assert active.voters == standby.voters == (NAMES[:voters],)
     assert standby.last_applied == 48
 
@@ -228,3 +229,12 @@ def test_a_json_configuration_without_tls() -> None:
 def test_another_storage_backend_is_refused() -> None:
     with pytest.raises(RaftfleetError, match="does not use integrated storage"):
         discovered("vault", "vault server -config=/v.hcl", {"/v.hcl": 'storage "consul" {\n}'})
+
+
+def test_a_non_voter_is_a_learner() -> None:
+    system = vault()
+    active, standby = (
+        system.status(member(name, voters=2), timeout=1)["vault"] for name in ("n1", "n3")
+    )
+    assert (active.voters, active.learners) == ((("n1", "n2"),), ("n3",))
+    assert (standby.role, standby.leader) == (Role.LEARNER, "n1")

@@ -133,3 +133,35 @@ def test_a_wildcard_listen_address_needs_no_access_variables() -> None:
 def test_http_may_have_a_port_of_its_own() -> None:
     line = "--listen-client-urls http://0.0.0.0:2379 --listen-client-http-urls http://0.0.0.0:81"
     assert found(line)["etcd_client_port"] == 81
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [
+        (
+            """--listen-client-urls http://[2001:db8::1]:2379,http://[::1]:2379
+            --listen-peer-urls http://[2001:db8::1]:2380
+            --initial-advertise-peer-urls http://[2001:db8::1]:2380""",
+            {"api_address": "2001:db8::1", "raft_peer_address": "2001:db8::1"},
+        ),
+        (
+            """--listen-client-urls https://0.0.0.0:2379 --advertise-client-urls https://db1:2379
+            --listen-peer-urls http://192.0.2.1:2380
+            --initial-advertise-peer-urls http://db1-peer:2380""",
+            {
+                "api_scheme": {"client": "https"},
+                "api_server_name": "db1",
+                "api_tunnels": {"peer": "192.0.2.1"},
+                "raft_peer_address": "db1-peer",
+            },
+        ),
+        ("--listen-client-urls http://[::1]:2379", {"api_via": "ssh", "api_address": "::1"}),
+    ],
+    ids=["IPv6", "host names and a peer network", "IPv6 loopback"],
+)
+def test_client_and_peer_addresses_come_from_the_members_urls(
+    options: str, expected: Mapping[str, object]
+) -> None:
+    variables = found(options)
+    names = [name for name in variables if name.startswith(("api_", "raft_peer"))]
+    assert {name: variables[name] for name in names} == expected

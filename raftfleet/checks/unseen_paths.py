@@ -1,0 +1,77 @@
+"""Reports the members and network paths of a cluster that a drill did not control."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.journal.takeover import describe_arbitrators
+from raftfleet.journal.values import Role
+
+from .finding import Finding, Severity
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Sequence
+
+    from raftfleet.analysis.window import View, Window
+
+__all__ = ["arbitrator_notes", "incomplete_partitions"]
+
+_NAME: Final = "evidence"
+_SETTLED: Final = 1.0
+"""Seconds after the start of a partition from which a leader's status is certainly newer than it."""
+_HINT: Final = (
+    "the nodes use an address or a port that raftfleet does not know. Set `raft_peer_address` and "
+    "the product's port variables in the inventory"
+)
+
+
+def arbitrator_notes(window: Window) -> Iterator[Finding]:
+    """Yield a note if the verdict assumes that voting members without an API stayed available."""
+    if count := window.after.votes.arbitrators:
+        yield Finding(_NAME, Severity.NOTE, describe_arbitrators(count))
+
+
+def incomplete_partitions(window: Window) -> Iterator[Finding]:
+    """Make a drill inconclusive if log entries crossed a partition that split the whole cluster."""
+    nodes = window.after.nodes.keys()
+    for fault in window.faults:
+        if fault.kind != "partition" or fault.confirmed is None or fault.undone is None:
+            continue
+        if {*fault.targets, *fault.peers} != nodes or fault.undone_by == "deadman":
+            continue  # a third node can relay entries, and a host's own undo has no exact time
+        lo, hi = fault.confirmed.hi + _SETTLED, fault.undone.lo
+        views = [view for view in window.views_from(lo) if lo <= view.since and view.t <= hi]
+        for side in (fault.targets, fault.peers):
+            if crossed := _replicated_across(views, side):
+                follower, leader = crossed
+                text = (
+                    f"the partition of {', '.join(fault.targets)} was incomplete: "
+                    f"{follower} kept receiving new entries from {leader}"
+                )
+                yield Finding(_NAME, Severity.GAP, text, follower, t=lo, hint=_HINT)
+                break
+
+
+def _replicated_across(views: Sequence[View], side: Collection[str]) -> tuple[str, str] | None:
+    """Return a follower in ``side`` and its leader outside it, if the follower got new entries.
+
+    ``views`` holds the statuses that were read during a partition. An entry is new if the leader
+    had not reached it when its status was first read during the partition.
+    """
+    first: dict[tuple[str, str], View] = {}
+    ahead: dict[tuple[str, str], set[int]] = {}
+    for view in views:
+        status = view.status
+        if status.role is Role.LEADER and view.node in side:
+            return None  # this side has its own source of entries
+        if status.role is Role.LEADER:
+            first.setdefault((view.group, view.node), view)
+        led = first.get((view.group, status.leader or ""))
+        if view.node not in side or led is None or led.status.last_applied is None:
+            continue
+        reached = max(led.status.last_applied, led.status.last_log or 0)
+        same_log = (status.term, status.history) == (led.status.term, led.status.history)
+        if same_log and status.last_applied is not None and status.last_applied > reached:
+            ahead.setdefault((view.node, led.node), set()).add(status.last_applied)
+    # One index is no proof, because a follower can apply an entry before its leader does.
+    return next((pair for pair, indexes in ahead.items() if len(indexes) > 1), None)

@@ -1,0 +1,190 @@
+"""Cuts the TCP connections that certain processes open. This script runs on the hosts.
+
+A firewall rule cannot tell which process owns a connection. This script therefore adds one rule for
+each established connection, and decides on each new connection by looking up its socket's owner.
+After it exits, new connections are accepted again.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import ipaddress
+import json
+import os
+import socket
+import struct
+import subprocess
+import sys
+import time
+from pathlib import Path
+from typing import Any
+
+from .netfilter_queue import add_queue_rule, open_queue, packets, release
+
+SOCK_DIAG, BY_FAMILY, DUMP = 4, 20, 0x301
+ESTABLISHED, ANY_STATE = 1 << 1, 0xFFFFFFFF
+PIDS_VALID = 0.05
+"""Seconds for which the list of a node's processes is reused."""
+
+
+class Cut:
+    """The connections from one node's processes to the listening sockets of other nodes.
+
+    ``settings`` has the node's ``state`` directory and systemd ``unit``, the (address, port) pairs
+    that it must not connect ``to``, and whether to drop ``requests``, ``replies`` or both. An empty
+    address stands for any loopback address.
+    """
+
+    def __init__(self, settings: dict[str, Any]) -> None:
+        self.settings = settings
+        self.to = {(ip, port) for name, port in settings["to"] for ip in resolve(name)}
+        self.pids: set[str] = set()
+        self.listed = -PIDS_VALID
+
+    def leads_to(self, address: str, port: int) -> bool:
+        """Return whether connections of the node to this address and port have to be cut."""
+        return (address, port) in self.to or (
+            ("", port) in self.to and ipaddress.ip_address(address).is_loopback
+        )
+
+    def sockets(self) -> set[str]:
+        """Return what the file descriptors of the node's processes refer to, as in `socket:[7]`."""
+        if time.monotonic() - self.listed >= PIDS_VALID:
+            self.pids = processes(self.settings["state"], self.settings["unit"])
+            self.listed = time.monotonic()
+        links = set()
+        for pid in self.pids:
+            for name in entries(f"/proc/{pid}/fd"):
+                with contextlib.suppress(OSError):
+                    links.add(os.readlink(f"/proc/{pid}/fd/{name}"))  # noqa: PTH115 - Python 3.6
+        return links
+
+
+def resolve(name: str) -> set[str]:
+    """Return the IP addresses of a host name or address. An empty name is returned unchanged."""
+    with contextlib.suppress(OSError):
+        return {str(info[4][0]) for info in socket.getaddrinfo(name, None)} if name else {""}
+    return set()
+
+
+def read(path: str) -> str:
+    """Return the text of a file, or "" if it cannot be read."""
+    with contextlib.suppress(OSError):
+        return Path(path).read_text(encoding="utf-8", errors="replace")
+    return ""
+
+
+def entries(directory: str) -> list[str]:
+    """Return the names in a directory, or an empty list if it no longer exists."""
+    with contextlib.suppress(OSError):
+        return [path.name for path in Path(directory).iterdir()]
+    return []
+
+
+def processes(state: str, unit: str) -> set[str]:
+    """Return the PIDs of a node's latest process, its descendants, and all processes in its unit."""
+    record = read(f"{state}/life-{read(f'{state}/counter').strip()}").splitlines()
+    pending = [line.split()[1] for line in record if line.startswith("pid ")]
+    pids = set()
+    while pending:
+        pid = pending.pop()
+        pids.add(pid)
+        for thread in entries(f"/proc/{pid}/task"):
+            pending += read(f"/proc/{pid}/task/{thread}/children").split()
+    for pid in filter(str.isdigit, entries("/proc") if unit else ()):
+        if f"/{unit}\n" in read(f"/proc/{pid}/cgroup"):
+            pids.add(pid)
+    return pids
+
+
+def text_of(packed: bytes) -> str:
+    """Format a packed IP address. An IPv4-mapped IPv6 address is formatted as IPv4."""
+    address = ipaddress.ip_address(packed)
+    return str(getattr(address, "ipv4_mapped", None) or address)
+
+
+def query_sockets(family: int, ends: bytes = b"") -> list[tuple[str, int, str, int, int]]:
+    """Ask the kernel for TCP sockets. Return their local and remote address and port, and inode.
+
+    ``ends`` holds the ports and addresses of a single socket. By default, all established sockets
+    are returned.
+    """
+    request = struct.pack("=BBxxI", family, socket.IPPROTO_TCP, ANY_STATE if ends else ESTABLISHED)
+    request += ends.ljust(40, b"\0") + b"\xff" * 8
+    found: list[tuple[str, int, str, int, int]] = []
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, SOCK_DIAG) as kernel:
+        kernel.send(struct.pack("=IHHII", 72, BY_FAMILY, 1 if ends else DUMP, 0, 0) + request)
+        while True:
+            data = kernel.recv(1 << 16)
+            while data:
+                length, kind = struct.unpack_from("=IH", data)
+                if kind != BY_FAMILY:  # the end of the list, or no such socket
+                    return found
+                local_port, remote_port = struct.unpack_from("!HH", data, 20)
+                size = 4 if data[16] == socket.AF_INET else 16
+                local, remote = text_of(data[24 : 24 + size]), text_of(data[40 : 40 + size])
+                found.append(
+                    (local, local_port, remote, remote_port, struct.unpack_from("=I", data, 84)[0])
+                )
+                data = data[length + 3 & ~3 :]
+            if ends:
+                return found
+
+
+def is_cut(packet: bytes, cuts: list[Cut]) -> bool:
+    """Return whether the first packet of a connection belongs to a connection that has to be cut."""
+    if packet[0] >> 4 == 4:
+        family, addresses, start = (
+            socket.AF_INET,
+            (packet[12:16], packet[16:20]),
+            (packet[0] & 15) * 4,
+        )
+    else:
+        family, addresses, start = socket.AF_INET6, (packet[8:24], packet[24:40]), 40
+    ports = packet[start : start + 4]
+    destination = text_of(addresses[1]), struct.unpack("!HH", ports)[1]
+    matching = [cut for cut in cuts if cut.leads_to(*destination)]
+    if not matching:
+        return False
+    ends = ports + b"".join(address.ljust(16, b"\0") for address in addresses)
+    names = {f"socket:[{found[4]}]" for found in query_sockets(family, ends)}
+    return any(names & cut.sockets() for cut in matching)
+
+
+def established_rules(table: str, cuts: list[Cut]) -> list[str]:
+    """Return the nftables commands that cut the matching connections which already exist."""
+    connections = query_sockets(socket.AF_INET) + query_sockets(socket.AF_INET6)
+    commands = []
+    for cut in cuts:
+        owned = cut.sockets()
+        for local, local_port, remote, remote_port, inode in connections:
+            if f"socket:[{inode}]" not in owned or not cut.leads_to(remote, remote_port):
+                continue
+            ip = "ip6" if ":" in remote else "ip"
+            for key, chain, near, far in (
+                ("requests", "out", "s", "d"),
+                ("replies", "in", "d", "s"),
+            ):
+                if cut.settings[key]:
+                    commands.append(
+                        f"add rule inet {table} {chain} {ip} {near}addr {local} {ip} {far}addr {remote}"
+                        f" tcp {near}port {local_port} tcp {far}port {remote_port} counter drop"
+                    )
+    return commands
+
+
+def main(table: str, slot: int, settings: str) -> None:
+    """Cut connections until killed. ``slot`` distinguishes the scripts of one fault on one host."""
+    cuts = [Cut(cut) for cut in json.loads(settings)]
+    queue = (int(table.rpartition("_")[2][:4], 16) + slot) % (1 << 16)
+    netfilter = open_queue(queue, copied=80)
+    add_queue_rule(table, f"new_{slot}", queue)
+    commands = [*established_rules(table, cuts), f"add chain inet {table} ready_{slot}", ""]
+    subprocess.run(["nft", "-f", "-"], input="\n".join(commands).encode(), check=True)
+    while True:
+        for number, packet in packets(netfilter.recv(1 << 16)):
+            release(netfilter, queue, number, accept=not is_cut(packet, cuts))
+
+
+if __name__ == "__main__":
+    main(sys.argv[1], int(sys.argv[2]), sys.argv[3])

@@ -1,0 +1,145 @@
+"""Determines the addresses and ports that a network fault has to match for each node."""
+
+from __future__ import annotations
+
+import socket
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from raftfleet.cluster.node_network import NodeNetwork, is_ip_address
+from raftfleet.errors import RaftfleetError
+from raftfleet.record import Record
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+    from raftfleet.cluster import Control
+    from raftfleet.journal.values import Port
+    from raftfleet.systems import Node
+
+__all__ = ["LinkEnd", "link_ends", "peer_address", "runs_on_controller"]
+
+
+class LinkEnd(Record, frozen=True):
+    """One node as its peers reach it over the network.
+
+    Attributes:
+        machine: The SSH address and port of the node's host.
+        addresses: The IP addresses and host names under which peers may reach the node.
+        ports: The node's configured ports, and any others on which its process listens.
+        probes: The (address, port) pairs that a test connection can use, the most likely first.
+        network: The addresses and listening sockets that the node's host reported.
+    """
+
+    machine: str
+    addresses: tuple[str, ...]
+    ports: tuple[int, ...]
+    probes: tuple[tuple[str, int], ...]
+    network: NodeNetwork
+
+
+def peer_address(node: Node) -> str:
+    """Return the IP address or host name at which the other nodes connect to a node."""
+    return str(node.variables.get("raft_peer_address") or node.identity.address)
+
+
+def link_ends(control: Control, names: Collection[str], *, query: bool) -> dict[str, LinkEnd]:
+    """Return the addresses and ports of the named nodes, by node name.
+
+    If ``query`` is true, the hosts are asked for their addresses and listening sockets, because
+    nodes can communicate over addresses that the inventory does not list. Such an address is
+    omitted if several machines have it, because it would not identify the node.
+    """
+
+    def ask(name: str) -> NodeNetwork:
+        with suppress(RaftfleetError):
+            return control.host_faults.network_of(name)
+        return NodeNetwork()
+
+    with ThreadPoolExecutor(len(names), "addresses") as pool:
+        networks = dict(zip(names, pool.map(ask, names), strict=True)) if query else {}
+    nodes = {name: control.node(name) for name in names}
+    located = {
+        (nodes[name].identity.machine, address)
+        for name, network in networks.items()
+        for address in _routable(network)
+    }
+    machines = Counter(address for _, address in located)
+    ends = {}
+    for name, node in nodes.items():
+        network = networks.get(name, NodeNetwork())
+        unique = [
+            address
+            for address in _routable(network)
+            if machines[address] == 1 and not _is_controller_address(address)
+        ]
+        listed = [] if _is_controller_address(node.identity.address) else [node.identity.address]
+        addresses = tuple(dict.fromkeys([peer_address(node), *listed, *unique]))
+        ssh = node.identity.machine.rpartition(":")[2]
+        ports = [port for port in control.system.ports(node) if str(port.number) != ssh]
+        numbers = [*(port.number for port in ports), *(port for _, port in network.listeners)]
+        ends[name] = LinkEnd(
+            node.identity.machine,
+            addresses,
+            tuple(dict.fromkeys(_without_shared(control, node, numbers))),
+            _probes(addresses, ports, network),
+            network,
+        )
+    return ends
+
+
+def _routable(network: NodeNetwork) -> list[str]:
+    """Return a node's non-loopback addresses, starting with those that its sockets are bound to."""
+    bound = [end.address for end in network.listeners if end.address and not end.is_loopback]
+    return list(dict.fromkeys([*bound, *network.addresses]))
+
+
+def _without_shared(control: Control, node: Node, numbers: Sequence[int]) -> list[int]:
+    """Remove the ports of sidecars, such as a DCS member, that serve several nodes on one host."""
+    shared = {
+        port.number
+        for other in control.nodes
+        if other.name != node.name and other.identity.machine == node.identity.machine
+        for port in control.system.ports(other)
+        if port.beside
+    }
+    return [number for number in numbers if number not in shared]
+
+
+def _probes(
+    addresses: Sequence[str], ports: Sequence[Port], network: NodeNetwork
+) -> tuple[tuple[str, int], ...]:
+    """Return the (address, port) pairs at which another host can open a test connection to a node.
+
+    Only the first port that is open to other hosts is used. That is usually the client port, where
+    products do not log a connection that sends nothing as an error.
+    """
+    numbers = [port.number for port in ports if port.protocol == "tcp"]
+    for number in numbers:
+        bound = network.bound_to(number)
+        if reachable := [address for address in addresses if "" in bound or address in bound]:
+            return tuple((address, number) for address in reachable)
+    return ((addresses[0], numbers[0]),)
+
+
+def runs_on_controller(node: Node) -> bool:
+    """Return whether a node's peers reach it at an address of the machine that runs raftfleet."""
+    address = peer_address(node)
+    if address == node.identity.address or is_ip_address(address):
+        return _is_controller_address(address)
+    # The product's host names may resolve differently here, so judge by the SSH address. With
+    # another port than 22, a local address is usually forwarded to a virtual machine.
+    direct = node.identity.machine == "local" or node.identity.machine.endswith(":22")
+    return direct and _is_controller_address(node.identity.address)
+
+
+def _is_controller_address(address: str) -> bool:
+    """Return whether an IP address or host name belongs to the machine that runs raftfleet."""
+    with suppress(OSError):
+        family = socket.AF_INET6 if ":" in address else socket.AF_INET
+        with socket.socket(family, socket.SOCK_DGRAM) as probe:
+            probe.bind((address, 0))
+            return True
+    return False
