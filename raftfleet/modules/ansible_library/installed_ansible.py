@@ -71,6 +71,8 @@ def ansible_connection(known_hosts: Path, defaults: Mapping[str, object]) -> Ans
             _PYTHON: variables.get(_PYTHON) or "auto_silent",
             **({"ansible_user": user} if user else {}),
             **_password_variable("ansible_password", options.password),
+            # sftp and scp misread ssh's options -p and -l, and Ansible then blames the password.
+            **({"ansible_ssh_transfer_method": "piped"} if options.password else {}),
             **passwords,
         }
 
