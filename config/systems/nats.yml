@@ -98,24 +98,28 @@ version: {ask: {monitoring: /varz}, value: json.version}
 
 settings:
   ask: {monitoring: /varz}
-  called: json.server_name
   nats_connections: json.connections
   nats_sync_interval: json.jetstream.config.sync_interval / 1000000000
   nats_sync_always: json.jetstream.config.sync_always | default(false)
   nats_store_dir: json.jetstream.config.store_dir if json.jetstream.config.store_dir is match('/') else none
 
 # A server that has just started reports itself as leader, with no replicas. The replica list always omits the queried
-# server, so a server is the leader if the leader's name is not in its list, whatever its `server_name` is. NATS does
-# not report terms.
+# server, so a server is the leader if the leader's name is not in its list, whatever its `server_name` is. The
+# exception is a leader that has just been removed from the stream, so the names are compared too. NATS does not report
+# terms.
 status:
   ask: {monitoring: "/jsz?accounts=1&streams=1"}
+  also:
+    varz: {monitoring: /varz}
   values:
     stream: >-
       (json.account_details | map(attribute='stream_detail', default=[]) | sum(start=[])
       | selectattr('name', 'equalto', 'raftfleet') | list)[0]
-    leads: stream.cluster.leader not in [''] + (stream.cluster.replicas | map(attribute='name') | list)
+    leads: >-
+      stream.cluster.leader not in [''] + (stream.cluster.replicas | map(attribute='name') | list)
+      and stream.cluster.leader == varz.json.server_name | default(stream.cluster.leader)
   leader: leads
-  called: stream.cluster.leader if leads else none
+  called: varz.json.server_name | default(stream.cluster.leader if leads else none)
   follows: stream.cluster.leader if stream.cluster.replicas else none
   position: stream.state.last_seq
   members: "[stream.cluster.leader] + stream.cluster.replicas | map(attribute='name') | list"
@@ -209,7 +213,8 @@ logs:
     recovering: Starting restore for stream
     shutdown_requested: Initiating Shutdown
     terminating: Server Exiting
-  harmless: [Error trying to connect to route, Plaintext passwords detected, Waiting for routing to be established]
+  harmless: [Error trying to connect to route, Plaintext passwords detected, Waiting for routing to be established,
+    could not replace peer for stream, detected duplicate assignment for stream]    # the last two follow a removal
 
 # Up to version 2.10, SIGTERM makes the server exit with status 1. The systemd unit of later packages sends SIGUSR2
 # (lame duck mode). The server then waits for its clients to leave, and closes the remaining connections at about one

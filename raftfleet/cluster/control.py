@@ -227,7 +227,8 @@ class Control:
         if foresee and view.down:
             foresee(view)
         # Without a quorum of running nodes, no election can complete.
-        unsteady = self.waits.agreement(_WITHOUT_QUORUM if len(view.up) < view.quorum else None)
+        hopeless = len(view.up) < view.quorum or self._awaits_after_start()
+        unsteady = self.waits.agreement(_WITHOUT_QUORUM if hopeless else None)
         if unsteady and (errors := status_errors(self.cluster, self.view.up)):
             unsteady = describe_no_status(self.cluster, errors)
         elif unsteady and view.down:
@@ -235,6 +236,12 @@ class Control:
         if foresee:
             foresee(self.view)
         return unsteady
+
+    def _awaits_after_start(self) -> bool:
+        """Return whether a running node stays not ready until someone runs a step such as unsealing."""
+        step, not_ready = self.system.after_start, self.recorder.cluster_state.not_ready()
+        nodes = [node for node in self.cluster.settings.nodes if node.name in not_ready]
+        return step is not None and any(step.is_needed(n) or step.obstacle(n) for n in nodes)
 
     @property
     def reaction(self) -> float:

@@ -101,6 +101,9 @@ def test_a_sealed_node_is_reported_and_healed(vault: Fleet) -> None:
     output = vault.run("status", "-i", vault.inventory)
     assert output.code == 2, output.text
     assert "n2 is not ready, because it is sealed" in output.unwrapped
+    output = vault.run("drill", "crash", "-i", vault.inventory)
+    assert output.code == 6, output.text
+    assert "n2 is not ready, because it is sealed" in output.unwrapped
     with secrets_stay_hidden(vault):
         output = vault.run("heal", "-i", vault.inventory)
     assert output.code == 0, output.text

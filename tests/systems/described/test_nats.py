@@ -140,9 +140,15 @@ def test_the_leader_lists_the_voters_unless_a_name_is_unknown(
     assert status.voters == (("n1", "n2", "n3")[:voters],)
 
 
+def test_a_follower_of_a_removed_leader_is_not_the_leader() -> None:
+    jsz = json.loads(shown({"leader": "n1", "replicas": [{"name": "n3"}]}))
+    at = saying(node("n2"), json.dumps(jsz | {"server_name": "n2"}))
+    assert system_named("nats").status(at, timeout=1)["nats"].role is Role.FOLLOWER
+
+
 def test_a_server_is_removed_by_its_server_name() -> None:
     nats, at = system_named("nats"), led_by_n1("n2", "east 3")
-    nats.own_settings(saying(node("n3"), '{"server_name": "east 3"}'), timeout=1)
+    nats.status(saying(node("n3"), '{"server_name": "east 3"}'), timeout=1)
     assert nats.membership
     nats.membership.remove(at, node("n3"), timeout=1)
     assert isinstance(at.questions[-1], TcpQuery)
