@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from raftfleet.errors import UsageError
+from raftfleet.redaction import is_secret_name
 
 from .options import shared_options
 from .password_options import password_arguments
@@ -40,6 +41,9 @@ def command(shared: SharedOptions, hosts: tuple[str, ...], output: Path | None) 
     With -i, HOST is a host pattern of that inventory (default: all). Only the variables that the
     inventory is missing are written, to a new file next to it.
 
+    The inventory is written only if it works: init logs in to every node's host, reads every node's
+    status and checks write access. Otherwise it names the cause and the variable to set.
+
     Variables from -e are written too, except for secrets. Nothing is changed on the hosts, and no
     file is overwritten.
     """
@@ -64,7 +68,7 @@ def command(shared: SharedOptions, hosts: tuple[str, ...], output: Path | None) 
         return 0
     if attached.text:
         _write(attached.text, path)
-    _show(attached, path)
+    _show(attached, path, [name for name in options.extra_vars if is_secret_name(name)])
     return 0
 
 
@@ -90,7 +94,7 @@ def _default_output(inventories: Sequence[Path]) -> Path:
     return (last if last.is_dir() else last.parent) / "raftfleet.yml"
 
 
-def _show(attached: Attached, path: Path) -> None:
+def _show(attached: Attached, path: Path, secrets: Sequence[str]) -> None:
     from raftfleet.cluster.sudoers import sudoers_text
 
     cluster = attached.cluster
@@ -101,11 +105,15 @@ def _show(attached: Attached, path: Path) -> None:
         click.echo(f"warning: {error.message}")
     if cluster.without:
         click.echo(f"no node runs on {', '.join(cluster.without)}")
+    click.echo(attached.checked)
     click.echo(f"wrote {path}" if attached.text else "your inventory is already complete")
     if attached.store.advice:
         click.echo(attached.store.advice)
-    for refused in attached.refused:
-        click.echo(f"blocker: {refused}")
+    if secrets:
+        click.echo(
+            f"secrets are not written: pass {', '.join(secrets)} with -e again, or set them in "
+            f"{path.parent / 'group_vars/all.yml'}"
+        )
     if lines := sudoers_text(attached.missing, broad=False):
         click.echo("sudo does not allow every drill yet. Add to /etc/sudoers.d/raftfleet:")
         for line in lines:
@@ -121,7 +129,3 @@ def _show(attached: Attached, path: Path) -> None:
 def _show_nodes(cluster: FoundCluster) -> None:
     for node in cluster.nodes:
         click.echo(f"{node.name}: {cluster.system.name} {node.node.identity.id}, {node.runs}")
-        if node.silence:
-            click.echo(
-                f"warning: {node.name} did not report its cluster membership: {node.silence}"
-            )

@@ -22,7 +22,7 @@ from .supervisors.external_container import UNIT_OF_CONTAINER
 from .supervisors.external_pod import IN_MANIFEST
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping
+    from collections.abc import Collection, Mapping, Sequence
 
     from raftfleet.transport.protocol import Transport
 
@@ -31,6 +31,7 @@ __all__ = ["RunningNode", "listening_services", "running_nodes"]
 _IN_CONTAINER = "in the container"
 _TIMEOUT: Final = 20.0
 _SSH_PORT: Final = 22
+_LOGIN_UNITS: Final = ("ssh.service", "sshd.service")
 _UNIT: Final = re.compile(r"/([\w@:.\\-]+\.service)(?:/|$)")
 _CONTAINER: Final = re.compile(r"(?:libpod-(?:payload-)?|docker[-/])([0-9a-f]{64})")
 
@@ -40,13 +41,14 @@ class RunningNode(Record, frozen=True):
 
     ``variables`` are the inventory variables that name its systemd unit, container or pod. If none
     of these was identified, ``place`` describes where the process runs. ``name`` distinguishes the
-    node from other nodes on the host.
+    node from other nodes on the host. ``pid`` is set if the process belongs to no service at all.
     """
 
     program: str
     name: str
     variables: Mapping[str, Any]
     place: str
+    pid: str = ""
 
 
 def running_nodes(transport: Transport, programs: Collection[str]) -> tuple[RunningNode, ...]:
@@ -128,7 +130,7 @@ def _processes(reply: Reply) -> dict[str, tuple[str, list[str]]]:
 
 
 def _node(
-    pid: str, program: str, process_name: str, groups: Iterable[str], reply: Reply
+    pid: str, program: str, process_name: str, groups: Sequence[str], reply: Reply
 ) -> RunningNode:
     names = {id_: (how, name) for how, id_, name in map(str.split, reply.all("container"))}
     runners = dict(line.split(" ", 1) for line in reply.all("runner"))
@@ -155,7 +157,14 @@ def _node(
         if pid in reply.all("scripted"):
             commands = _unit_commands(unit[1], process_name)
             return RunningNode(program, name, {ExternalCommands.variable: commands, **become}, "")
-    return RunningNode(program, pid, {}, "without a systemd unit or container of its own")
+    return _without_supervisor(pid, program, groups)
+
+
+def _without_supervisor(pid: str, program: str, groups: Sequence[str]) -> RunningNode:
+    units = [unit[1] for group in groups if (unit := _UNIT.search(group))]
+    if units and units[0] not in _LOGIN_UNITS:
+        return RunningNode(program, pid, {}, f"in {units[0]}, but not as its main process")
+    return RunningNode(program, pid, {}, "outside any systemd unit or container", pid)
 
 
 def _unit_commands(unit: str, process_name: str) -> dict[str, str]:

@@ -4,34 +4,35 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import os
 import shlex
 from contextlib import contextmanager
 from pathlib import Path
-from tempfile import TemporaryDirectory
+from tempfile import NamedTemporaryFile
 from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
-from raftfleet.cluster import missing_privileges, refusals
+from raftfleet.cluster import missing_privileges
+from raftfleet.errors import RaftfleetError
 from raftfleet.inventory.vault import is_from_vault
 from raftfleet.record import Record
 from raftfleet.redaction import is_secret_name
-from raftfleet.session.fleet import Fleet
 from raftfleet.session.ping import hosts_of
 from raftfleet.session.session import Session
 from raftfleet.transport import add_defaults, destination
 
 from .cluster import find_cluster
-from .coordinator import FoundCoordinator, find_coordinator, with_watchers
+from .coordinator import STORE, FoundCoordinator, find_coordinator, with_watchers
 from .inventory_file import inventory_text
+from .search import unreachable
+from .verify import verify
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from raftfleet.cluster import MissingPrivilege
-    from raftfleet.errors import RaftfleetError
     from raftfleet.inventory import Inventory
-    from raftfleet.session.fleet import Variables
     from raftfleet.session.options import RunOptions
 
     from .cluster import FoundCluster
@@ -41,6 +42,10 @@ __all__ = ["Attached", "attach"]
 
 _GROUP: Final = "raft"
 """The default name of the cluster's inventory group."""
+_TRY_AGAIN: Final = (
+    "No inventory was written. Set variables with `-e NAME=VALUE` or in `group_vars/all.yml`, "
+    "and run `raftfleet init` again"
+)
 
 
 class Attached(Record, frozen=True):
@@ -50,16 +55,16 @@ class Attached(Record, frozen=True):
         text: The YAML of the new inventory. It is empty if the existing inventory is complete.
         options: The command-line options with which later commands can use the inventory.
         missing: The privileges that drills need but the SSH user does not have.
-        refused: The errors, such as a rejected password, from a test request to each node's API.
         store: The external service that elects the leader, such as Redis Sentinel, if any.
+        checked: A summary of the tests that the inventory has passed.
     """
 
     cluster: FoundCluster
     text: str
     options: str
     missing: tuple[MissingPrivilege, ...]
-    refused: tuple[RaftfleetError, ...]
     store: FoundCoordinator
+    checked: str
 
 
 def attach(
@@ -72,11 +77,12 @@ def attach(
     settings from the command line (``given``).
 
     Raises `UnreachableError` if a node's host is unreachable, and `TaskError` unless the hosts run
-    exactly one cluster.
+    exactly one cluster. The inventory is tested on the cluster, and an error is also raised if a drill
+    could not start with it.
     """
     typed = not options.inventories
     with (
-        _inventories(options, names) as inventories,
+        _inventories(options, names, output) as inventories,
         Session(dataclasses.replace(options, inventories=inventories)) as session,
     ):
         selected = hosts_of(session, ",".join(names) if names and not typed else "all")
@@ -85,6 +91,8 @@ def attach(
         ]
         group = _free_group(session.inventory, options)
         cluster = find_cluster(session, hosts, group)
+        if typed and cluster.silent:  # only an existing inventory can have unrelated hosts
+            raise unreachable(cluster.silent)
         store = find_coordinator(session, cluster)
         if store.cluster:
             cluster = with_watchers(cluster, store.cluster)
@@ -100,18 +108,49 @@ def attach(
                 cluster.system, group, member.node, member.transport
             )
         )
-        refused = tuple(refusals(cluster.system, cluster.accesses(), writes=True))
     paths = list(options.inventories)
-    if not (typed or store.cluster or any(member.added for member in cluster.nodes)):
-        return Attached(cluster, "", _inventory_options(paths), missing, refused, store)
-    if output.parent not in paths:  # otherwise it is loaded with its directory
+    complete = not (typed or store.cluster or any(member.added for member in cluster.nodes))
+    if not complete and output.parent not in paths:  # otherwise it is loaded with its directory
         paths.append(Path("FILE") if str(output) == "-" else output)
     words = _inventory_options(paths)
-    if group != _GROUP and _GROUP in session.inventory.groups:
+    if not complete and group != _GROUP and _GROUP in session.inventory.groups:
         words += f" -e raft_group={group}"
     text = inventory_text(cluster, group, words, with_hosts=typed, store=store.cluster)
-    _check(options, cluster, group, text)
-    return Attached(cluster, text, words, missing, refused, store)
+    try:
+        checked = _verify(options, text, output, group, writes=True)
+    except RaftfleetError as error:
+        watchers = store.advice if cluster.system.watchers_in else ""  # the status depends on them
+        error.hint = "\n".join(filter(None, (error.hint, watchers, _TRY_AGAIN)))
+        raise
+    if store.cluster:
+        try:
+            _verify(options, text, output, STORE, writes=False)
+        except RaftfleetError as error:
+            name = store.cluster.system.name
+            store = FoundCoordinator(
+                advice=f"warning: {name} is left out of the inventory, so drills cannot stop it: {error}"
+            )
+            text = inventory_text(cluster, group, words, with_hosts=typed)
+    return Attached(cluster, "" if complete else text, words, missing, store, checked)
+
+
+def _verify(options: RunOptions, text: str, output: Path, group: str, *, writes: bool) -> str:
+    """Test one inventory group of the generated inventory ``text`` on its hosts."""
+    with _temporary_inventory(text, ".yml", output) as path:
+        with_file = dataclasses.replace(options, inventories=[*options.inventories, path])
+        return verify(with_file.for_group(group), writes=writes)
+
+
+@contextmanager
+def _temporary_inventory(text: str, suffix: str, output: Path) -> Iterator[Path]:
+    """Yield a temporary inventory file next to ``output``, so that the same `group_vars` apply."""
+    folder = output.parent if os.access(output.parent, os.W_OK) else None
+    with NamedTemporaryFile(
+        "w", encoding="utf-8", prefix=".raftfleet-init-", suffix=suffix, dir=folder
+    ) as file:
+        file.write(text)
+        file.flush()
+        yield Path(file.name)
 
 
 def _inventory_options(inventories: Sequence[Path]) -> str:
@@ -119,7 +158,9 @@ def _inventory_options(inventories: Sequence[Path]) -> str:
 
 
 @contextmanager
-def _inventories(options: RunOptions, names: Sequence[str]) -> Iterator[Sequence[Path]]:
+def _inventories(
+    options: RunOptions, names: Sequence[str], output: Path
+) -> Iterator[Sequence[Path]]:
     """Yield the inventories given with `-i`, or else a temporary inventory of ``names``."""
     if options.inventories:
         yield options.inventories
@@ -129,9 +170,7 @@ def _inventories(options: RunOptions, names: Sequence[str]) -> Iterator[Sequence
         user, address, port = destination(name, "")
         login = {"ansible_user": user, "ansible_port": port and int(port)}
         hosts[address] = {key: value for key, value in login.items() if value}
-    with TemporaryDirectory(prefix="raftfleet-init-") as folder:
-        path = Path(folder, "hosts.json")
-        path.write_text(json.dumps({"all": {"hosts": hosts}}), encoding="utf-8")
+    with _temporary_inventory(json.dumps({"all": {"hosts": hosts}}), ".json", output) as path:
         yield [path]
 
 
@@ -172,18 +211,3 @@ def _free_group(inventory: Inventory, options: RunOptions) -> str:
     wanted = str(options.extra_vars.get("raft_group") or _GROUP)
     names = (wanted, *(f"{wanted}{number}" for number in range(2, 100)))
     return next(name for name in names if name not in inventory.groups)
-
-
-def _check(options: RunOptions, cluster: FoundCluster, group: str, text: str) -> None:
-    """Load the generated inventory ``text`` as a test, and raise `UsageError` if it is invalid."""
-    setups = {member.name: member.setup for member in cluster.nodes}
-
-    def known(_: Fleet, variables: Variables) -> Variables:
-        return {name: {**setups[name], **values} for name, values in variables.items()}
-
-    with TemporaryDirectory(prefix="raftfleet-init-") as folder:
-        path = Path(folder, "hosts.yml")
-        path.write_text(text, encoding="utf-8")
-        extra = {**options.extra_vars, "raft_group": group}
-        paths = [*options.inventories, path]
-        assert Fleet(dataclasses.replace(options, inventories=paths, extra_vars=extra), known).nodes  # noqa: S101 - evaluating `nodes` validates them

@@ -15,10 +15,10 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
     from raftfleet.cluster import RunningNode
+    from raftfleet.cluster.api.connections import NodeAccess
     from raftfleet.inventory import Host
     from raftfleet.session.session import Session
     from raftfleet.systems import System
-    from raftfleet.systems.protocol import Access
     from raftfleet.transport import Transport
 
     from .node import FoundNode
@@ -38,7 +38,7 @@ class FoundCluster(Record, frozen=True):
     without: tuple[str, ...]
     silent: tuple[UnreachableError, ...] = ()
 
-    def accesses(self) -> dict[str, tuple[Access, Transport]]:
+    def accesses(self) -> dict[str, tuple[NodeAccess, Transport]]:
         """Return a mapping from node name to the objects that reach the node's API and its host."""
         return {
             member.name: (

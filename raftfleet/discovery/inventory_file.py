@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import yaml
 
-from raftfleet.cluster import missing_timing_hint
+from raftfleet.cluster import UNREAD_CONFIG, missing_timing_hint
 from raftfleet.inventory.vault import is_from_vault
 from raftfleet.inventory.yaml_loader import plain
 from raftfleet.redaction import is_secret_name
@@ -102,7 +102,7 @@ def _without_secrets(variables: Mapping[str, Any]) -> dict[str, Any]:
     return {
         name: _without_secrets(value) if isinstance(value, dict) else value
         for name, value in variables.items()
-        if not (is_secret_name(name) or name == "api_ca" or is_from_vault(value))
+        if not (is_secret_name(name) or name in {"api_ca", UNREAD_CONFIG} or is_from_vault(value))
     }
 
 

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.cluster import RunningNode
+    from raftfleet.errors import RaftfleetError
     from raftfleet.inventory import Host
     from raftfleet.session.fleet import Fleet
     from raftfleet.session.session import Session
@@ -79,7 +80,7 @@ def search(session: Session, hosts: Sequence[Host]) -> Search:
     return Search(running, systems, transports, silent)
 
 
-def unreachable(silent: Sequence[UnreachableError]) -> UnreachableError:
+def unreachable(silent: Sequence[RaftfleetError]) -> UnreachableError:
     """Combine the connection errors of several hosts into one error."""
     hint = next((error.hint for error in silent if error.hint), None)
     return UnreachableError("\n".join(error.message for error in silent), hint=hint)

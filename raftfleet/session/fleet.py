@@ -248,6 +248,15 @@ class Fleet:
         first = next(iter(self.hosts.values()))
         return self.find_system(self.variables(first).get(_SYSTEM, DEFAULT))
 
+    @property
+    def assumes_system(self) -> bool:
+        """Whether the nodes set neither `raft_system` nor any variable of the default product."""
+        prefix = f"{self.system.name}_"
+        names = {
+            name for host in self.hosts.values() for name in (*host.variables, *self._extra_vars)
+        }
+        return not any(name == _SYSTEM or name.startswith(prefix) for name in names)
+
     def find_system(self, value: object) -> System:
         """Return the product adapter that a value of the ``raft_system`` variable selects.
 
@@ -285,6 +294,11 @@ class Fleet:
             for values in variables.values():
                 if "raft_cluster" in values:
                     values["raft_cluster"] = self.cluster.name
+        if self.assumes_system:
+            warn(
+                f"`raft_system` is not set, so the nodes are assumed to run {self.system.name}. "
+                "Set it, or run `raftfleet init -i INVENTORY` to detect the product"
+            )
         if foreign := {
             name: values for name, values in variables.items() if is_externally_managed(values)
         }:

@@ -253,7 +253,8 @@ class Session:
         self._unsupported = self.unsupported_faults(playbooks)
         for why in [*by_reason(self._unsupported), *self.check_watchdogs(playbooks)]:
             warn(why)
-        self.check_failover(playbooks)
+        if not _begins_with_drill(playbooks) or self._is_observable():
+            self.check_failover(playbooks)
         start = which_starts(playbooks, self.options.play.start_at_task)
         for number, (step, playbook) in enumerate(prepared[start:]):
             self._playing = step, playbook
@@ -261,6 +262,11 @@ class Session:
             if code is not ExitCode.PASSED:
                 break
         return self._finish()
+
+    def _is_observable(self) -> bool:
+        from .before_drill import is_observable  # noqa: PLC0415 - only for drills
+
+        return not self.fleet.hosts or is_observable(self.control())
 
     def privileges_missing_for(self, playbooks: Sequence[Playbook]) -> list[MissingPrivilege]:
         """Return the privileges that the playbooks need but the login user is missing.
@@ -516,10 +522,13 @@ class Session:
         from raftfleet.cluster import Cluster, Holder  # noqa: PLC0415 - only for a cluster
         from raftfleet.cluster.watch.observer import PERIOD  # noqa: PLC0415
 
+        from .default_system import check_default_system  # noqa: PLC0415
+
         if not fleet.nodes:
             raise fleet.no_cluster()
         hosts = [replace(fleet.hosts[node.name], variables=node.variables) for node in fleet.nodes]
         transports = self.connections.connect_all(hosts, self.silent_host_timeout(hosts))
+        check_default_system(fleet, transports)
         return Cluster(
             fleet.group,
             fleet.system,
@@ -707,6 +716,10 @@ def _is_shipped(playbook: Playbook) -> bool:
 
 def _is_drill(playbook: Playbook) -> bool:
     return any(play.extensions for play in playbook.plays)
+
+
+def _begins_with_drill(playbooks: Sequence[Playbook]) -> bool:
+    return any(play.extensions for playbook in playbooks[:1] for play in playbook.plays[:1])
 
 
 def _acts_on_cluster(playbook: Playbook) -> bool:

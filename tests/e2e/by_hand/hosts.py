@@ -61,7 +61,8 @@ class Hosts:
     def until(self, host: str, line: str, seconds: int = 120) -> None:
         """Repeat a shell command on a host until it succeeds."""
         loop = f"until ({line}) >/dev/null 2>&1; do sleep 0.3; done"
-        self.on(host, f"timeout {seconds} sh -c {shlex.quote(loop)} || {{ {line}; }}")
+        explain = f"journalctl --lines 30 --no-pager; {line}"
+        self.on(host, f"timeout {seconds} sh -c {shlex.quote(loop)} || {{ {explain}; }}")
 
     def give_certificates(self, directory: str, owner: str, *, addresses: bool = True) -> None:
         """Put `ca.crt`, `server.crt` and `server.key` into a directory on every host.

@@ -1,0 +1,139 @@
+"""Tests a generated inventory by using it the way a drill would, without changing the cluster."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.cluster import (
+    UNREAD_CONFIG,
+    check_access,
+    describe_no_status,
+    is_setup_missing,
+    on_each,
+    status_hint,
+)
+from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
+from raftfleet.journal.values import Role
+from raftfleet.session.session import Session
+from raftfleet.systems.protocol import UNUSED_KEY, AccessError
+from raftfleet.transport import Command
+
+from .search import unreachable
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from raftfleet.cluster import Control
+    from raftfleet.journal.values import GroupStatus
+    from raftfleet.session.options import RunOptions
+
+__all__ = ["verify"]
+
+_TIMEOUT: Final = 10.0
+_PATIENCE: Final = 5.0
+"""For how many seconds a failed test is repeated, because the cluster may be electing a leader."""
+_RETRY: Final = 0.25
+
+
+def verify(options: RunOptions, *, writes: bool) -> str:
+    """Log in to the hosts of the cluster that ``options`` select, and read every node's status.
+
+    If ``writes`` is true, the cluster also has to have a leader and to permit a drill's reads and
+    writes. Returns a summary of what was tested. Raises a `RaftfleetError` that names the cause if
+    a drill could not start.
+    """
+    with Session(options) as session:
+        control = session.control()
+        try:
+            _log_in(control)
+            check_access(control, writes=writes)
+            until = time.monotonic() + _PATIENCE
+            while error := _obstacle(control, writes=writes):
+                if time.monotonic() > until:
+                    raise error
+                time.sleep(_RETRY)
+        except RaftfleetError as failure:
+            failure.hint = ". ".join(filter(None, (failure.hint, _unread_config(control)))) or None
+            raise
+        checked = "SSH login, status and write access"
+        if not (writes and control.system.writes):
+            checked = "SSH login and status"
+        return f"checked {checked} on {', '.join(control.cluster.names)}"
+
+
+def _log_in(control: Control) -> None:
+    def log_in(name: str) -> None:
+        if not control.transport(name).run(Command("true"), timeout=_TIMEOUT).ok:
+            raise UnreachableError(f"{name}: the login works, but the host did not run a command")
+
+    if failed := on_each(control.cluster.names, log_in):
+        raise unreachable([*failed.values()])
+
+
+def _obstacle(control: Control, *, writes: bool) -> RaftfleetError | None:
+    """Query every node, and return the error that would keep a drill from starting, if any."""
+    cluster, system = control.cluster, control.system
+    statuses: dict[str, Mapping[str, GroupStatus]] = {}
+    errors: dict[str, AccessError] = {}
+
+    def query(name: str) -> None:
+        try:
+            statuses[name] = system.status(cluster.access(name), timeout=_TIMEOUT)
+        except AccessError as error:
+            errors[name] = error
+
+    for error in on_each(cluster.names, query).values():
+        raise error
+    if errors:
+        return UnreachableError(describe_no_status(cluster, dict(sorted(errors.items()))))
+    if not writes or is_setup_missing(cluster):  # a drill creates the object that has the leader
+        return None
+    views = {name: [*statuses[name].values()] for name in cluster.names}
+    if unknown := [name for name, groups in views.items() if not any(g.role for g in groups)]:
+        return TaskError(
+            f"the status of {', '.join(unknown)} shows no role in a {system.name} cluster",
+            hint="check with the product's own client that these nodes have joined their cluster",
+        )
+    leaders = {
+        name: status
+        for name, groups in views.items()
+        for status in groups
+        if status.role in {Role.LEADER, Role.PEER}
+    }
+    if not leaders:
+        return TaskError(
+            f"no node of {', '.join(cluster.names)} is leader or accepts writes",
+            hint="check the cluster with the product's own client, and run `init` again when it is healthy",
+        )
+    if reason := next(filter(None, (status.no_failover for status in leaders.values())), None):
+        return TaskError(
+            f"the cluster would not fail over: {reason}",
+            hint="fix that first, because drills refuse such a cluster",
+        )
+    return _read_error(control, next(iter(leaders)))
+
+
+def _read_error(control: Control, leader: str) -> RaftfleetError | None:
+    """Return an error if the leader cannot be reached through the connection that writes use."""
+    system = control.system
+    try:
+        if system.writes:
+            system.writes.read(control.cluster.access(leader), [UNUSED_KEY], timeout=_TIMEOUT)
+    except AccessError as error:
+        return UnreachableError(
+            f"{leader}: a test read failed, so drills could not write: {error}",
+            hint=status_hint(system, control.node(leader)),
+        )
+    return None
+
+
+def _unread_config(control: Control) -> str:
+    """Return a hint if a node's settings are only assumed, because its file was not readable."""
+    for node in control.nodes:
+        if path := node.variables.get(UNREAD_CONFIG):
+            return (
+                f"Defaults were assumed, because {path} could not be read on {node.name}: "
+                f"allow `cat -- {path}` in sudoers"
+            )
+    return ""

@@ -1,0 +1,48 @@
+"""Keeps the default product from being assumed for hosts that run another product."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from raftfleet.cluster import on_each, running_nodes
+from raftfleet.errors import UsageError
+from raftfleet.systems import DEFAULT, system_names
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from raftfleet.transport import Transport
+
+    from .fleet import Fleet
+
+__all__ = ["check_default_system"]
+
+
+def check_default_system(fleet: Fleet, transports: Mapping[str, Transport]) -> None:
+    """Raise `UsageError` if the hosts run a known product, but not the one that is only assumed.
+
+    The controller's own machine is not searched, because it runs all kinds of unrelated software.
+    """
+    remote = [node.name for node in fleet.nodes if node.identity.machine != "local"]
+    if not (remote and fleet.assumes_system):
+        return
+    systems: dict[str, str] = {}
+    for name in system_names(fleet.system_folders):
+        with suppress(UsageError):  # a broken adapter is reported when it is used
+            discovery = fleet.find_system(name).discovery
+            systems |= dict.fromkeys(discovery.programs if discovery else (), name)
+    hosts: dict[str, set[str]] = {}
+
+    def search(name: str) -> None:
+        for process in running_nodes(transports[name], systems):
+            hosts.setdefault(systems[process.program], set()).add(name)
+
+    on_each(remote, search)
+    if hosts and DEFAULT not in hosts:
+        found = "; ".join(f"{name} on {', '.join(sorted(hosts[name]))}" for name in sorted(hosts))
+        raise UsageError(
+            f"the inventory does not set `raft_system`, and its hosts do not run {DEFAULT}. Found: {found}",
+            hint="run `raftfleet init -i INVENTORY`, and pass the file that it writes as a second `-i`. "
+            f"To deploy {DEFAULT} on these hosts, set `raft_system: {DEFAULT}`",
+        )
