@@ -67,7 +67,7 @@ def exploration_limits(
     if not faults:
         raise UsageError(
             "none of the selected fault kinds can be injected into this cluster",
-            hint="\n".join(unsupported.values()),
+            hint="\n".join(dict.fromkeys(unsupported.values())),
         )
     if not votes.elsewhere:
         unsupported.pop("lose store", None)  # Not worth a warning if the product has no DCS.
