@@ -6,6 +6,7 @@ all:
   children:
     raft:
       vars:
+        raft_system: robustmq
         api_via: ssh
       hosts:
         n1: {ansible_host: 192.0.2.11, raft_node_id: 1}

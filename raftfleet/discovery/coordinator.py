@@ -5,10 +5,8 @@ Examples are Patroni's DCS (its distributed configuration store) and Redis Senti
 
 from __future__ import annotations
 
-import dataclasses
 import shlex
 from contextlib import suppress
-from itertools import starmap
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
@@ -25,13 +23,12 @@ from raftfleet.transport import CONNECTION_VARIABLES
 from raftfleet.transport.protocol import Command
 
 from .cluster import find_cluster
-from .node import query_node
+from .node import moved_ports, query_node, with_variables
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from raftfleet.session.session import Session
-    from raftfleet.systems import Node, System
 
     from .cluster import FoundCluster
     from .node import FoundNode
@@ -136,8 +133,9 @@ def _host(session: Session, cluster: FoundCluster, address: str, system: str) ->
     else:
         host = Host(address)
         known = {**session.fleet.variables(cluster.nodes[0].host), "ansible_host": address}
-    # Keep only the connection variables. The others describe a different node on the same host.
-    reached = {key: value for key, value in known.items() if key.startswith("ansible_")}
+    # The remaining variables describe a different node on the same host.
+    kept = ("ansible_", _prefix(system))
+    reached = {key: value for key, value in known.items() if key.startswith(kept)}
     reached.setdefault("ansible_host", host.name)  # the coordinator's node gets another name
     return Host(host.name, {**reached, "raft_system": system}, own_variables=host.own_variables)
 
@@ -162,43 +160,43 @@ def _with_connections(session: Session, store: FoundCluster, like: Host) -> Foun
     return replace(store, nodes=tuple(map(complete, store.nodes)))
 
 
+def _prefix(system: str) -> str:
+    """Return the prefix of a product's inventory variables, such as `redis_sentinel_`."""
+    return f"{system.replace('-', '_')}_"
+
+
 def with_watchers(cluster: FoundCluster, store: FoundCluster) -> FoundCluster:
-    """Return the cluster with the location of its Redis Sentinels added to each node's variables.
+    """Return the cluster with the variables that its nodes need to query their Redis Sentinels.
 
-    ``store`` holds the Sentinels. Their addresses are added unless every node has a Sentinel on the
-    same host, and a Sentinel's port is added unless it is the default.
+    ``store`` holds the Sentinels. Their addresses are needed only if some node has no Sentinel on
+    its own host.
     """
-    variable = cluster.system.watchers_in
-    if not variable:
+    system, prefix = cluster.system, _prefix(store.system.name)
+    if not system.watchers_in:
         return cluster
-    hosts = list(dict.fromkeys(member.node.identity.address for member in store.nodes))
-    colocated = all(member.node.identity.address in hosts for member in cluster.nodes)
+    watchers = {member.node.identity.address: member for member in store.nodes}
+    colocated = all(member.node.identity.address in watchers for member in cluster.nodes)
 
-    def with_location(index: int, member: FoundNode) -> FoundNode:
-        address = member.node.identity.address
-        near = [other for other in store.nodes if other.node.identity.address == address]
-        watcher = near[index % len(near)] if colocated else store.nodes[0]
-        known: dict[str, object] = {} if colocated else {variable: hosts}
-        known |= _other_ports(cluster.system, member.node, watcher)
-        if not known:
-            return member
-        node = dataclasses.replace(member.node, variables={**member.node.variables, **known})
-        member = replace(member, added={**member.added, **known}, node=node)
+    def connected(member: FoundNode) -> FoundNode:
+        watcher = watchers.get(member.node.identity.address, store.nodes[0]).node.variables
+        settings = {name: value for name, value in watcher.items() if name.startswith(prefix)}
+        known = moved_ports(system, member.node, settings)
+        schemes = [
+            variables.get("api_scheme", {}) for variables in (member.node.variables, watcher)
+        ]
+        if schemes[1] and isinstance(schemes[0], dict) and isinstance(schemes[1], dict):
+            known["api_scheme"] = {**schemes[0], **schemes[1]}
+        if not colocated:
+            known[system.watchers_in] = [*watchers]
+        new = {name: value for name, value in known.items() if name not in member.host.variables}
+        member = queried(with_variables(member, new))
+        # The name under which the Sentinels monitor this node is part of all later queries.
+        names = {name: value for name, value in member.setup.items() if name.startswith(prefix)}
+        return queried(with_variables(member, names))
+
+    def queried(member: FoundNode) -> FoundNode:
         with suppress(AccessError, RaftfleetError):  # the Sentinels report the failover timing
-            return query_node(cluster.system, member)
+            return query_node(system, member)
         return member
 
-    return replace(cluster, nodes=tuple(starmap(with_location, enumerate(cluster.nodes))))
-
-
-def _other_ports(system: System, node: Node, watcher: FoundNode) -> dict[str, object]:
-    """Return the port variables of a Sentinel that a node needs because they are not the default."""
-    ports = {
-        name: value
-        for name, value in watcher.setup.items()
-        if name.startswith(f"{system.name}_")
-        and name.endswith("_port")
-        and name not in node.variables
-    }
-    changed = dataclasses.replace(node, variables={**node.variables, **ports})
-    return {} if system.ports(changed) == system.ports(node) else ports
+    return replace(cluster, nodes=tuple(map(connected, cluster.nodes)))

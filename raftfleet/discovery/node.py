@@ -4,23 +4,28 @@ from __future__ import annotations
 
 import dataclasses
 from contextlib import suppress
+from itertools import chain
 from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
 from raftfleet.cluster import (
     FOREIGN,
+    UNREAD_CONFIG,
     ExternalCommands,
     access_to,
     find_setup,
     is_externally_managed,
     make_nodes,
     supervisor_of,
+    unsupervised_commands,
+    uses_tls,
 )
 from raftfleet.cluster.host_shell import HostShell
 from raftfleet.cluster.node_network import read_network
-from raftfleet.errors import RaftfleetError, TaskError
+from raftfleet.errors import RaftfleetError, TaskError, UsageError
 from raftfleet.record import Record
+from raftfleet.redaction import secrets_in
 from raftfleet.systems.protocol import AccessError
 
 if TYPE_CHECKING:
@@ -31,9 +36,10 @@ if TYPE_CHECKING:
     from raftfleet.systems import Node, System
     from raftfleet.transport import Transport
 
-__all__ = ["FoundNode", "found_node", "query_node"]
+__all__ = ["FoundNode", "found_node", "moved_ports", "query_node", "with_variables"]
 
 _STATUS_TIMEOUT: Final = 5.0
+_NOT_WRITTEN: Final = ("api_ca", "raft_addresses", UNREAD_CONFIG)
 
 
 class FoundNode(Record, frozen=True):
@@ -45,7 +51,6 @@ class FoundNode(Record, frozen=True):
         runs: A description of how the node is started, such as the name of its systemd unit.
         voters: The ids of the voters that the node reports. Empty if it did not respond.
         version: The product version, or empty if the node does not report it.
-        silence: The error message if the node did not respond.
         unsure: Whether default settings are assumed because the node could not be queried.
     """
 
@@ -58,7 +63,6 @@ class FoundNode(Record, frozen=True):
     runs: str
     voters: frozenset[str] = frozenset()
     version: str = ""
-    silence: str = ""
     unsure: bool = False
 
 
@@ -68,20 +72,26 @@ def found_node(
     """Read a node's configuration from its host, and query the node for the cluster's membership."""
     configured = is_externally_managed(host.variables)
     if not (configured or running.variables):
-        raise TaskError(
-            f"{name}: {running.program} runs {running.place}, so raftfleet does not know how to stop "
-            "and start it",
-            hint=f"specify the commands and try again: -e '{{{ExternalCommands.variable}: {{start: COMMAND, "
-            "stop: COMMAND, pid: COMMAND}}'",
-        )
+        running = replace(running, variables=_commands_for(name, running, transport))
     discovered = {
         key: value
         for key, value in running.variables.items()
         if not (configured and key in FOREIGN)
     }
     added: dict[str, Any] = {"raft_system": system.name, **discovered}
-    variables = {**added, **host.variables}
+    renamed = {} if name == host.name else {"ansible_host": host.name}
+    variables = {**renamed, **added, **host.variables}
     setup = find_setup(system, group, name, variables, transport)
+    if ExternalCommands.variable in discovered:
+        # Without a unit or container, the settings cannot be read while the node is stopped.
+        added |= {
+            key: value
+            for key, value in setup.items()
+            if key not in _NOT_WRITTEN
+            and key not in variables
+            and not any(secrets_in({key: value}, secret=False))
+        }
+        variables = {**added, **variables}
     (node,) = make_nodes(system, {name: setup})
     member = FoundNode(
         name,
@@ -92,15 +102,37 @@ def found_node(
         transport,
         str(supervisor_of(system, node, group)),
     )
-    try:
-        return query_node(system, member)
-    except (AccessError, RaftfleetError) as error:
-        silent = replace(_with_settings(system, member), silence=str(error))
-    for route in _other_routes(system, group, member):
+    api = next((port for port in system.ports(node) if not port.beside), None)
+    for route in chain([{}], _other_routes(system, group, member)):
+        routed = with_variables(member, route)
         with suppress(AccessError, RaftfleetError):
-            routed = dataclasses.replace(node, variables={**node.variables, **route})
-            return query_node(system, replace(member, added={**member.added, **route}, node=routed))
-    return silent
+            return query_node(system, routed)
+        if api and "api_scheme" not in setup and uses_tls(routed.node, api, transport):
+            routed = with_variables(routed, {"api_scheme": {api.name: "https"}})
+            with suppress(AccessError, RaftfleetError):
+                return query_node(system, routed)
+            return _with_settings(system, routed)  # the test of the inventory explains the error
+    return _with_settings(system, member)
+
+
+def with_variables(member: FoundNode, variables: Mapping[str, Any]) -> FoundNode:
+    """Return a copy of a discovered node that has these variables in its inventory entry."""
+    node = dataclasses.replace(member.node, variables={**member.node.variables, **variables})
+    setup = {name: value for name, value in member.setup.items() if name not in variables}
+    return replace(member, node=node, setup=setup, added={**member.added, **variables})
+
+
+def moved_ports(system: System, node: Node, variables: Mapping[str, Any]) -> dict[str, Any]:
+    """Return those of ``variables`` that would change one of the node's port numbers."""
+    ports, moved = system.ports(node), {}
+    for name, value in variables.items():
+        with suppress(UsageError):  # the product does not have this variable
+            if (
+                system.ports(dataclasses.replace(node, variables={**node.variables, name: value}))
+                != ports
+            ):
+                moved[name] = value
+    return moved
 
 
 def _other_routes(system: System, group: str, member: FoundNode) -> Iterator[dict[str, str]]:
@@ -139,6 +171,21 @@ def query_node(system: System, member: FoundNode) -> FoundNode:
     return replace(_with_settings(system, member), voters=voters, version=version)
 
 
+def _commands_for(name: str, running: RunningNode, transport: Transport) -> dict[str, Any]:
+    """Return `raft_commands` for a node without a supervisor, or raise `TaskError`."""
+    place = running.place
+    if running.pid:
+        try:
+            return {ExternalCommands.variable: unsupervised_commands(transport, running.pid)}
+        except TaskError as error:
+            place += f", and {error.message}"
+    raise TaskError(
+        f"{name}: {running.program} runs {place}, so raftfleet does not know how to stop and start it",
+        hint=f"specify the commands and try again: -e '{{{ExternalCommands.variable}: {{start: COMMAND, "
+        "stop: COMMAND, pid: COMMAND}}'",
+    )
+
+
 def _with_settings(system: System, member: FoundNode) -> FoundNode:
     """Query a running node for its settings, and return a copy of ``member`` that includes them.
 
@@ -155,5 +202,8 @@ def _with_settings(system: System, member: FoundNode) -> FoundNode:
     finally:
         access.close()
     missing = {name: value for name, value in reported.items() if name not in node.variables}
+    # Drills need the ports before they can query a node, so these go into the inventory.
+    ports = moved_ports(system, node, missing)
     node = dataclasses.replace(node, variables={**node.variables, **missing})
-    return replace(member, node=node, setup={**member.setup, **missing})
+    known = replace(member, node=node, setup={**member.setup, **missing}, unsure=False)
+    return with_variables(known, ports)

@@ -60,7 +60,7 @@ class ApiSettings(Record, frozen=True):
     ca_file: str = ""
     """A PEM file on the controller that replaces the system's trusted CAs."""
     ca: str = ""
-    """The CA certificate (PEM text) that the node is configured with. ``ca_file`` overrides it."""
+    """The certificates (PEM text) that the node is configured with. ``ca_file`` overrides them."""
     cert_file: str = ""
     """The client certificate file on the controller."""
     key_file: str = ""
@@ -160,18 +160,18 @@ def _tls_on_host(node: Node, settings: ApiSettings) -> dict[str, object]:
     def text(*names: str) -> str:
         return "\n".join(Path(path).expanduser().read_text() for path in names if path)
 
-    name = _certified_name(node, settings)
+    name, ca = _certified_name(node, settings), text(settings.ca_file) or settings.ca
     if settings.asks_on_host:
         files = {
-            "ca": settings.host_ca_file,
+            "ca": settings.host_ca_file or None,
             "certificate": settings.host_cert_file,
             "key": settings.host_key_file or settings.host_cert_file,
         }
-        return {"name": name, "verify": settings.verify, "files": files}
+        return {"name": name, "verify": settings.verify, "files": files, "ca": ca}
     return {
         "name": name,
         "verify": settings.verify,
-        "ca": text(settings.ca_file),
+        "ca": ca,
         "certificate": text(settings.cert_file, settings.key_file),
     }
 
@@ -222,6 +222,11 @@ def _context(node: Node, settings: ApiSettings) -> ssl.SSLContext:
             _value_mark(node.variables, "api_ca_file"),
             "set it to a PEM file on the controller that contains the CA certificate",
         ) from None
+    # Like the products' own clients, accept a CA without `keyUsage`. The node's own certificate is
+    # trusted even if its issuer is unknown.
+    context.verify_flags = (
+        context.verify_flags & ~ssl.VERIFY_X509_STRICT | ssl.VERIFY_X509_PARTIAL_CHAIN
+    )
     if not settings.verify:
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE

@@ -80,6 +80,8 @@ class Discovery:
             variables |= {
                 key: str(PurePosixPath(process.folder, file)) for key, file in files.items()
             }
+        if certificate := _own_certificate(options, directory):
+            variables["api_server_cert_file"] = str(PurePosixPath(process.folder, certificate))
         server, in_k3s, _ = _config_file(process).rpartition(f"/{_K3S_CONFIG_FILE}")
         if in_k3s:
             variables["kubernetes_config"] = f"{server}/cred/admin.kubeconfig"
@@ -122,6 +124,14 @@ def _config_file(process: RunningProcess) -> str:
         server = process.folder if process.folder.endswith("/server") else _K3S_DATA_DIR
         return f"{server}/{_K3S_CONFIG_FILE}"
     return _process_options(process).get(_CONFIG_FILE, "")
+
+
+def _own_certificate(options: Mapping[str, str], data_dir: str) -> str:
+    """Return the path of the certificate to trust if the member's options name no CA, or ""."""
+    if options.get("trusted-ca-file"):
+        return ""
+    generated = options.get("auto-tls") == "true" and data_dir
+    return options.get("cert-file") or (f"{data_dir}/fixtures/client/cert.pem" if generated else "")
 
 
 def _server_certificate(options: Mapping[str, str]) -> dict[str, str]:
