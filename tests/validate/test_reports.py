@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import json
 import re
 import shutil
@@ -12,7 +13,10 @@ import pytest
 
 from raftfleet.checks import judge, judgement_json
 from raftfleet.journal import read_journal, write_summary
+from raftfleet.report import Terminal
 from raftfleet.report.page.all_runs import all_runs_page
+from raftfleet.validate.runner import Progress
+from raftfleet.validate.screen import ProgressDisplay
 
 if TYPE_CHECKING:
     from .conftest import Project
@@ -154,3 +158,19 @@ def test_the_runs_of_a_validation_are_listed_by_cluster(mixed: Project) -> None:
     links = re.findall(r'<a href="([^"]+)"', index)
     assert len(links) == 14
     assert all((mixed.folder / "runs" / link).is_file() for link in links)
+
+
+def test_a_terminal_shows_the_running_drills_and_the_remaining_time(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    for name in ("NO_COLOR", "CI", "TERM"):
+        monkeypatch.delenv(name, raising=False)
+    screen = io.StringIO()
+    monkeypatch.setattr(screen, "isatty", lambda: True)
+    display = ProgressDisplay(Terminal(screen), None, quiet=False)
+    display.tick(Progress(3, 14, 131, {"east": "crash", "western": "checking recovery"}))
+    assert screen.getvalue().partition("\r")[0].splitlines()[1:] == [
+        "east     crash",
+        "western  checking recovery",
+        "3 of 14 drills done, about 2 min 10 s left",
+    ]
