@@ -159,6 +159,12 @@ def command(
             "`--limit` cannot be used with validate, because a drill can target any node",
             hint="to validate one cluster, use `--cluster NAME`",
         )
+    for path in shared.inventories:
+        if path.is_fifo() or path.is_char_device() or path == Path("/dev/stdin"):
+            raise UsageError(
+                f"`-i {path}`: validate cannot read an inventory from a pipe, because each drill reads it again",
+                hint="save the inventory to a file",
+            )
     if plan and resume:
         raise UsageError("`--plan` cannot be used with `--continue`", hint="leave out one of them")
     options = shared.for_session("validate", exports=exports, limits=limits)

@@ -6,6 +6,9 @@ its runs. It holds no verdicts, because those are computed from the runs' journa
 
 from __future__ import annotations
 
+import fcntl
+import os
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -17,7 +20,7 @@ from raftfleet.journal.run_folder import VALIDATION, is_validation
 from .outcomes import Acceptance, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
     from pathlib import Path
 
 __all__ = [
@@ -27,6 +30,7 @@ __all__ = [
     "Validation",
     "blocker",
     "latest_validation",
+    "locked",
     "read_validation",
     "resume_validation",
     "write_validation",
@@ -130,6 +134,24 @@ def read_validation(folder: Path) -> Validation:
         ) from None
 
 
+@contextmanager
+def locked(folder: Path) -> Iterator[None]:
+    """Lock a validation's directory. Raise `UsageError` if another process is running it."""
+    descriptor = os.open(folder, os.O_RDONLY)
+    try:
+        with suppress(OSError):  # some network file systems cannot lock a directory
+            try:
+                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                raise UsageError(
+                    f"cannot continue {folder.name}: another raftfleet process is still running it",
+                    hint="wait until that process has ended, or interrupt it",
+                ) from None
+        yield
+    finally:
+        os.close(descriptor)
+
+
 def latest_validation(runs: Path) -> Path | None:
     """Return the directory of the most recent validation in ``runs``, or None if there is none."""
     return next(filter(is_validation, reversed(list_runs(runs))), None)
@@ -145,7 +167,8 @@ def resume_validation(runs: Path, options: Mapping[str, str]) -> tuple[Path, Val
         raise UsageError(
             f"there is no validation in {runs} to continue", hint="leave out `--continue`"
         )
-    validation = read_validation(folder)
+    with locked(folder):
+        validation = read_validation(folder)
     for name in sorted(validation.options.keys() | options.keys()):
         if (was := validation.options.get(name, "")) != options.get(name, ""):
             raise UsageError(

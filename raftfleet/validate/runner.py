@@ -12,7 +12,7 @@ from raftfleet.errors import ExitCode, UsageError
 from raftfleet.record import Record
 
 from .jobs import Drill, Recover, Survey
-from .record import Attempt, ClusterPlan, PlannedDrill, write_validation
+from .record import Attempt, ClusterPlan, PlannedDrill, locked, write_validation
 from .result import Attempts, is_pending
 from .schedule import Schedule
 from .worker import Failure, Finished, RunCreated
@@ -171,7 +171,7 @@ class Runner:
             validation, Schedule(validation.clusters, self._parallel), evaluate, self._clock, start
         )
         try:
-            with _counting_signals(self._workers.wake) as signals:
+            with locked(folder), _counting_signals(self._workers.wake) as signals:
                 while len(signals) < 2:
                     if signals and not validation.interrupted:
                         self._interrupt(state, signals[0])

@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.validate.record import locked
+
 if TYPE_CHECKING:
     from raftfleet.validate.record import ClusterPlan
 
@@ -134,6 +136,14 @@ def test_ctrl_c_gives_a_partial_result_that_can_be_continued(project: Project) -
     assert workers.started.count("east a-remove") == workers.started.count("west a-remove") == 1
 
 
+def test_a_validation_that_is_still_running_is_not_continued(project: Project) -> None:
+    project.workers.unhealthy = {"east"}
+    assert project.validate() == 6
+    with locked(project.folder / "runs/latest"):
+        assert project.validate("--continue") == 5
+    assert "still running it" in project.text
+
+
 def test_a_second_ctrl_c_does_not_wait_for_the_workers(project: Project) -> None:
     project.workers.interrupt_at, project.workers.signals = "east crash", 2
     assert project.validate() == 130
@@ -239,6 +249,7 @@ def test_each_cluster_has_its_own_objectives(project: Project) -> None:
         (["--drill", "crash", "--skip", "crash"], "leaves no drill"),
         (["--cluster", "eats"], "did you mean east?"),
         (["--limit", "e1"], "--cluster NAME"),
+        (["-i", "/dev/stdin"], "save the inventory to a file"),
         (["--continue"], "no validation in runs"),
         (["--baseline", "missing"], "cannot read the result"),
         (["--json", "hosts.yml/out.json"], "cannot write"),
