@@ -10,6 +10,7 @@ from raftfleet.analysis.failovers import DCS_LEADERLESS, LOST, Failover, Move, O
 from raftfleet.journal.values import reaction_of
 
 from .finding import Check, Finding, Severity
+from .host_loss import host_loss_findings
 from .missing_evidence import HINT_GAP
 
 if TYPE_CHECKING:
@@ -33,8 +34,12 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for node, group in changes.unknown:
         text = f"{group}: it is unknown whether {node} was leader when it was stopped"
         yield Finding(_NAME, Severity.GAP, text, node, group)
+    of_hosts = list(host_loss_findings(_NAME, window))
+    yield from of_hosts
+    explained = any(finding.severity is Severity.VIOLATION for finding in of_hosts)
     for failover in changes.failovers:
-        yield from _failover(window, failover)
+        if not (explained and failover.outcome is Outcome.NO_QUORUM):
+            yield from _failover(window, failover)
     for leader in changes.retained:
         why = "the coordinator could still reach it"
         if leader.cause == "lose-store":

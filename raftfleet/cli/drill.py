@@ -200,11 +200,27 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
         for why in [*by_reason(unavailable), *session.check_watchdogs(playbooks)]:
             say(f"warning: {why}")
         codes += _disk_full(options.runs, say)
+        _report_single_points(options, steps, say)
         plans = list(dry_run(session, steps, view, unavailable, seen, supervised=True))
         nodes = len(session.fleet.nodes)
         for line in step_table(plans, nodes) if options.verbose else summary_lines(plans, printed):
             click.echo(line)
         return worst([*codes, *(plan.exit_code for plan in plans)])
+
+
+def _report_single_points(
+    options: RunOptions, steps: Sequence[Step], say: Callable[[str], None]
+) -> None:
+    """For a host or zone drill, print the hosts and zones whose loss would cost a quorum."""
+    from raftfleet.session.single_points import (
+        HOST_AND_ZONE_DRILLS,
+        describe_single_points,
+        single_points,
+    )
+
+    if any(step.path.stem in HOST_AND_ZONE_DRILLS for step in steps):
+        for line in describe_single_points(single_points(options), options):
+            say(line)
 
 
 def _report_privileges(

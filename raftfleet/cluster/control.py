@@ -22,6 +22,7 @@ from .drill_writes import DrillWrites
 from .host_faults import HostFaults
 from .members import Members
 from .nodes import user_to_become
+from .other_clusters import OtherClusters
 from .quorum_guard import check_fault_allowed, is_too_soon, may_stop
 from .selection import view_of
 from .status_check import describe_no_status, status_errors
@@ -83,6 +84,7 @@ class Control:
         self.upgrades = Upgrades(cluster, self.waits)
         self.host_faults = HostFaults(cluster)
         self.dependent_nodes = cluster.dependent_nodes = DependentNodes(self, neighbour)
+        self.other_clusters: OtherClusters[Control] = OtherClusters(self)
         self.triggers = Triggers(cluster, self.waits, self.look)
         self._stop_store = stop_store
         self._watch_store = watch_store

@@ -151,7 +151,7 @@ def _suite(drill: Mapping[str, Any]) -> Suite:
         _check_word(str(key), _SUITE_KEYS, "key of suite:", mark_of(key) or mark)
     if "level" in suite:
         _check_word(str(suite["level"]), LEVELS, "level", mark_of(suite["level"]) or mark)
-    implied = [BREAK_QUORUM] if drill.get("allow_quorum_loss") else []
+    implied = [BREAK_QUORUM] if drill.get("allow_quorum_loss") is True else []
     return Suite(
         level=str(suite.get("level", "")),
         opt_in=tuple(dict.fromkeys([*_words(suite, "opt_in", OPT_INS), *implied])),

@@ -33,6 +33,8 @@ REQUIREMENTS: Final = (
     "membership-changes",
     "replicated-writes",
     "separate-controller",
+    "shared-hosts",
+    "zones",
 )
 """The values of a drill's `requires:` list. `raftfleet.session.applicability` evaluates them."""
 

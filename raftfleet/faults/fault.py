@@ -145,7 +145,8 @@ def undo(
     """Undo the faults that this run injected, and return the names of the affected nodes.
 
     If ``only`` is given, just the faults on those nodes are undone. ``keep`` lists faults to leave
-    active, as (fault kind, node name) pairs.
+    active, as (fault kind, node name) pairs. Faults in other clusters are undone unless ``only`` is
+    given.
     """
     faults = {
         kind: [
@@ -155,5 +156,7 @@ def undo(
         ]
         for kind in _KINDS
     }
-    try_all(partial(kind.undo, control, nodes) for kind, nodes in faults.items())
+    steps = [partial(kind.undo, control, nodes) for kind, nodes in faults.items()]
+    others = control.other_clusters
+    try_all([others.restore_coordinators, *steps, others.restore] if only is None else steps)
     return tuple(dict.fromkeys(node for nodes in faults.values() for node in nodes))

@@ -48,6 +48,7 @@ __all__ = [
     "DrillEnded",
     "DrillStarted",
     "Event",
+    "FaultAcrossClusters",
     "FaultAwaits",
     "FaultConfirmed",
     "FaultDue",
@@ -687,6 +688,26 @@ class NodeActivity(Event, frozen=True, kw_only=True, tag="node.activity"):
 
 
 # --- faults ----------------------------------------------------------------------------------
+
+
+class FaultAcrossClusters(Event, frozen=True, kw_only=True, tag="fault.across_clusters"):
+    """A fault was injected into a whole host or zone, or into the nodes of several clusters.
+
+    Attributes:
+        kind: One of kill, stop and partition.
+        selection: The task's `node` argument, such as "zone a".
+        cluster: The name of the cluster under test.
+        nodes: The target nodes, by the name of their cluster.
+        without_quorum: The clusters that have no quorum without the target nodes.
+        coordinators: The clusters that elect the leader of the cluster under test, such as its DCS.
+    """
+
+    kind: str
+    selection: str
+    cluster: str
+    nodes: dict[str, tuple[str, ...]]
+    without_quorum: tuple[str, ...] = ()
+    coordinators: tuple[str, ...] = ()
 
 
 class FaultAwaits(Event, frozen=True, kw_only=True, tag="fault.awaits"):

@@ -21,6 +21,7 @@ from .dry_run_cluster import (
     PlanStep,
     fresh_view,
 )
+from .other_clusters import DryRunOtherClusters
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
 
     from raftfleet.clock import SystemClock
     from raftfleet.cluster import Control, RaftView
+    from raftfleet.cluster.topology import Topology
     from raftfleet.cluster.watchdogs import Watchdog
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Inventory
@@ -64,6 +66,17 @@ class Fleet(Protocol):
     def foreign(self) -> bool: ...
 
 
+class RelatedClusters(Protocol):
+    """The information about the inventory's other clusters that a dry run needs."""
+
+    @property
+    def selected_name(self) -> str: ...
+
+    def topology(self) -> Topology: ...
+
+    def nodes_named(self, name: str) -> tuple[System, Sequence[Node]]: ...
+
+
 class Session(Protocol):
     """The methods and attributes of `raftfleet.session.Session` that a dry run uses."""
 
@@ -72,6 +85,9 @@ class Session(Protocol):
 
     @property
     def fleet(self) -> Fleet: ...
+
+    @property
+    def related(self) -> RelatedClusters: ...
 
     @property
     def limits(self) -> tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]]: ...
@@ -190,6 +206,10 @@ def dry_run(
     view = view or fresh_view(system, nodes)
     cluster = DryRunCluster(system, nodes, view, session.limited_nodes(), lacks, seen)
     cluster.watchdogs = session.watchdogs
+    related = session.related
+    cluster.other_clusters = DryRunOtherClusters(
+        cluster, related.selected_name, related.topology, related.nodes_named
+    )
     if supervised and any(is_supervised(supervisor_of(system, node, "")) for node in nodes):
         _add_supervision(cluster, session.control())
     for step in steps:

@@ -24,6 +24,7 @@ from raftfleet.cluster import (
 )
 from raftfleet.cluster.after_start import after_start_obstacle, host_undo_warning
 from raftfleet.cluster.node_network import NodeNetwork
+from raftfleet.cluster.other_clusters import OtherClusters
 from raftfleet.cluster.supervisors import external_supervisor
 from raftfleet.cluster.watchdogs import refuse_host_reset
 from raftfleet.drills.extension import DrillExtension
@@ -174,6 +175,7 @@ class DryRunCluster:
         self._removed: set[str] = set()
         self.heals = False
         self.cluster = self.host_faults = self.members = self.writes = self
+        self.other_clusters = OtherClusters(cast("Control", self))
         self.triggers = DryRunTriggers(self)
         self.supervision = DryRunSupervision(self)
         self.waits = DryRunWaits(self)
@@ -292,6 +294,15 @@ class DryRunCluster:
         """Return ``{}``, because a dry run assumes that no node belongs to another user."""
         del user
         return {}
+
+    @contextmanager
+    def drill_safety(self, *, guarded: bool, heals: bool) -> Iterator[None]:
+        """Set whether faults are checked and undone, for the duration of the `with` block."""
+        before, (self.guarded, self.heals) = (self.guarded, self.heals), (guarded, heals)
+        try:
+            yield
+        finally:
+            self.guarded, self.heals = before
 
     def check_quorum(self, nodes: Sequence[str]) -> None:
         """Raise `TaskError` if losing these nodes would break the quorum during a drill.

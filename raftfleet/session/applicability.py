@@ -26,6 +26,7 @@ from raftfleet.systems.protocol import PARTS
 from raftfleet.transport import Command
 
 from .privileges import by_reason
+from .single_points import why_quorum_at_risk
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -196,6 +197,25 @@ def _separate_controller(control: Control) -> str:
     return ""
 
 
+def _shared_hosts(control: Control) -> str:
+    others = control.other_clusters
+    placements = others.topology.placements
+    machines = {placement.machine for placement in placements if placement.cluster == others.name}
+    if len(others.topology.on_machines(machines)) == len(machines):
+        return (
+            "no node shares its host with another node, so the drills for single nodes cover this"
+        )
+    return why_quorum_at_risk(control, "host")
+
+
+def _zones(control: Control) -> str:
+    others = control.other_clusters
+    placements = others.topology.placements
+    if not all(placement.zone for placement in placements if placement.cluster == others.name):
+        return "`raft_zone` is not set on every host"
+    return why_quorum_at_risk(control, "zone")
+
+
 _REQUIREMENTS: Final[Mapping[str, Callable[[Control], str]]] = {
     "data-disk": _data_disk,
     "dcs-hosts": _dcs_hosts,
@@ -204,5 +224,7 @@ _REQUIREMENTS: Final[Mapping[str, Callable[[Control], str]]] = {
     "membership-changes": _membership_changes,
     "replicated-writes": _replicated_writes,
     "separate-controller": _separate_controller,
+    "shared-hosts": _shared_hosts,
+    "zones": _zones,
 }
 """For each requirement, a function that returns why the cluster does not meet it, or ""."""

@@ -499,11 +499,12 @@ class Session:
         from raftfleet.cluster import Control  # noqa: PLC0415
         from raftfleet.cluster.coordinator_members import stop_store_members  # noqa: PLC0415 - only for a cluster
         from raftfleet.cluster.coordinator_watch import watching_dcs  # noqa: PLC0415
+        from raftfleet.cluster.other_clusters import OtherClusters  # noqa: PLC0415
 
         related, dcs = self.related, self.related.store
         cluster = self._cluster_of(self.fleet, self.recorder)
         uses_dcs = self.fleet.system.votes(self.fleet.nodes[0]).elsewhere
-        return Control(
+        control = Control(
             cluster,
             self.signals.stop,
             limit=self.limited_nodes(),
@@ -513,6 +514,10 @@ class Session:
             ),
             watch_store=(lambda control: watching_dcs(control, dcs)) if uses_dcs else None,
         )
+        control.other_clusters = OtherClusters(
+            control, related.selected_name, related.topology, related.control_named
+        )
+        return control
 
     def _cluster_of(self, fleet: Fleet, recorder: Recorder, period: float = 0.0) -> Cluster:
         """Connect to the nodes' hosts, and return a `Cluster` that records to ``recorder``.

@@ -18,6 +18,7 @@ from .session import Session
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from raftfleet.cluster import Control
     from raftfleet.cluster.topology import Placement, Topology
 
     from .clusters import InventoryCluster
@@ -27,9 +28,10 @@ __all__ = [
     "HOST_AND_ZONE_DRILLS",
     "Quorum",
     "SinglePoint",
+    "describe_single_points",
     "find_single_points",
-    "single_point_lines",
     "single_points",
+    "why_quorum_at_risk",
 ]
 
 HOST_AND_ZONE_DRILLS: Final = ("host-loss", "host-partition", "zone-loss", "zone-partition")
@@ -106,7 +108,7 @@ def _quorum(session: Session, cluster: InventoryCluster) -> Quorum:
         fleet = offline_fleet(session.options.for_group(cluster.group))
         votes = fleet.system.votes(fleet.nodes[0])
         return Quorum(cluster.hosts, votes.to_go_on(len(cluster.hosts)))
-    return Quorum(cluster.hosts, 1 if cluster.depends_on else majority(len(cluster.hosts)))
+    return _assumed_quorum(cluster.hosts, has_coordinator=bool(cluster.depends_on))
 
 
 def find_single_points(topology: Topology, quorums: Mapping[str, Quorum]) -> list[SinglePoint]:
@@ -122,6 +124,32 @@ def find_single_points(topology: Topology, quorums: Mapping[str, Quorum]) -> lis
     return points
 
 
+def why_quorum_at_risk(control: Control, kind: str) -> str:
+    """Describe a host or zone (``kind``) of a cluster whose loss would cost any cluster its quorum.
+
+    Returns "" if there is none. The other clusters are not queried, so all their nodes count as
+    voters.
+    """
+    topology, own = control.other_clusters.topology, control.other_clusters.name
+    quorums = {
+        name: _assumed_quorum(nodes, has_coordinator=bool(topology.depends_on.get(name)))
+        for name, nodes in by_cluster(topology.placements).items()
+    }
+    votes, voters = control.system.votes(control.cluster.settings.nodes[0]), quorums[own].voters
+    quorums[own] = Quorum(voters, votes.to_go_on(len(voters)))
+    domains = {
+        name
+        for its_kind, name, placements in _failure_domains(topology)
+        if its_kind == kind and own in by_cluster(placements)
+    }
+    points = find_single_points(topology, quorums)
+    return next((str(p) for p in points if p.kind == kind and p.name in domains), "")
+
+
+def _assumed_quorum(nodes: tuple[str, ...], *, has_coordinator: bool) -> Quorum:
+    return Quorum(nodes, 1 if has_coordinator else majority(len(nodes)))
+
+
 def _failure_domains(topology: Topology) -> Iterator[tuple[str, str, Sequence[Placement]]]:
     for machine in dict.fromkeys(placement.machine for placement in topology.placements):
         placements = topology.on_machines([machine])
@@ -130,9 +158,9 @@ def _failure_domains(topology: Topology) -> Iterator[tuple[str, str, Sequence[Pl
         yield "zone", zone, topology.in_zone(zone)
 
 
-def single_point_lines(options: RunOptions) -> list[str]:
+def describe_single_points(points: Sequence[SinglePoint], options: RunOptions) -> list[str]:
     """Return the lines in which `--plan` reports the hosts and zones that a quorum depends on."""
-    if points := single_points(options):
+    if points:
         return [f"warning: {point}" for point in points]
     hosts = offline_fleet(options).inventory.hosts.values()
     zoned = any("raft_zone" in host.variables for host in hosts)

@@ -20,13 +20,14 @@ from raftfleet.session.fleet import Fleet
 from raftfleet.session.messages import warn
 from raftfleet.session.options import PROJECT
 from raftfleet.session.raftfleet_toml import project_settings
+from raftfleet.session.single_points import describe_single_points, single_points
 
 from .baseline import read_baseline
 from .record import Validation, blocker, resume_validation, write_validation
 from .result import Attempts, result_of
 from .runner import Runner
 from .schedule import Schedule
-from .screen import expected_seconds, show_plan
+from .screen import expected_seconds, show_plan, show_wrapped
 from .suite import select_drills
 from .wording import duration
 from .workers import Workers
@@ -95,13 +96,18 @@ class Validator:
         """Print the plan as text or JSON, and return whether every cluster can be drilled."""
         with signals_as_ctrl_c():
             plans = self._runner.survey(self._clusters)
+            points = single_points(self._options)
         schedule = Schedule(plans, self._parallel)
         if lines is None:
+            for line in describe_single_points(points, self._options):
+                show_wrapped(terminal, line, style="yellow" if points else "")
+            terminal.line()
             show_plan(terminal, plans, self._selection, schedule)
         else:
             lines.more(
                 "validation.planned",
                 clusters=msgspec.to_builtins(plans),
+                single_points=msgspec.to_builtins(points),
                 needs_opt_in=self._selection.needs_opt_in,
                 seconds=round(expected_seconds(plans, schedule)),
             )

@@ -38,6 +38,8 @@ SKIPPED = {
     "replace-member": "Check that follower can be removed and added back",
     "member-change": "Check that follower can be removed and added back",
     "crash-process": "Kill a process of leader",
+    "zone-loss": "Kill all nodes: zone of leader",
+    "zone-partition": "Partition zone of leader",
     "lose-store": "Partition leader from the DCS",
     "store-outage": "Partition every node from the DCS for 60 s",
     "control-plane": "Kill the whole control plane on the host of leader",

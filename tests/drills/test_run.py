@@ -148,6 +148,7 @@ class Scene:
 
     heals = True
     upgrades = SimpleNamespace(abandon=lambda: None)
+    other_clusters = SimpleNamespace(restore_coordinators=lambda: None, restore=lambda: None)
     host_faults = SimpleNamespace(nodes_with=lambda _: (), undo=lambda *_: ())
 
     def run_drill(self, drill: Declaration, tasks: Any) -> DrillEnded:

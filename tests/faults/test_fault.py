@@ -27,6 +27,9 @@ class Scene:
         self.variables: dict[str, str] = {}
         self.refused = refused
         self.system = SimpleNamespace(name="toy", deploy=deploy)
+        self.other_clusters = SimpleNamespace(
+            restore_coordinators=lambda: None, restore=lambda: None
+        )
         self.host_faults = SimpleNamespace(nodes_with=lambda _: (), undo=lambda *_: None)
         self.cluster = SimpleNamespace(start=self.restart, stop=self.stop)
         self.stopped, self.removed = ("n1", "n3"), ()

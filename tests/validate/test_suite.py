@@ -22,7 +22,10 @@ def names(level: str, *allowed: str) -> list[str]:
 
 
 def test_each_level_starts_with_the_drills_of_the_level_below() -> None:
-    quick, standard, thorough = map(names, LEVELS)
+    quick, standard, thorough = (
+        [drill.name for drill in select_drills(level, ()).drills if not drill.suite.exclusive]
+        for level in LEVELS
+    )
     assert quick == standard[: len(quick)] != standard == thorough[: len(standard)] != thorough
 
 

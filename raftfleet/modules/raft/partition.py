@@ -9,19 +9,21 @@ from raftfleet.errors import TaskError
 from raftfleet.faults import Partition
 from raftfleet.playbook.module import Argument
 
-from .fault_module import FaultModule, fault_arguments
+from .fault_module import fault_arguments
 from .for_a_while import SECONDS, for_a_while
+from .host_wide import HostWideModule
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from raftfleet.cluster import RaftView
+    from raftfleet.faults.across_clusters import AcrossClusters
     from raftfleet.playbook.module import ModuleContext, Result
 
 __all__ = ["RaftPartition"]
 
 
-class RaftPartition(FaultModule):
+class RaftPartition(HostWideModule):
     """Drop the network traffic between the target nodes and other nodes.
 
     The firewall rules are installed on the target nodes' hosts and match only the product's ports.
@@ -40,13 +42,18 @@ class RaftPartition(FaultModule):
     """
 
     name = "raft_partition"
+    whole_hosts = True
     arguments = fault_arguments(
         others=Argument("raw"),
         direction=Argument(default="both", choices=("both", "in", "out")),
         seconds=SECONDS,
     )
 
-    def inject_fault(
+    def inject_across(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
+        """Partition the selected nodes' hosts from all other hosts, and return whether it worked."""
+        return fault.partition(arguments["direction"])
+
+    def inject_into_cluster(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Partition the selected nodes from the nodes in the `others` argument (default: all others)."""

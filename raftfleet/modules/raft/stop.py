@@ -10,18 +10,20 @@ from raftfleet.faults import Stop, inject
 from raftfleet.journal import phrases
 from raftfleet.playbook.module import Argument, Result, Status
 
-from .fault_module import FaultModule, fault_arguments
+from .fault_module import fault_arguments
+from .host_wide import HostWideModule
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from raftfleet.cluster import RaftView
+    from raftfleet.faults.across_clusters import AcrossClusters
     from raftfleet.playbook.module import ModuleContext
 
 __all__ = ["RaftStop"]
 
 
-class RaftStop(FaultModule):
+class RaftStop(HostWideModule):
     """Stop nodes with a signal, one at a time and leaders last, and wait for each to exit.
 
     In a drill, the task fails if stopping the nodes would break the quorum of any Raft group. A
@@ -56,7 +58,11 @@ class RaftStop(FaultModule):
         """
         return self.control.look() if self.control.guarded else self.control.view
 
-    def inject_fault(
+    def inject_across(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
+        """Stop the selected nodes in all clusters, and return whether their processes exited."""
+        return fault.stop(arguments.get("signal", "KILL"), arguments["grace"])
+
+    def inject_into_cluster(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Stop the selected nodes one at a time."""

@@ -9,6 +9,8 @@ import pytest
 from msgspec.structs import replace
 
 from raftfleet.cluster import Ending, RaftView, Stopped
+from raftfleet.cluster.other_clusters import OtherClusters
+from raftfleet.cluster.topology import Topology
 from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.modules.raft import raft_modules
 from raftfleet.playbook.module import Status
@@ -56,6 +58,7 @@ class Scene:
         self.system = SimpleNamespace(writes=writes, membership=None)
         self.traffic: object = SimpleNamespace(budget=SimpleNamespace(room=100))
         self.acknowledged = 7
+        self.other_clusters = OtherClusters(cast("Control", self), topology=lambda: Topology(()))
         self.host_faults = SimpleNamespace(
             nodes_with=lambda _: (), undo=lambda *_: None, check_watchdogs=lambda *_: None
         )

@@ -1,0 +1,193 @@
+"""Faults that affect the nodes of several clusters, such as the loss of a whole host or zone."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from functools import partial
+from typing import TYPE_CHECKING
+
+from raftfleet.cluster.topology import by_cluster
+from raftfleet.errors import PrerequisiteError, TaskError
+from raftfleet.journal.events import FaultAcrossClusters
+
+from .fault import undo
+from .host_partition import HostPartition
+from .link_ends import link_ends, runs_on_controller
+from .stop import Stop
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Sequence
+
+    from raftfleet.cluster import Control
+    from raftfleet.cluster.topology import Placement
+
+    from .fault import Fault
+
+__all__ = ["AcrossClusters"]
+
+
+class AcrossClusters:
+    """Stops or partitions nodes in several clusters as one fault.
+
+    Nothing is changed until every affected cluster has passed the quorum guard and is locked.
+    `raftfleet.faults.undo` undoes the fault in all clusters.
+
+    Args:
+        control: The `Control` of the cluster under test.
+        placements: The target nodes.
+        description: The task's selection of the targets, such as "zone a", for messages.
+
+    Attributes:
+        nodes: The names of the target nodes, by cluster.
+    """
+
+    def __init__(self, control: Control, placements: Sequence[Placement], description: str) -> None:
+        self._control = control
+        self._others = control.other_clusters
+        self._placements = placements
+        self._description = description
+        self.nodes = by_cluster(placements)
+        self._without_quorum: dict[str, str] = {}
+
+    def stop(self, signal: str, grace: float) -> bool:
+        """Send a signal to all target nodes, and return whether all their processes have exited.
+
+        Raises `TaskError` if a cluster would lose its quorum, unless the drill allows that. Raises
+        `PrerequisiteError` if a node could not be started again.
+        """
+        kind, others = "kill" if signal == "KILL" else "stop", self._others
+        self._check_quorums({kind, "stop", "start"})
+        faults: list[tuple[str, Fault]] = []
+        for cluster, nodes in self.nodes.items():
+            control = others.control(cluster)
+            view = control.view
+            running = [node for node in view.leaders_last if node in nodes and node in view.up]
+            if signal == "KILL":
+                control.host_faults.check_watchdogs(kind, running)
+            faults += [(cluster, Stop(node, signal, grace)) for node in running]
+
+        def order(entry: tuple[str, Fault]) -> tuple[bool, bool]:
+            # The DCS goes first, so that no failover can begin with members that are about to be
+            # lost. A node that other units require goes last, or systemd would stop them gracefully.
+            cluster, fault = entry
+            required = others.stops_dependents(cluster, fault.targets[0], signal)
+            return required, cluster == others.name
+
+        exited = self._inject(sorted(faults, key=order))
+        self._record(kind)
+        return exited
+
+    def partition(self, direction: str) -> bool:
+        """Partition the target nodes' hosts from the other hosts, and return whether that worked.
+
+        Raises `TaskError` if a cluster would lose its quorum, unless the drill allows that. Raises
+        `PrerequisiteError` if a host is missing a tool or a privilege.
+        """
+        others = self._others
+        self._check_quorums(())
+        inside = {placement.machine for placement in self._placements}
+        related = self._affected()
+        related += [
+            name for cluster in related for name in others.topology.depends_on.get(cluster, ())
+        ]
+        outside = by_cluster(
+            placement
+            for placement in others.topology.placements
+            if placement.cluster in related and placement.machine not in inside
+        )
+        if not outside:
+            raise TaskError(
+                f"{self._description} holds all nodes, so no host is left to partition it from",
+                hint="select fewer hosts in `node`",
+            )
+        for cluster, nodes in (*self.nodes.items(), *outside.items()):
+            for node in filter(runs_on_controller, map(others.control(cluster).node, nodes)):
+                raise PrerequisiteError(
+                    f"raftfleet runs on the host of {node.name}, so the fault would also affect the controller"
+                )
+        ends = [
+            end
+            for cluster, nodes in outside.items()
+            for end in link_ends(others.control(cluster), nodes, query=others.is_real).values()
+        ]
+        faults: list[tuple[str, Fault]] = []
+        for cluster in sorted(self.nodes, key=lambda name: name != others.name):
+            placed = [p for p in self._placements if p.cluster == cluster and p.machine in inside]
+            inside -= {placement.machine for placement in placed}  # one set of rules per host
+            if placed:
+                targets, peers = [p.node for p in placed], outside.get(cluster, ())
+                faults.append((cluster, HostPartition(targets, peers, ends, direction)))
+        # The cluster under test goes last, so that its failover is timed from a complete partition.
+        if not self._inject(faults[::-1]):
+            return False
+        self._record("partition")
+        return True
+
+    def _affected(self) -> list[str]:
+        """Return the cluster under test, the clusters with target nodes, and their dependents."""
+        dependents = self._others.topology.dependents_of(self.nodes)
+        return list(dict.fromkeys([self._others.name, *self.nodes, *dependents]))
+
+    def _check_quorums(self, uses: Collection[str]) -> None:
+        """Find the clusters that would lose their quorum, and refuse the fault unless allowed."""
+        others = self._others
+        for cluster, nodes in self.nodes.items():
+            if cluster != others.name:
+                others.prepare(cluster, nodes, uses)
+            try:
+                others.control(cluster).require_quorum(nodes)
+            except TaskError as error:
+                self._without_quorum[cluster] = error.message
+        if self._without_quorum and self._control.guarded:
+            reasons = "; ".join(f"{name}: {why}" for name, why in self._without_quorum.items())
+            others.refuse(
+                TaskError(
+                    f"not every cluster would survive the loss of {self._description}. {reasons}",
+                    hint="spread the voters so that a majority remains. To inject the fault anyway, set "
+                    "`allow_quorum_loss: true` under `drill:` (built-in drills: `-e allow_quorum_loss=true`)",
+                )
+            )
+
+    def _inject(self, faults: Sequence[tuple[str, Fault]]) -> bool:
+        """Lock all affected clusters and inject the faults. Return whether all were confirmed."""
+        others = self._others
+        for cluster, fault in faults:
+            with self._healing(cluster) as control:
+                if missing := fault.missing(control):
+                    raise PrerequisiteError(missing)
+        for cluster in self._affected():
+            others.control(cluster).acquire_lock()
+        for cluster in self._affected()[1:]:
+            others.will_change(cluster, partial(undo, others.control(cluster)))
+        confirmed = []
+        for cluster, fault in faults:
+            with self._healing(cluster) as control:
+                confirmed.append(fault.inject(control))
+        return all(confirmed)
+
+    @contextmanager
+    def _healing(self, cluster: str) -> Iterator[Control]:
+        """Yield a cluster's `Control`, set so that the hosts undo its faults by themselves."""
+        control = self._others.control(cluster)
+        if control is self._control:
+            yield control
+            return
+        with control.drill_safety(guarded=False, heals=True):
+            yield control
+
+    def _record(self, kind: str) -> None:
+        others = self._others
+        targets = self.nodes.get(others.name, ())
+        lost = tuple(name for name in others.coordinators if name in self._without_quorum)
+        others.record(
+            FaultAcrossClusters(
+                kind=kind,
+                selection=self._description,
+                cluster=others.name,
+                nodes=self.nodes,
+                without_quorum=tuple(self._without_quorum),
+                coordinators=others.coordinators,
+            )
+        )
+        if lost and (remaining := [n for n in self._control.view.up if n not in targets]):
+            others.begin_dcs_outage(remaining)

@@ -1,0 +1,138 @@
+"""The base class of fault modules that can target whole hosts, zones and other clusters' nodes."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from raftfleet.cluster.topology import stays_in_cluster
+from raftfleet.errors import PrerequisiteError, TaskError
+from raftfleet.faults import injected, undo
+from raftfleet.faults.across_clusters import AcrossClusters
+from raftfleet.journal import phrases
+from raftfleet.playbook.module import Result, Status
+
+from .fault_module import FaultModule
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from raftfleet.cluster import RaftView
+    from raftfleet.cluster.topology import Placement
+    from raftfleet.playbook.module import ModuleContext
+
+__all__ = ["HostWideModule"]
+
+
+class HostWideModule(FaultModule):
+    """A fault module whose `node` argument can reach beyond the cluster under test.
+
+    The argument accepts `host of NODE`, `zone of NODE`, `zone NAME` and the names of nodes in other
+    clusters. The result then also has the key `clusters`, which lists the target nodes by cluster.
+    """
+
+    whole_hosts: ClassVar[bool] = False
+    """Whether the fault affects every node on the host of a selected node."""
+
+    def inject_into_cluster(
+        self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
+    ) -> Result:
+        """Inject the fault into nodes of the cluster under test only, and return the result."""
+        raise NotImplementedError
+
+    def inject_across(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
+        """Inject the fault into the nodes of several clusters, and return whether it took effect."""
+        raise NotImplementedError
+
+    def inject_fault(
+        self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
+    ) -> Result:
+        """Inject the fault into the selected nodes, in whichever clusters they are."""
+        wanted = arguments["node"]
+        if stays_in_cluster(view, wanted):
+            return self.inject_into_cluster(view, arguments, context)
+        others = self.control.other_clusters
+        selection = ", ".join(map(str, wanted)) if isinstance(wanted, list) else str(wanted)
+        try:
+            placements = others.topology.select(others.name, view, wanted)
+            if placements is not None:
+                if self.whole_hosts:
+                    placements = others.topology.on_machines({p.machine for p in placements})
+                self._check_allowed(placements, arguments, context)
+                fault = AcrossClusters(self.control, placements, selection)
+                return self._inject(fault, view, arguments, context)
+        except PrerequisiteError as error:
+            if not self.control.give_up(
+                f"{self._kind} of {selection}{phrases.SKIPPED}{error.message}"
+            ):
+                raise
+            values = {"node": "", "nodes": [], "groups": [], "clusters": {}, "exited": False}
+            return Result(Status.SKIPPED, error.message, values=values)
+        return self.inject_into_cluster(view, arguments, context)
+
+    @property
+    def _kind(self) -> str:
+        return self.name.removeprefix("raft_")
+
+    def _check_allowed(
+        self, placements: Sequence[Placement], arguments: Mapping[str, Any], context: ModuleContext
+    ) -> None:
+        for name in ("others", "control_plane"):
+            if arguments.get(name):
+                raise TaskError(
+                    f"{self.name}: `{name}` cannot be used when `node` selects a host, a zone or another cluster",
+                    hint=f"remove `{name}`",
+                )
+        if not (self.control.heals or context.check_mode):
+            raise TaskError(
+                f"{self.name}: a host, a zone or another cluster can be selected only in a drill that undoes its faults",
+                hint="add `drill:` to the play, without `leaves: down`",
+            )
+        if self.control.limit is not None:
+            nodes = ", ".join(dict.fromkeys(placement.node for placement in placements))
+            raise TaskError(
+                f"{self.name}: `--limit` cannot be used with a fault across clusters (on {nodes})",
+                hint="omit `--limit`",
+            )
+
+    def _inject(
+        self,
+        fault: AcrossClusters,
+        view: RaftView,
+        arguments: Mapping[str, Any],
+        context: ModuleContext,
+    ) -> Result:
+        control = self.control
+        chosen = fault.nodes.get(control.other_clusters.name, ())
+        nodes = [node for node in reversed(view.leaders_last) if node in chosen]
+        everyone = tuple(dict.fromkeys(node for names in fault.nodes.values() for node in names))
+        values: dict[str, Any] = {
+            "node": nodes[0] if nodes else "",
+            "nodes": nodes,
+            "groups": list(view.led_by(nodes[0])) if nodes else [],
+            "clusters": {cluster: list(names) for cluster, names in fault.nodes.items()},
+        }
+        if (
+            control.system.votes(control.nodes[0]).elsewhere
+            and not control.other_clusters.coordinators
+        ):
+            uncovered = (
+                "the DCS members or Sentinels are not in the inventory, so the fault does not cover them. "
+                "Add their inventory group, and name it in `store_group`"
+            )
+            values["warnings"] = [uncovered]
+        if context.check_mode:
+            return Result(Status.CHANGED, values=values)
+        context.progress(f"{self._kind}: {', '.join(everyone)}")
+        before = injected(control)
+        values["exited"] = self.inject_across(fault, arguments)
+        if not values["exited"]:
+            undo(control, keep=before)
+            why = f"{self._kind} of {', '.join(everyone)}: {phrases.EFFECT_NOT_SEEN}, so it was undone"
+            control.give_up(why)
+            return Result(Status.OK, why, values=values, timed_out=True)
+        if (seconds := arguments.get("seconds")) is not None:
+            try:
+                control.waits.let_pass(seconds, f"the {self._kind} to end")
+            finally:
+                undo(control, keep=before)
+        return Result(Status.CHANGED, values=values, acted_on=everyone)

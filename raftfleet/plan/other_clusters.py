@@ -1,0 +1,96 @@
+"""Predicts in a dry run what a fault on a whole host or zone does to the other clusters."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final, cast
+
+from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.cluster.other_clusters import OtherClusters
+
+from .dry_run_cluster import DryRunCluster, fresh_view
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Sequence
+
+    from raftfleet.cluster import Control
+    from raftfleet.cluster.topology import Topology
+    from raftfleet.errors import TaskError
+    from raftfleet.journal.events import FaultAcrossClusters
+    from raftfleet.systems import Node, System
+
+__all__ = ["DryRunOtherClusters"]
+
+_DCS_OUTAGE: Final = "DCS outage"
+
+
+class _OtherCluster(DryRunCluster):
+    """A simulated cluster that adds its steps to the plan of the cluster under test."""
+
+    def __init__(
+        self, name: str, system: System, nodes: Sequence[Node], main: DryRunCluster
+    ) -> None:
+        super().__init__(system, nodes, fresh_view(system, nodes))
+        self._name = name
+        self._main = main
+
+    def note(self, host: str, does: str, worst: float = 0.0, undo: str = "", **more: Any) -> None:
+        """Record a step. Its outage is omitted, because the workload does not use this cluster."""
+        more.pop("outage", None)
+        self._main.note(f"{host} ({self._name})", does, worst, undo, **more)
+
+
+class DryRunOtherClusters(OtherClusters["Control"]):
+    """The other clusters of the inventory in a dry run. All their nodes are assumed to be up.
+
+    ``nodes_of`` returns the product adapter and the nodes of a cluster, given its name.
+    """
+
+    is_real = False
+
+    def __init__(
+        self,
+        cluster: DryRunCluster,
+        name: str,
+        topology: Callable[[], Topology],
+        nodes_of: Callable[[str], tuple[System, Sequence[Node]]],
+    ) -> None:
+        simulated: dict[str, DryRunCluster] = {}
+
+        def simulate(other: str) -> Control:
+            if other not in simulated:
+                simulated[other] = _OtherCluster(other, *nodes_of(other), cluster)
+            return cast("Control", simulated[other])
+
+        super().__init__(cast("Control", cluster), name, topology, simulate)
+        self._cluster = cluster
+
+    def prepare(self, cluster: str, nodes: Collection[str], uses: Collection[str]) -> None:
+        """Do nothing, because a dry run does not query the other clusters."""
+
+    def refuse(self, error: TaskError) -> None:
+        """Note that the quorum guard would refuse the fault, and raise its error."""
+        self._cluster.refused = self._cluster.refused or error
+        raise error
+
+    def stops_dependents(self, cluster: str, node: str, signal: str) -> bool:
+        """Return False, because a dry run does not read the other clusters' systemd units."""
+        del cluster, node, signal
+        return False
+
+    def record(self, event: FaultAcrossClusters) -> None:
+        """Do nothing, because a dry run has no journal."""
+
+    def begin_dcs_outage(self, nodes: Sequence[str]) -> None:
+        """Mark these nodes as unavailable, because their DCS would have no quorum."""
+        does = dict.fromkeys(nodes, "its DCS has no quorum")
+        self._cluster.inject(FaultPlan(_DCS_OUTAGE, "lose-store", (*nodes,), "", {}, does=does))
+
+    def await_recovery(self, cluster: str) -> None:
+        """Record a dry-run step that waits until another cluster is healthy again."""
+        self._cluster.waits.until(f"{cluster} has recovered", None)
+
+    def restore_coordinators(self) -> None:
+        """Simulate undoing the faults in the DCS or the Sentinels."""
+        if self._undos:
+            self._undo(self.coordinators)
+            self._cluster.undo(_DCS_OUTAGE, self._cluster.view.nodes)

@@ -1,0 +1,103 @@
+"""The loss and the partition of a zone that holds a Redis server and one of its Sentinels."""
+
+from __future__ import annotations
+
+import os
+import signal
+import time
+from typing import TYPE_CHECKING
+
+import pytest
+import yaml
+
+from raftfleet import sandbox
+from raftfleet.clock import Deadline, SystemClock
+from raftfleet.journal import read_journal
+from raftfleet.journal.events import FaultAcrossClusters
+from tests.e2e.conftest import only_in_soak, soak_only
+
+from .links import nft
+from .test_sentinels_elsewhere import redis_pair
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from tests.e2e.conftest import Fleet
+
+pytestmark = pytest.mark.hosts
+
+ZONES = {"n1": "a", "s1": "a", "n2": "b", "s2": "b", "s3": "c"}
+
+
+@pytest.fixture(scope="module")
+def zoned(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
+    with redis_pair(tmp_path_factory.mktemp("zones")) as made:
+        zones = {"all": {"hosts": {name: {"raft_zone": zone} for name, zone in ZONES.items()}}}
+        made.write("zones.yml", yaml.safe_dump(zones))
+        yield made
+
+
+def inventories(fleet: Fleet) -> tuple[str, ...]:
+    return ("-i", str(fleet.inventory), "-i", "zones.yml")
+
+
+def is_healthy(fleet: Fleet) -> bool:
+    names = ("raft", "store")
+    return all(fleet.run("status", *inventories(fleet), "--cluster", n).code == 0 for n in names)
+
+
+def partitioned_hosts(fleet: Fleet) -> int:
+    return sum(
+        "raftfleet" in nft(host, "list", "tables") for host in sandbox.load(fleet.name).hosts
+    )
+
+
+def wait_until(condition: Callable[[], bool]) -> None:
+    clock = SystemClock()
+    deadline = Deadline.after(120, clock)
+    while not condition():
+        assert not deadline.passed
+        time.sleep(0.2)
+
+
+@pytest.mark.parametrize("drill", ["zone-loss", *soak_only("zone-partition")])
+def test_redis_survives_the_loss_of_its_leaders_zone(zoned: Fleet, drill: str) -> None:
+    output = zoned.run("drill", drill, *inventories(zoned))
+    assert output.code == 0, output.text
+    (fault,) = read_journal(zoned.runs / "latest").of(FaultAcrossClusters)
+    (server,), (sentinel,) = fault.nodes["raft"], fault.nodes["store"]
+    assert ZONES[server] == ZONES[sentinel]
+    wait_until(lambda: is_healthy(zoned))
+    assert partitioned_hosts(zoned) == 0
+
+
+def test_a_zone_with_two_of_three_sentinels_is_refused(zoned: Fleet) -> None:
+    moved = zoned.write("moved.yml", "all: {hosts: {s3: {raft_zone: a}}}")
+    output = zoned.run("drill", "zone-loss", *inventories(zoned), "-i", moved, "-e", "zone=a")
+    assert output.code == 2, output.text
+    assert "store: stopping s1, s3 would cost the quorum" in output.unwrapped
+    assert not read_journal(zoned.runs / "latest").of(FaultAcrossClusters)
+
+
+@only_in_soak
+def test_the_hosts_restore_both_clusters_if_the_controller_is_killed(zoned: Fleet) -> None:
+    tasks = [
+        {"raft_partition": {"node": "zone a"}},
+        {"raft_kill": {"node": "zone b"}},
+        {
+            "copy": {"content": "", "dest": str(zoned.folder / "injected")},
+            "delegate_to": "localhost",
+        },
+        {"pause": {"seconds": 150}},
+    ]
+    drill = {"id": "both", "expects": ["converges"], "allow_quorum_loss": True}
+    play = {"hosts": "raft", "gather_facts": False, "drill": drill, "tasks": tasks}
+    with zoned.start(
+        "drill", zoned.write("both.yml", yaml.safe_dump([play])), *inventories(zoned)
+    ) as run:
+        try:
+            wait_until(lambda: (zoned.folder / "injected").exists() or run.poll() is not None)
+            assert partitioned_hosts(zoned) == 2
+        finally:
+            os.killpg(run.pid, signal.SIGKILL)
+    wait_until(lambda: partitioned_hosts(zoned) == 0 and is_healthy(zoned))
