@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING
 
 from msgspec import field
 
-from raftfleet.journal.values import Interval
+from raftfleet.journal import events as ev
+from raftfleet.journal.values import Interval, MemberState
 from raftfleet.record import Record
 
 from .absences import cause_of_loss
@@ -14,8 +15,6 @@ from .exits import plain_signal
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-
-    from raftfleet.journal import events as ev
 
     from .absences import FaultSpan
     from .processes import NodeProcess
@@ -46,6 +45,15 @@ class Departure(Record):
     leads: dict[str, int] = field(default_factory=dict)
     restart_unseen: bool = False
     """Whether something other than raftfleet restarted the node, possibly later than ``back``."""
+    stays_up: bool = False
+    """Whether the node was removed from the cluster while its process kept running."""
+
+    @property
+    def counts_from(self) -> str:
+        """The name of the event that ``gone`` refers to, from which a failover is timed."""
+        if self.stays_up:
+            return "removal"
+        return "last contact" if self.isolated or self.unseen else "exit"
 
     def is_back(self, event: ev.StatusSeen) -> bool:
         """Return whether a status response arrived after this node was restarted or reconnected."""
@@ -69,7 +77,22 @@ def departures(window: Window) -> Iterator[Departure]:
     departed += [
         _cut(fault, target) for fault in window.faults if fault.isolates for target in fault.targets
     ]
+    departed += _removed_while_running(window)
     yield from sorted(departed, key=lambda departure: departure.opens)
+
+
+def _removed_while_running(window: Window) -> Iterator[Departure]:
+    """Yield the removals of running nodes, in products whose removed nodes neither exit nor are wiped."""
+    for removal in window.of(ev.MemberChanged):
+        for process in window.processes.get(removal.node, ()):
+            began = process.removed_at
+            if removal.to is not MemberState.ABSENT or began is None or began > removal.t:
+                continue
+            wiped = any(wipe.node == removal.node for wipe in window.of(ev.NodeWiped))
+            survived = process.exited is None or process.exited.at.lo > removal.t
+            if survived and not (wiped or process.ended_by_removal):
+                gone = Interval(began, max(began, removal.at.hi))
+                yield Departure(removal.node, began, gone, "removal", stays_up=True)
 
 
 def _following(window: Window, process: NodeProcess) -> list[NodeProcess]:

@@ -102,7 +102,7 @@ class Failover(Record, frozen=True):
     """The duration that the election timeouts predict for this failover, or None if unknown."""
     t: float | None = None
     counts_from: str = "exit"
-    """The event at which the failover began: "exit" or "last contact"."""
+    """The event at which the failover began: "exit", "last contact" or "removal"."""
     unseen: bool = False
     """Whether raftfleet missed the old leader's failure. The duration then cannot fail a check."""
     elections: int = 0
@@ -488,7 +488,7 @@ class _Tracker:
             outcome=outcome,
             counted_from=departure.gone,
             unseen=departure.unseen,
-            counts_from="last contact" if departure.isolated or departure.unseen else "exit",
+            counts_from=departure.counts_from,
         )
 
     def _moved(
@@ -618,7 +618,8 @@ class _Tracker:
         predicted = timing.predict(
             timing.elections(elections),
             survivors_behind=pending.survivor_lags,
-            asked_to_stop=pending.departure.cause in {"stop", PROCESS_KILL},
+            asked_to_stop=pending.departure.cause in {"stop", PROCESS_KILL}
+            or pending.departure.stays_up,
             still_heard=pending.departure.cause == "partition-in",
             silent=pending.departure.isolated,
         )

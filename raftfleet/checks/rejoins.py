@@ -13,6 +13,7 @@ from msgspec import field
 from raftfleet.analysis.data_resets import was_member
 from raftfleet.analysis.log_evidence import HINT_SILENT, SILENT
 from raftfleet.analysis.spans import overlapping
+from raftfleet.analysis.member_changes import member_changes
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import behind, watermarks
 from raftfleet.journal.cluster_state import SETTLES
@@ -98,8 +99,12 @@ def _look(rejoin: _Return, event: ev.Event, cluster_state: ClusterState) -> None
 
 
 def _recovery(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
-    if process.wiped:
-        return  # it had nothing to recover
+    removed = any(
+        change.node == process.node and change.lo < process.began < change.hi
+        for change in member_changes(window)
+    )
+    if process.wiped or removed:
+        return  # it had nothing to recover, because a removal discards a node's data too
     following = [other for other in window.processes[process.node] if other.index > process.index][
         :1
     ]

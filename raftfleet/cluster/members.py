@@ -80,7 +80,6 @@ class Members:
             if cluster.system.rejoins_with_data:
                 cluster.launch(name)
                 waits.answers([name])
-                cluster.settings.compare_running()  # reveals the names of the members
                 cluster.look_again()
             elif (state := self.state(name)) is not MemberState.VOTER:
                 self._catch_up_as_learner(name, state, waits)

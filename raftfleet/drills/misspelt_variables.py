@@ -59,6 +59,7 @@ _CLUSTER: Final = (
     "raft_role",
     "raft_service",
     "raft_service_manager",
+    "raft_start_timeout",
     "raft_static_pod",
     "raft_system",
     "raft_zone",

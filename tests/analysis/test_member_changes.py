@@ -5,10 +5,12 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from raftfleet.checks import Severity, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, MemberState, Role
-from raftfleet.testing.journal import Story
+from raftfleet.testing.journal import TIMING, Story
 
 if TYPE_CHECKING:
     from tests.checks.conftest import Ask
@@ -125,3 +127,16 @@ def test_a_removed_process_that_crashes_is_a_warning(ask: Ask) -> None:
     assert found.severity is Severity.WARNING
     assert re.search(r"removed from its cluster.* status 1\b", found.message)
     assert ask("bystanders-alive", journal) == []
+
+
+def test_a_leader_that_is_removed_and_added_back_without_a_wipe() -> None:
+    story = Members(timing=replace(TIMING, hands_over=True))
+    story.running().elect("n3", term=2).let(1).drill("rejoins", "failover-in-interval")
+    story.record(ev.MemberChangeIntent(node="n3", to=MemberState.ABSENT))
+    story.let(0.1).elect("n1", term=3)
+    at = Interval(story.now - 0.02, story.now)
+    story.record(ev.MemberChanged(node="n3", to=MemberState.ABSENT, at=at))
+    story.let(1).stop("n3").spawn("n3").let(1)
+    (drill,) = judge(story.promoted().end().journal()).drills
+    assert [(f.victim, f.new_leader, f.cause) for f in drill.failovers] == [("n3", "n1", "removal")]
+    assert [f for f in drill.findings if f.severity is not Severity.NOTE] == []

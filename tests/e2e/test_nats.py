@@ -91,6 +91,7 @@ def test_a_server_is_removed_from_the_stream_and_added_back(nats: Fleet, drill: 
     assert violations_of(nats, drill) == []
     (drilled,) = nats.summary()["drills"]
     assert drilled["evidence"]["members_replaced"] == 1
+    assert nats.summary()["failovers"]
     stream: Any = asked(nats, "STREAM.INFO.raftfleet")
     assert (stream["config"]["num_replicas"], len(stream["cluster"]["replicas"])) == (3, 2)
 

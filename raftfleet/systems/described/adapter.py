@@ -305,8 +305,6 @@ class Described(System):
             with suppress(AccessError):
                 also[name] = response_variables(ask, send(ask))
         result = client.evaluator(part.ask, first, also)
-        if called := result.text(part.called):
-            self._members.learn_own_name(at.node.identity.id, called)
         values = {name: result.value(expression) for name, expression in part.variables.items()}
         return {name: value for name, value in values.items() if value is not None}
 

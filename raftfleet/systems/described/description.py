@@ -111,8 +111,6 @@ class SettingsPart(Record, frozen=True):
     ask: Ask
     also: Mapping[str, Ask]
     variables: Mapping[str, str]
-    called: str = ""
-    """An expression for the name that the cluster uses for the node."""
 
 
 class StatusPart(Record, frozen=True):

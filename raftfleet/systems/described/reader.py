@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import re
-from datetime import UTC, tzinfo
 from typing import TYPE_CHECKING, Any, Final
-from zoneinfo import ZoneInfo
 
 from msgspec.structs import replace
 
@@ -14,26 +12,21 @@ from raftfleet.inventory.marked import MarkedDict, mark_of
 from raftfleet.journal.values import Chooser
 from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.portability import LinuxSignal
-from raftfleet.systems.log_rules import LEVELS
 
 from .description import (
     ANSWER,
-    OUTPUT_WORD,
     AfterStartPart,
     Ask,
     Description,
     DigestPart,
     FirstStartPart,
-    LogsPart,
     MayLosePart,
     MembershipPart,
     ReadPart,
-    Seconds,
     SettingsPart,
     SetupPart,
     StatusPart,
     StorePart,
-    TimingPart,
     VotesPart,
     Way,
     WritePart,
@@ -41,6 +34,7 @@ from .description import (
     prefix_of,
 )
 from .discovery import read_discovery
+from .logs_and_times import STOP_KEYS, read_logs, read_seconds, read_timing
 from .quotes import QUOTES
 from .section import Section, check_pattern, checked_template
 
@@ -129,21 +123,6 @@ _WRITES: Final = (
     "harmless",
 )
 _CHANGE: Final = ("acknowledged", "refused", "leader", "revision")
-_STOP: Final = ("signal", "within", "status")
-_FAILOVER: Final = ("from", "to", "silent", "again", "store", "stall", "hands_over", "shares_terms")
-_LOGS: Final = ("files", "line", "time", "zone", "levels", "markers", "harmless", "problems")
-_MARKERS: Final = (
-    "shutdown_requested",
-    "terminating",
-    "forced",
-    "recovering",
-    "joining",
-    "snapshot_receiving",
-    "snapshot_received",
-    "snapshot_taking",
-    "snapshot_taken",
-)
-_HOST: Final = "host"
 _OPTIONAL_PARTS: Final = ("writes", "logs", "timing", "membership")
 _FLAGS: Final = re.compile(r"\A\(\?([imsx]+)\)(.*)\Z", re.DOTALL)
 _NAME: Final = re.compile(r"[a-z][a-z0-9_-]*")
@@ -186,8 +165,8 @@ class _Reader:
             setup=self._setup(),
             unreachable=top.text("unreachable"),
             digest=self._digest(),
-            logs=_logs(top, self._known),
-            timing=_timing(top, self._known),
+            logs=read_logs(top, self._known),
+            timing=read_timing(top, self._known),
             first_start=self._first_start(),
             stop_signal=self._stop_signal(),
             lacks=self._lacks(),
@@ -195,7 +174,7 @@ class _Reader:
             version=self._version(),
             watchdog=top.expression("watchdog", ("config",)),
             after_start=self._after_start(),
-            starts_within=_seconds(top.section("start", ("within",)), "within", self._known),
+            starts_within=read_seconds(top.section("start", ("within",)), "within", self._known),
             membership=self._membership(),
             shared_prefix=top.switch("shared_prefix"),
         )
@@ -343,7 +322,7 @@ class _Reader:
         )
 
     def _stop_signal(self) -> str:
-        section = self._top.section("stop", _STOP)
+        section = self._top.section("stop", STOP_KEYS)
         signals = [signal.name.removeprefix("SIG") for signal in LinuxSignal]
         return section.word("signal", signals)
 
@@ -450,15 +429,13 @@ class _Reader:
     def _settings(self) -> SettingsPart | None:
         if "settings" not in self._top:
             return None
-        section = self._top.section("settings", ("ask", "also", "called", *self._variables))
+        section = self._top.section("settings", ("ask", "also", *self._variables))
         also = self._also(section)
         names = (*self._known, *ANSWER, *also)
         expressions = {
             name: section.expression(name, names) for name in self._variables if name in section
         }
-        return SettingsPart(
-            self._ask(section), also, expressions, section.expression("called", names)
-        )
+        return SettingsPart(self._ask(section), also, expressions)
 
     def _writes(self) -> WritesPart | None:
         if "writes" not in self._top:
@@ -527,7 +504,7 @@ class _Reader:
         section = writes.section(key, ("why", "seconds"))
         section.need("why")
         return MayLosePart(
-            section.expression("why", self._known), _seconds(section, "seconds", self._known)
+            section.expression("why", self._known), read_seconds(section, "seconds", self._known)
         )
 
     def _change(
@@ -588,74 +565,3 @@ def _uses(value: Any, names: Collection[str]) -> bool:
             _uses(item, names) for item in (value.values() if isinstance(value, dict) else value)
         )
     return isinstance(value, str) and not names_in(value).isdisjoint(names)
-
-
-def _logs(top: Section, names: Collection[str]) -> LogsPart | None:
-    if "logs" not in top:
-        return None
-    section = top.section("logs", _LOGS)
-    section.need("line")
-    levels = section.names("levels")
-    markers = section.section("markers", _MARKERS)
-    for key in ("harmless", "problems"):
-        for text in section.texts(key):
-            check_pattern(text, section.name_of(key), section.at(key))
-    return LogsPart(
-        files=section.texts("files", names) or (OUTPUT_WORD,),
-        line=section.pattern("line", ("time", "message")),
-        time=section.text("time"),
-        zone=_zone(section),
-        levels={name: levels.word(name, LEVELS) for name in levels},
-        markers={name: markers.text(name) for name in markers},
-        harmless=section.texts("harmless"),
-        problems=section.texts("problems"),
-    )
-
-
-def _zone(section: Section) -> tzinfo | None:
-    name = section.text("zone")
-    if name == _HOST:
-        return None
-    try:
-        return ZoneInfo(str(name)) if name else UTC
-    except (OSError, ValueError):
-        raise section.error(
-            "zone", f"has the unknown value {str(name)!r}", f"for example Europe/Berlin, or {_HOST}"
-        ) from None
-
-
-def _timing(top: Section, names: Collection[str]) -> TimingPart | None:
-    if "failover" not in top and "stop" not in top:
-        return None
-    failover = top.section("failover", _FAILOVER)
-    if "failover" in top:
-        failover.need("from", "to")
-    stop = top.section("stop", _STOP)
-    status = stop.given.get("status", 0)
-    if isinstance(status, bool) or not isinstance(status, int):
-        raise stop.error("status", f"must be an integer exit status, not {status!r}")
-    return TimingPart(
-        failover=_span(failover, names),
-        silent=_span(failover.section("silent", ("from", "to")), names),
-        again=_seconds(failover, "again", names),
-        store=_seconds(failover, "store", names),
-        stall=_seconds(failover, "stall", names),
-        hands_over=failover.switch("hands_over"),
-        shares_terms=failover.expression("shares_terms", names),
-        exits_within=_seconds(stop, "within", names),
-        exit_status=status,
-    )
-
-
-def _span(section: Section, names: Collection[str]) -> tuple[Seconds, Seconds] | None:
-    first, last = _seconds(section, "from", names), _seconds(section, "to", names)
-    return (first, last) if first and last else None
-
-
-def _seconds(section: Section, key: str, names: Collection[str]) -> Seconds | None:
-    """Read a duration in seconds, given as a number, a template or an expression."""
-    if key not in section:
-        return None
-    text = section.text(key)
-    whole = section.template(key, names) if "{{" in text else section.expression(key, names)
-    return Seconds(section.name_of(key), whole, section.at(key))

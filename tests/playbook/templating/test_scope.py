@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from raftfleet.errors import RaftfleetError
 from raftfleet.inventory import load_yaml
 from raftfleet.playbook.templating import (
     OMIT,
@@ -207,3 +208,11 @@ def test_templates_are_found_at_any_depth() -> None:
 def test_trust_as_template_marks_user_input() -> None:
     value = trust_as_template({"a": ["{{ one }}"]})
     assert scope("one: 1").template(value) == {"a": [1]}
+
+
+def test_outside_a_task_a_file_is_looked_up_only_by_its_absolute_path(tmp_path: Path) -> None:
+    (tmp_path / "token").write_text("s3cret\n")
+    scope = Scope(({"path": str(tmp_path / "token")},))
+    assert scope.evaluate("{{ lookup('file', path) }}", of_file=True) == "s3cret"
+    with pytest.raises(RaftfleetError, match="cannot be looked up outside a task"):
+        scope.evaluate("{{ lookup('file', 'token') }}", of_file=True)

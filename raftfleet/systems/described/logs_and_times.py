@@ -1,0 +1,108 @@
+"""Parses and validates the sections `logs`, `failover` and `stop` of a YAML system description."""
+
+from __future__ import annotations
+
+from datetime import UTC, tzinfo
+from typing import TYPE_CHECKING, Final
+from zoneinfo import ZoneInfo
+
+from raftfleet.systems.log_rules import LEVELS
+
+from .description import OUTPUT_WORD, LogsPart, Seconds, TimingPart
+from .section import check_pattern
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from .section import Section
+
+__all__ = ["STOP_KEYS", "read_logs", "read_seconds", "read_timing"]
+
+STOP_KEYS: Final = ("signal", "within", "status")
+_FAILOVER: Final = ("from", "to", "silent", "again", "store", "stall", "hands_over", "shares_terms")
+_LOGS: Final = ("files", "line", "time", "zone", "levels", "markers", "harmless", "problems")
+_MARKERS: Final = (
+    "shutdown_requested",
+    "terminating",
+    "forced",
+    "recovering",
+    "joining",
+    "snapshot_receiving",
+    "snapshot_received",
+    "snapshot_taking",
+    "snapshot_taken",
+)
+_HOST: Final = "host"
+
+
+def read_logs(top: Section, names: Collection[str]) -> LogsPart | None:
+    """Parse `logs`, if it is present. ``names`` are the variables that its templates can use."""
+    if "logs" not in top:
+        return None
+    section = top.section("logs", _LOGS)
+    section.need("line")
+    levels = section.names("levels")
+    markers = section.section("markers", _MARKERS)
+    for key in ("harmless", "problems"):
+        for text in section.texts(key):
+            check_pattern(text, section.name_of(key), section.at(key))
+    return LogsPart(
+        files=section.texts("files", names) or (OUTPUT_WORD,),
+        line=section.pattern("line", ("time", "message")),
+        time=section.text("time"),
+        zone=_zone(section),
+        levels={name: levels.word(name, LEVELS) for name in levels},
+        markers={name: markers.text(name) for name in markers},
+        harmless=section.texts("harmless"),
+        problems=section.texts("problems"),
+    )
+
+
+def _zone(section: Section) -> tzinfo | None:
+    name = section.text("zone")
+    if name == _HOST:
+        return None
+    try:
+        return ZoneInfo(str(name)) if name else UTC
+    except (OSError, ValueError):
+        raise section.error(
+            "zone", f"has the unknown value {str(name)!r}", f"for example Europe/Berlin, or {_HOST}"
+        ) from None
+
+
+def read_timing(top: Section, names: Collection[str]) -> TimingPart | None:
+    """Parse `failover` and `stop`, if either is present. Their expressions can use ``names``."""
+    if "failover" not in top and "stop" not in top:
+        return None
+    failover = top.section("failover", _FAILOVER)
+    if "failover" in top:
+        failover.need("from", "to")
+    stop = top.section("stop", STOP_KEYS)
+    status = stop.given.get("status", 0)
+    if isinstance(status, bool) or not isinstance(status, int):
+        raise stop.error("status", f"must be an integer exit status, not {status!r}")
+    return TimingPart(
+        failover=_span(failover, names),
+        silent=_span(failover.section("silent", ("from", "to")), names),
+        again=read_seconds(failover, "again", names),
+        store=read_seconds(failover, "store", names),
+        stall=read_seconds(failover, "stall", names),
+        hands_over=failover.switch("hands_over"),
+        shares_terms=failover.expression("shares_terms", names),
+        exits_within=read_seconds(stop, "within", names),
+        exit_status=status,
+    )
+
+
+def _span(section: Section, names: Collection[str]) -> tuple[Seconds, Seconds] | None:
+    first, last = read_seconds(section, "from", names), read_seconds(section, "to", names)
+    return (first, last) if first and last else None
+
+
+def read_seconds(section: Section, key: str, names: Collection[str]) -> Seconds | None:
+    """Read a duration in seconds, given as a number, a template or an expression."""
+    if key not in section:
+        return None
+    text = section.text(key)
+    whole = section.template(key, names) if "{{" in text else section.expression(key, names)
+    return Seconds(section.name_of(key), whole, section.at(key))
