@@ -140,17 +140,16 @@ logs:
 stop: {signal: INT, within: 30}
 
 # These times come from hashicorp/raft. With the default multiplier of 5, a follower checks every 5 to 10 s whether it
-# has had no contact with the leader for 5 s. Another election attempt takes 5 to 10 s. The new leader then has to
-# acquire the HA lock and load its state.
+# has had no contact with the leader for 5 s. If the candidate's log is behind, another attempt follows after 5 to 10 s.
+# The range includes one, because no term reveals it. The new leader then has to acquire the HA lock and load its state.
 #
 # If the old leader hangs or is partitioned, the requests that standbys have forwarded to it hang too. A standby cannot
 # switch to the new leader, or become active, until their clients give up. It answers no status request meanwhile.
 failover:
   from: 0.7 * vault_performance_multiplier
-  to: 3 * vault_performance_multiplier + 3
+  to: 5 * vault_performance_multiplier + 3
   silent:
     from: 0.7 * vault_performance_multiplier
-    to: 3 * vault_performance_multiplier + 3 + vault_client_timeout
+    to: 5 * vault_performance_multiplier + 3 + vault_client_timeout
   stall: vault_client_timeout + 3
-  again: 2 * vault_performance_multiplier
   hands_over: true

@@ -12,8 +12,8 @@ from msgspec import field
 
 from raftfleet.analysis.data_resets import was_member
 from raftfleet.analysis.log_evidence import HINT_SILENT, SILENT
-from raftfleet.analysis.spans import overlapping
 from raftfleet.analysis.member_changes import member_changes
+from raftfleet.analysis.spans import overlapping
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import behind, watermarks
 from raftfleet.journal.cluster_state import SETTLES

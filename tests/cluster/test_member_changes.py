@@ -205,3 +205,16 @@ def test_a_node_that_is_added_again_is_told_to_join_until_it_is_wiped(
     assert joins.exists()
     cluster.wipe(["n3"])
     assert not joins.exists()
+
+
+def test_a_product_that_keeps_its_data_is_added_back_without_a_wipe(
+    bench: Bench, system: Members, cluster: Cluster
+) -> None:
+    system.rejoins_with_data = True
+    cluster.change_member("n3", ABSENT, heals=True)
+    cluster.stop("n3")
+    rejoin(cluster, "n3")
+    assert [to for _, to in system.asked] == [ABSENT, VOTER]
+    assert bench.all(NodeWiped) == []
+    assert bench.recorder.cluster_state.node("n3").ready
+    assert cluster.find_residue() == ([], {})

@@ -84,9 +84,8 @@ def test_graceful_stops_lose_nothing(nats: Fleet, drill: str) -> None:
     assert nats.summary()["failovers"]
 
 
-@pytest.mark.parametrize(
-    "drill", ["member-change", pytest.param("replace-member", marks=only_in_soak)]
-)
+@pytest.mark.parametrize("drill", ["member-change", "replace-member"])
+@only_in_soak
 def test_a_server_is_removed_from_the_stream_and_added_back(nats: Fleet, drill: str) -> None:
     assert violations_of(nats, drill) == []
     (drilled,) = nats.summary()["drills"]
