@@ -15,7 +15,7 @@ from raftfleet.modules.ansible_library.library import Libraries
 from raftfleet.modules.ansible_library.other_modules import OtherModules
 from raftfleet.modules.ansible_library.plugin_folders import PluginFolders
 from raftfleet.modules.custom_modules import load_custom_modules
-from raftfleet.modules.fabric import fabric_modules
+from raftfleet.modules.fabric import fabric_modules, planned_fabric_modules
 from raftfleet.modules.raft import raft_modules
 from raftfleet.playbook import load_playbook
 from raftfleet.playbook.chain import chain
@@ -206,8 +206,8 @@ def read_stubbed_playbook(
     ``stub`` is a function that replaces task modules with versions that do not touch hosts. The
     `raft_*` modules need no replacement, because they act on ``control``, the simulated cluster.
     """
-    stubs = stub({**ansible_modules(), **fabric_modules(), **project_modules()})
-    modules = {**stubs, **raft_modules(control)}
+    stubs = stub({**ansible_modules(), **project_modules()})
+    modules = chain({**stubs, **raft_modules(control)}, planned_fabric_modules(stub))
     plugins = PluginFolders(path.absolute().parent, ansible.plugin_folders)
     load_library = libraries(modules, connection, plugins)
     return load_playbook(

@@ -199,7 +199,7 @@ def test_check_mode_skips_the_task(project: FleetProject) -> None:
     assert not (project.folder / "trace").exists()
 
 
-@pytest.mark.parametrize(("name", "code"), [("deploy", 0)])
+@pytest.mark.parametrize(("name", "code"), [("deploy", 0), ("deplyo", 2)])
 def test_a_plan_checks_the_task_without_running_it(
     project: FleetProject, name: str, code: int
 ) -> None:

@@ -4,9 +4,14 @@ from __future__ import annotations
 
 from raftfleet.modules.lazy_modules import LazyModules
 
-__all__ = ["fabric_modules"]
+__all__ = ["fabric_modules", "planned_fabric_modules"]
 
 
 def fabric_modules() -> LazyModules:
     """Return the task modules for Fabric by name."""
     return LazyModules({"fabric_task": "fabric.task:FabricTask"})
+
+
+def planned_fabric_modules(stub: object) -> LazyModules:
+    """Return the Fabric modules for `--plan`. ``stub`` makes modules only record their tasks."""
+    return LazyModules({"fabric_task": "fabric.task:PlannedFabricTask"}, stub)

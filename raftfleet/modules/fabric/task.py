@@ -18,17 +18,17 @@ from .execution import Execution
 from .fabfile import describe_exception, find_fabfile, load_fabfile, location, with_dependencies
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
     from pathlib import Path
 
     from invoke.tasks import Call
 
-    from raftfleet.playbook.module import ModuleContext
+    from raftfleet.playbook.module import Module, ModuleContext
     from raftfleet.transport import SshOptions
 
     from .fabfile import Fabfile
 
-__all__ = ["FabricTask"]
+__all__ = ["FabricTask", "PlannedFabricTask"]
 
 
 class FabricTask(TaskModule):
@@ -55,10 +55,6 @@ class FabricTask(TaskModule):
         fabfile=Argument("path"),
     )
 
-    def check(self, arguments: Mapping[str, Any], context: ModuleContext) -> None:
-        """Raise `TaskError` unless the fabfile has the task and the task accepts the arguments."""
-        _look_up(arguments, context)
-
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Call the Fabric task for one host."""
         return dict(self.run_all([(arguments, context)]))[0]
@@ -82,6 +78,21 @@ class FabricTask(TaskModule):
             else:
                 steps[index] = step
         yield from _run_steps(steps)
+
+
+class PlannedFabricTask(TaskModule):
+    """The `fabric_task` module under `--plan`, which checks a call and adds it to the plan."""
+
+    name, free_form, arguments = FabricTask.name, FabricTask.free_form, FabricTask.arguments
+    local = True
+
+    def __init__(self, stub: Callable[[Mapping[str, Module]], Mapping[str, Module]]) -> None:
+        self._recorder = stub({self.name: FabricTask()})[self.name]
+
+    def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
+        """Raise `TaskError` unless the fabfile has the task and the task accepts the arguments."""
+        _look_up(arguments, context)
+        return self._recorder.run(arguments, context)
 
 
 def _look_up(arguments: Mapping[str, Any], context: ModuleContext) -> tuple[Fabfile, Call]:
