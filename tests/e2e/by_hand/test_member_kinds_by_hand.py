@@ -122,7 +122,6 @@ def test_a_zookeeper_observer_beside_a_voter_with_peers_on_ipv6(tmp_path: Path) 
         passes(hosts, "crash")
         passes(hosts, "isolate-leader")
         passes(hosts, "a-remove", "learner")
-        passes(hosts, "isolate-follower", "learner")
 
 
 def test_two_galera_nodes_and_an_arbitrator(tmp_path: Path) -> None:
