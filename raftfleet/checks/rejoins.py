@@ -120,6 +120,13 @@ def _recovery(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
         text = f"the logs of {window.cluster.system} do not show whether a node recovered its data"
         yield Finding(_NAME, Severity.NOTE, text)
         return
+    if "snapshot_received" in markers and window.cluster and window.cluster.may_forget:
+        text = (
+            f"{process.node} loaded no local data and received a full copy from the leader: "
+            f"{window.cluster.may_forget.why}"
+        )
+        yield Finding(_NAME, Severity.NOTE, text, process.node, t=process.began)
+        return
     if missing is None and window.run.logs.silent(process.node):
         text = f"it is unknown whether {process.node} recovered its data: {SILENT}"
         yield Finding(_NAME, Severity.NOTE, text, process.node, t=process.began, hint=HINT_SILENT)

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from raftfleet.checks import Severity
 from raftfleet.journal import events as ev
-from raftfleet.journal.values import Incarnation, Role
+from raftfleet.journal.values import Incarnation, MayLose, Role
 from raftfleet.testing.journal import Story, with_changes
 
 if TYPE_CHECKING:
@@ -93,6 +93,23 @@ def test_a_log_that_shows_neither_recovery_nor_joining_is_a_gap(ask: Ask) -> Non
     (finding,) = ask("rejoins", cluster.end().journal())
     assert finding.severity is Severity.GAP
     assert "shows neither" in finding.message
+
+
+@pytest.mark.parametrize(
+    ("may_forget", "severity"), [(None, Severity.GAP), (MayLose("no log"), Severity.NOTE)]
+)
+def test_a_full_copy_replaces_recovery_only_if_the_product_is_allowed_to_forget(
+    ask: Ask, may_forget: MayLose | None, severity: Severity
+) -> None:
+    def changed(event: ev.Event) -> ev.Event:
+        if isinstance(event, ev.LogLine) and event.marker == "joining":
+            return replace(event, marker="snapshot_received")
+        described = isinstance(event, ev.ClusterDescribed)
+        return replace(event, may_forget=may_forget) if described else event
+
+    journal = story("rejoins").stop("n3").start("n3", lines=["joining"]).let(1).end().journal()
+    (finding,) = ask("rejoins", with_changes(journal, changed))
+    assert finding.severity is severity
 
 
 def cut_short(*, empty: bool | None = False) -> Story:
