@@ -195,3 +195,31 @@ failover:
   silent: {from: redis_down_after, to: redis_down_after + 5.2}
   again: 2 * redis_failover_timeout + 1
   shares_terms: redis_masters > 1
+
+# Recommended changes of settings. docs/recommendations.md documents the keys.
+recommendations:
+  down-after:
+    setting: down-after-milliseconds
+    current: redis_down_after * 1000
+    when: redis_down_after > 5
+    proposed: "5000"
+    symptom: {figure: failover, over: 10}
+    trade_off: a master that is blocked for 5 s, for example by a slow command, is then replaced
+    how: run `SENTINEL SET {{ redis_sentinel_name | default('NAME') }} down-after-milliseconds 5000` on every Sentinel
+  min-replicas:
+    setting: min-replicas-to-write
+    current: redis_min_replicas
+    when: redis_min_replicas == 0
+    proposed: "1"
+    symptom: {figure: data_loss, over: 1, after: [partition, partition-in, partition-out]}
+    risk: a partitioned master keeps acknowledging writes, and all of them are lost when it rejoins
+    trade_off: a master without a connected replica refuses writes, so this needs at least three servers
+    how: run `CONFIG SET min-replicas-to-write 1` and `CONFIG REWRITE` on every server
+  max-lag:
+    setting: min-replicas-max-lag
+    current: redis_max_lag
+    when: redis_min_replicas > 0 and redis_max_lag > 3
+    proposed: "3"
+    symptom: {figure: data_loss, over: 5, after: [partition, partition-in, partition-out]}
+    trade_off: the master refuses writes whenever all replicas stall for more than 3 s
+    how: run `CONFIG SET min-replicas-max-lag 3` and `CONFIG REWRITE` on every server

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
     from . import summary_types as json
     from .finding import Finding
+    from .recommendations import Recommendation
     from .series import Series
     from .verdict import DrillJudgement, Judgement
 
@@ -64,6 +65,7 @@ def judgement_json(judgement: Judgement) -> json.Summary:
             _rejoin(rejoin, drill.drill) for drill in judgement.drills for rejoin in drill.rejoins
         ],
         "evidence": _total(judgement),
+        "recommendations": list(map(_recommendation, judgement.recommendations)),
     }
 
 
@@ -178,6 +180,20 @@ def _finding(finding: Finding, drill: str) -> json.Finding:
         "t": None if finding.t is None else _number(finding.t),
         "message": finding.message,
         "cause": finding.cause or None,
+    }
+
+
+def _recommendation(recommendation: Recommendation) -> json.Recommendation:
+    return {
+        "drill": recommendation.drill,
+        "name": recommendation.name,
+        "setting": recommendation.setting,
+        "current": recommendation.current,
+        "proposed": recommendation.proposed,
+        "nodes": list(recommendation.nodes),
+        "evidence": recommendation.evidence,
+        "trade_off": recommendation.trade_off,
+        "how": recommendation.how,
     }
 
 

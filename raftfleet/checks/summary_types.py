@@ -22,6 +22,7 @@ __all__ = [
     "NotExercised",
     "Outage",
     "Percentile",
+    "Recommendation",
     "Rejoin",
     "Seconds",
     "Series",
@@ -128,6 +129,24 @@ class Finding(TypedDict):
     t: float | None
     message: str
     cause: str | None
+
+
+class Recommendation(TypedDict):
+    """A recommended change of the product's ``setting`` on ``nodes``. It affects no verdict.
+
+    ``name`` is the rule that recommends it, and ``evidence`` is the result of ``drill`` that
+    justifies it. ``how`` describes how to apply the change.
+    """
+
+    drill: str
+    name: str
+    setting: str
+    current: str
+    proposed: str
+    nodes: list[str]
+    evidence: str
+    trade_off: str
+    how: str
 
 
 class Failover(TypedDict):
@@ -285,6 +304,7 @@ class Summary(TypedDict):
     timelines: list[Timeline]
     rejoins: list[Rejoin]
     evidence: dict[str, int]
+    recommendations: NotRequired[list[Recommendation]]
     series: NotRequired[Series]
 
 

@@ -45,6 +45,7 @@ from .log_hints import log_hints
 from .missing_evidence import HINT_VERSION
 from .parallel import can_fork, in_parallel
 from .progress import longest_outage
+from .recommendations import Recommendation, distinct, from_drill
 from .trigger_timing import trigger_findings
 from .unseen_paths import arbitrator_notes, incomplete_partitions
 
@@ -136,6 +137,7 @@ class DrillJudgement(Record, frozen=True):
     """The nodes that were unexpectedly not responding to status polls when the drill ended."""
     started: bool = True
     """False if the drill ended before it changed any node. Its only finding then states why."""
+    recommendations: tuple[Recommendation, ...] = ()
 
     def of(self, severity: Severity) -> tuple[Finding, ...]:
         """Return the findings of one severity."""
@@ -179,6 +181,11 @@ class Judgement(Record, frozen=True):
     def failovers(self) -> tuple[Failover, ...]:
         """The failovers of all drills."""
         return tuple(failover for drill in self.drills for failover in drill.failovers)
+
+    @property
+    def recommendations(self) -> tuple[Recommendation, ...]:
+        """The recommended changes of the product's settings, from all drills."""
+        return distinct(advice for drill in self.drills for advice in drill.recommendations)
 
 
 def judge(journal: Journal) -> Judgement:
@@ -273,6 +280,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         upgrades=window.upgrades,
         applied_changes=window.applied_changes,
         started=not refusal,
+        recommendations=() if refusal else from_drill(window, findings),
         damaged=bool(window.holes),
         lost_contact=window.observation_gaps.lost_contact,
     )

@@ -199,6 +199,7 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
         unavailable = session.unsupported_faults(playbooks)
         for why in [*by_reason(unavailable), *session.check_watchdogs(playbooks)]:
             say(f"warning: {why}")
+        _report_recommendations(session, view, say)
         codes += _disk_full(options.runs, say)
         _report_single_points(options, steps, say)
         plans = list(dry_run(session, steps, view, unavailable, seen, supervised=True))
@@ -238,6 +239,17 @@ def _report_privileges(
         yield ExitCode.PASSED if reading else ExitCode.TASK_FAILED
     for hint in dict.fromkeys(privilege.hint for privilege in missing):
         say(f"hint: {hint}")
+
+
+def _report_recommendations(
+    session: Session, view: RaftView | None, say: Callable[[str], None]
+) -> None:
+    """Print the recommended changes of settings that follow from the configuration alone."""
+    from raftfleet.plan.recommendations import recommendations_before_drill
+    from raftfleet.report.text import one_line
+
+    for recommendation in recommendations_before_drill(session, view):
+        say(one_line(recommendation.sentence))
 
 
 def _disk_full(runs: Path, say: Callable[[str], None]) -> Iterator[ExitCode]:

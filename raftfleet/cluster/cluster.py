@@ -31,6 +31,7 @@ from .nodes import user_to_become
 from .start import Starter
 from .stop import Ending, Stopped, signal_number
 from .supervisors import is_externally_managed
+from .tunable_settings import tunable_settings
 from .watch.observer import PERIOD, TIMEOUT, Observer
 from .watch.watch import ClusterWatch
 
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
     from raftfleet.clock import Clock
     from raftfleet.errors import RaftfleetError
     from raftfleet.journal import Recorder
+    from raftfleet.journal.tuning import Setting
     from raftfleet.systems.protocol import Access, Node, System
     from raftfleet.transport.protocol import Transport
 
@@ -72,6 +74,7 @@ def describe_cluster(
     period: float,
     build: str,
     simulated: Sequence[str] = (),
+    settings: tuple[Setting, ...] = (),
 ) -> ClusterDescribed:
     """Return the journal event that describes a cluster's nodes, ports and election timing.
 
@@ -110,6 +113,7 @@ def describe_cluster(
         votes=system.votes(nodes[0]),
         log_rules_in=system.log_rules_in,
         simulated=tuple(simulated),
+        settings=settings,
         discards_late=system.discards_late,
         forwards_reads=system.forwards_reads,
     )
@@ -278,6 +282,7 @@ class Cluster:
                 period=max(self._period, EVERY) if self.system.asked_by_host else self._period,
                 build=" and ".join(sorted({*versions.values()})),
                 simulated=simulated_nodes(self.system, self._accesses, timeout=_VERSION),
+                settings=tunable_settings(self.system, self.settings.nodes, versions),
             )
         )
 

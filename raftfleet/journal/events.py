@@ -21,6 +21,7 @@ from typing import Any
 import msgspec
 
 from .log_rules import LineBurst, LogRule
+from .tuning import Setting
 from .values import (
     GroupStatus,
     Incarnation,
@@ -376,6 +377,8 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
     """Whether a follower can report a new leader's term first, and roll entries back afterwards."""
     forwards_reads: bool = False
     """Whether followers forward reads to the leader, so that only the leader's data can be read."""
+    settings: tuple[Setting, ...] = ()
+    """The product's settings that recommendations refer to, with the values that they propose."""
 
     @property
     def product(self) -> str:

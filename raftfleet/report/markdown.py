@@ -49,7 +49,8 @@ def _lines(summary: VerdictSummary) -> Iterator[str]:
         yield f"- {finding.severity}, {finding.check}: {escaped(finding.message)}{hint}"
     if len(summary.whole.look_at) > _MOST:
         yield f"- and {len(summary.whole.look_at) - _MOST} more"
-    if summary.whole.look_at:
+    yield from (f"- {escaped(advice.sentence)}" for advice in summary.recommendations)
+    if summary.whole.look_at or summary.recommendations:
         yield ""
     if summary.argv:
         command = one_line(shlex.join(["raftfleet", *summary.argv[1:]]))

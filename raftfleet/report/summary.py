@@ -63,6 +63,10 @@ def show_judgement(
     out.line()
     if judgement.findings:
         _show_findings(out, judgement.findings)
+    for recommendation in judgement.recommendations:
+        out.line(f"recommended: {one_line(recommendation.change)}", "bold")
+        for label, text in recommendation.details:
+            out.line(f"  {label}: {one_line(text)}")
     if judgement.drills:
         out.line(f"verdict: {format_verdict(summary.whole)}", _COLOURS[judgement.verdict])
         if argv := next((event.argv for event in journal.of(RunStarted)), ()):

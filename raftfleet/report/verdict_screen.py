@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from raftfleet.checks import Finding, Judgement
+    from raftfleet.checks.recommendations import Recommendation
     from raftfleet.journal import Journal
 
     from .verdict_summary import DrillSummary, VerdictSummary
@@ -87,22 +88,21 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
     below = [ResultRow("report", str(_report(folder)))] if folder else []
     below += _again(summary.argv)
     room = _HEIGHT - 2 - sum(math.ceil((_LABEL + cells(line.text)) / _WIDTH) for line in below)
+    room -= bool(summary.recommendations)
     for most in _ANSWER:
         above = [line for answer in answers for line in _lines(answer, most=most)]
         if len(above) <= room - _LOOK_AT:
             break
     room -= len(above)
     table = _table(summary.drills, room - _LOOK_AT) if several else []
+    findings = _look_at(summary.whole.look_at, room - len(table))
+    advice = _recommended(summary.recommendations, room + 1 - len(table) - len(findings))
 
     out.line()
     out.line(shortened(headline(summary), _WIDTH), f"bold {_COLOURS[summary.whole.verdict]}")
     for line, verdict in table:
         out.line(line, _style(verdict))
-    for about, text, verdict in [
-        *above,
-        *_look_at(summary.whole.look_at, room - len(table)),
-        *below,
-    ]:
+    for about, text, verdict in [*above, *findings, *advice, *below]:
         out.parts((f"{about:<{_LABEL}}", "dim"), (text, _style(verdict)))
 
 
@@ -148,6 +148,26 @@ def _look_at(findings: Sequence[Finding], room: int) -> list[ResultRow]:
     if len(findings) > shown:
         lines.append(ResultRow("", f"and {len(findings) - shown} more: raftfleet analyze"))
     return lines
+
+
+def _recommended(recommendations: Sequence[Recommendation], room: int) -> list[ResultRow]:
+    """Return the lines that show recommended changes of settings, as detailed as ``room`` allows."""
+    if not recommendations:
+        return []
+    for shown in (3, 2, 0):
+        lines = []
+        for advice in recommendations:
+            lines += _lines(ResultRow("recommend", advice.change))
+            for label, text in advice.details[:shown]:
+                lines += _lines(ResultRow("", f"{label}: {text}"), most=3)
+        if shown < 2:
+            lines.append(ResultRow("", "evidence and trade-offs: raftfleet analyze"))
+        if len(lines) <= room:
+            return lines
+    more = f" and {len(recommendations) - 1} more" * (len(recommendations) > 1)
+    suffix = f"{more}: raftfleet analyze"
+    change = shortened(one_line(recommendations[0].change), _TEXT - len(suffix))
+    return [ResultRow("recommend", change + suffix)]
 
 
 def _shorten_finding(finding: Finding, most: int) -> str:

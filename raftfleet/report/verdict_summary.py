@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from raftfleet.checks import AppliedChanges, DrillJudgement, Exit, Failover, Judgement, Outage
+    from raftfleet.checks.recommendations import Recommendation
     from raftfleet.journal import Journal
     from raftfleet.journal.values import Interval
 
@@ -123,6 +124,7 @@ class VerdictSummary(Record, frozen=True):
     """Why a drill did not compare the nodes' complete data by hash, if one did not."""
     forwards_reads: bool = False
     """Whether followers forward reads to the leader, so that only the leader's data was read."""
+    recommendations: tuple[Recommendation, ...] = ()
 
 
 def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
@@ -143,6 +145,7 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
         cluster=product_of_run(journal),
         nodes=tuple(node.name for node in clusters[-1].nodes) if clusters else (),
         simulated=judgement.simulated,
+        recommendations=judgement.recommendations,
         forwards_reads=any(cluster.forwards_reads for cluster in clusters),
         digests_skipped=next(
             filter(None, (drill.stores.digests_skipped for drill in judgement.drills)), ""

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
     from raftfleet.journal import Recorder
     from raftfleet.journal.log_rules import LogRule
+    from raftfleet.journal.tuning import Setting
     from raftfleet.journal.values import GroupStatus, MayLose, NodeIdentity, Port, Timing
     from raftfleet.transport.protocol import Command
 
@@ -455,6 +456,14 @@ class System(Protocol):
         """
         del at, version, timeout
         return ""
+
+    def tunable_settings(self, node: Node, version: str) -> Sequence[Setting]:
+        """Return the node's settings that recommendations refer to, with any proposed values.
+
+        ``version`` is the node's product version, or "" if it is unknown. The default is no settings.
+        """
+        del node, version
+        return ()
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
         """Return the settings that a running node reports, in the form of inventory variables.

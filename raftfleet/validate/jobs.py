@@ -9,6 +9,7 @@ from contextlib import ExitStack
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Protocol
 
+from raftfleet.checks.recommendations import from_configuration
 from raftfleet.errors import ExitCode, RaftfleetError, TaskError, UnreachableError, UsageError
 from raftfleet.journal.events import DrillStarted
 from raftfleet.record import Record
@@ -100,6 +101,7 @@ class Survey(Record, frozen=True):
         trouble = _why_unhealthy(session)
         if described := session.recorder.cluster_state.cluster:
             plan.product = described.product
+            plan.recommendations = from_configuration(described.settings)
         if trouble:
             plan.problem = f"the cluster is not healthy: {trouble}"
         for drill, applicability in zip(plan.drills, assess(session, prepared), strict=True):

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, TypeAlias
 import msgspec
 
 from raftfleet.checks import Severity, Verdict
+from raftfleet.checks.recommendations import Recommendation
 from raftfleet.errors import ExitCode
 
 if TYPE_CHECKING:
@@ -90,6 +91,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     data_loss: Bounds | None = None
     lost_writes: int = 0
     problems: tuple[Problem, ...] = ()
+    recommendations: tuple[Recommendation, ...] = ()
 
     @property
     def violated(self) -> set[str]:
@@ -155,6 +157,7 @@ class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
     drills: tuple[DrillResult, ...]
     objectives: tuple[Objective, ...] = ()
     problem: str = ""
+    recommendations: tuple[Recommendation, ...] = ()
 
 
 class Change(msgspec.Struct, frozen=True):

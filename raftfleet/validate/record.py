@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from raftfleet.checks.recommendations import Recommendation
 from raftfleet.errors import JournalError, UsageError
 from raftfleet.journal import list_runs, write_file
 from raftfleet.journal.run_folder import VALIDATION, is_validation
@@ -73,6 +74,7 @@ class ClusterPlan(msgspec.Struct, kw_only=True):
         holds_data: False if the cluster accepts no writes, which is the case for Redis Sentinels.
         limits: The objectives in seconds, under ``failover``, ``outage`` and ``data_loss``.
         problem: Why the cluster cannot be drilled (any further), or "" if it can.
+        recommendations: The changes of settings that follow from the configuration alone.
     """
 
     name: str
@@ -84,6 +86,7 @@ class ClusterPlan(msgspec.Struct, kw_only=True):
     accepted: tuple[Acceptance, ...] = ()
     drills: list[PlannedDrill] = []
     problem: str = ""
+    recommendations: tuple[Recommendation, ...] = ()
 
 
 class Validation(msgspec.Struct, kw_only=True):

@@ -128,6 +128,7 @@ def _details(cluster: ClusterResult) -> Iterator[str]:
     )
     for drill in cluster.drills:
         yield from (f"{drill.drill}, {label}: {text}" for label, text in wording.remarks(drill))
+    yield from (recommendation.sentence for recommendation in cluster.recommendations)
     for drill in cluster.drills:
         if drill.outcome is Outcome.NOT_APPLICABLE:
             yield f"{drill.drill}, {drill.outcome}: {drill.reason}"
@@ -168,6 +169,7 @@ def _junit_case(drill: DrillResult, where: str) -> Case:
             f"{p.check}: {p.message}" for p in final.problems if p.severity is Severity.VIOLATION
         ]
         lines.append("failover {}, outage {}, lost writes {}".format(*wording.figures(final)))
+        lines += [recommendation.sentence for recommendation in final.recommendations]
         lines += [f"run: {final.run}"] if final.run else []
     seconds = sum(attempt.seconds for attempt in drill.attempts)
     return Case(drill.drill, where, seconds, kind, message, "\n".join(lines), str(drill.outcome))

@@ -7,6 +7,7 @@ import math
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.checks import Severity, Verdict, judge
+from raftfleet.checks.recommendations import distinct
 from raftfleet.errors import ExitCode, JournalError
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import RunEnded, RunError
@@ -103,6 +104,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
             [summary.lost_as_configured + max(summary.lost.values(), default=0), losses]
         ),
         problems=problems,
+        recommendations=judgement.recommendations,
     )
 
 
@@ -177,6 +179,7 @@ def _cluster_result(
         verdict = Verdict.INCONCLUSIVE
     else:
         verdict = Verdict.PASS
+    observed = [advice for drill in drills if drill.final for advice in drill.final.recommendations]
     return ClusterResult(
         name=plan.name,
         product=plan.product,
@@ -184,6 +187,7 @@ def _cluster_result(
         drills=drills,
         objectives=tuple(_objective(name, limit, drills) for name, limit in plan.limits.items()),
         problem=problem,
+        recommendations=distinct([*observed, *plan.recommendations]),
     )
 
 

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
     from pathlib import Path
 
+    from raftfleet.checks.recommendations import Recommendation
     from raftfleet.report import JsonLines, Terminal
 
     from .outcomes import AttemptResult, ClusterResult, DrillResult, Result
@@ -72,6 +73,13 @@ def _show_by_reason(terminal: Terminal, label: str, reasons: Iterable[tuple[str,
         )
 
 
+def _show_recommendations(terminal: Terminal, recommendations: Iterable[Recommendation]) -> None:
+    for recommendation in recommendations:
+        show_wrapped(terminal, f"recommended: {recommendation.change}", 2, "bold")
+        for label, text in recommendation.details:
+            show_wrapped(terminal, f"{label}: {text}", 4)
+
+
 # --- the plan ----------------------------------------------------------------------------------
 
 
@@ -105,6 +113,7 @@ def show_plan(
         if conflicts := schedule.conflicts[plan.name]:
             text = f"not in parallel with: {', '.join(conflicts)} (a shared host or a dependency)"
             show_wrapped(terminal, text, 2)
+        _show_recommendations(terminal, plan.recommendations)
         if problem := blocker(plan, plans):
             show_wrapped(terminal, f"blocker: {problem}", 2, "red")
         terminal.line()
@@ -228,6 +237,7 @@ def _show_cluster(terminal: Terminal, cluster: ClusterResult) -> None:
     for objective in cluster.objectives:
         text = f"objective: {objective_text(objective)}"
         show_wrapped(terminal, text, 2, _STYLES.get(objective.status, ""))
+    _show_recommendations(terminal, cluster.recommendations)
 
 
 def _row_style(drill: DrillResult) -> str:

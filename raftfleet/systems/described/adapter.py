@@ -24,6 +24,7 @@ from .latest_leader import LatestLeader
 from .logs import DescribedLogs
 from .members import Members
 from .membership import DescribedMembership
+from .recommendations import evaluate_rules
 from .settings import hosts_in, ports_of, settings_of
 from .setup import DescribedSetup
 from .status import StatusView
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
     from datetime import tzinfo
 
+    from raftfleet.journal.tuning import Setting
     from raftfleet.journal.values import GroupStatus, Port
     from raftfleet.systems.protocol import Access, Node, WriteOutcome
 
@@ -124,6 +126,7 @@ class Described(System):
             self._members.add(node, ports_of(self.description, node))
             self.may_lose(node)
             self.may_forget(node)
+            self.tunable_settings(node, "")
             self.votes(node)
             self.start_timeout(node)
             if self.after_start:
@@ -285,6 +288,16 @@ class Described(System):
         if part is None or not part.size:
             return None
         return self._client(at).send(part.reached.ask, timeout=timeout).number(part.size)
+
+    def tunable_settings(self, node: Node, version: str) -> Sequence[Setting]:
+        """Return the node's settings that recommendations refer to, with any proposed values."""
+        description = self.description
+        # If a node failed to report a setting, its default is only a guess.
+        unknown = {*(description.settings.variables if description.settings else ())}
+        unknown -= node.variables.keys()
+        variables = settings_of(description, node)
+        known = {name: value for name, value in variables.items() if name not in unknown}
+        return tuple(evaluate_rules(description.recommendations, known, version))
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
         """Query a running node for its configuration, and return it as inventory variables.

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from raftfleet.errors import Mark
     from raftfleet.inventory.marked import MarkedDict
 
+    from .recommendations import Rule
+
 __all__ = [
     "ANSWER",
     "OUTPUT_WORD",
@@ -437,5 +439,6 @@ class Description(Record, frozen=True):
     starts_within: Seconds | None = None
     """The time that a started node is given to become ready."""
     membership: MembershipPart | None = None
+    recommendations: tuple[Rule, ...] = ()
     shared_prefix: bool = False
     """Whether other tools use variables with the system's prefix, so that unknown ones are ignored."""

@@ -36,6 +36,7 @@ from .description import (
 from .discovery import read_discovery
 from .logs_and_times import STOP_KEYS, read_logs, read_seconds, read_timing
 from .quotes import QUOTES
+from .recommendations import read_rules
 from .section import Section, check_pattern, checked_template
 
 if TYPE_CHECKING:
@@ -73,6 +74,7 @@ _KEYS: Final = (
     "after_start",
     "membership",
     "shared_prefix",
+    "recommendations",
 )
 _WAY_KEYS: Final = (
     "program",
@@ -165,6 +167,7 @@ class _Reader:
             setup=self._setup(),
             unreachable=top.text("unreachable"),
             digest=self._digest(),
+            recommendations=read_rules(top, self._known),
             logs=read_logs(top, self._known),
             timing=read_timing(top, self._known),
             first_start=self._first_start(),

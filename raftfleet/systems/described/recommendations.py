@@ -1,0 +1,137 @@
+"""Reads and evaluates the rules that recommend better values for a product's settings.
+
+The rules are under `recommendations` in a YAML system description. An adapter that is written in
+Python has them in `config/recommendations/NAME.yml`. docs/recommendations.md documents the keys.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import TYPE_CHECKING, Any, Final
+
+from raftfleet.analysis.failovers import CAUSES
+from raftfleet.checks import ALIASES, CHECKS
+from raftfleet.errors import SourceError, nearest
+from raftfleet.inventory import load_yaml, mark_of
+from raftfleet.journal.tuning import Figure, Proposal, Setting, Symptom
+from raftfleet.playbook.templating import Scope, TemplatingError
+from raftfleet.record import Record
+from raftfleet.shipped import shipped
+
+from .section import Section
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+__all__ = ["Rule", "evaluate_rules", "read_rules", "shipped_rules"]
+
+_REQUIRED: Final = ("setting", "current", "when", "proposed", "trade_off")
+_KEYS: Final = (*_REQUIRED, "how", "symptom", "risk")
+_STRAINS: Final = ("slow-link", "fill-disk", "hanging-disk", "slow-disk", "failing-disk")
+_FAULTS: Final = (*CAUSES, *_STRAINS, "lose-store", "power-off", "cpu-load", "clock-jump")
+
+
+class Rule(Record, frozen=True):
+    """A rule that proposes a value for a product's setting if the expression ``when`` is true.
+
+    ``current`` is an expression, and ``proposed``, ``trade_off``, ``how`` and ``risk`` are templates.
+    """
+
+    name: str
+    setting: str
+    current: str
+    when: str
+    proposed: str
+    trade_off: str
+    how: str
+    risk: str
+    symptom: Symptom | None
+
+
+def read_rules(top: Section, variables: Collection[str]) -> tuple[Rule, ...]:
+    """Validate the rules under the key `recommendations`, which are allowed to use ``variables``."""
+    rules, names = top.names("recommendations"), (*variables, "version")
+    return tuple(_rule(name, rules.section(name, _KEYS), names) for name in rules)
+
+
+@cache
+def shipped_rules(system: str, variables: tuple[str, ...]) -> tuple[Rule, ...]:
+    """Return the rules in `config/recommendations/SYSTEM.yml`, which use ``variables``."""
+    given = load_yaml(path=shipped("config", "recommendations", f"{system}.yml"))
+    return read_rules(Section(given, "", ("recommendations",), mark_of(given)), variables)
+
+
+def _rule(name: str, rule: Section, names: Collection[str]) -> Rule:
+    rule.need(*_REQUIRED)
+    if "symptom" not in rule and "risk" not in rule:
+        hint = "add `symptom` (a result of a drill), `risk` (a text for `--plan`), or both"
+        raise SourceError(f"{rule} has no evidence", rule.mark, hint=hint)
+    return Rule(
+        name=name,
+        setting=str(rule.text("setting")),
+        current=rule.expression("current", names),
+        when=rule.expression("when", names),
+        proposed=rule.template("proposed", names),
+        trade_off=rule.template("trade_off", names),
+        how=rule.template("how", names),
+        risk=rule.template("risk", names),
+        symptom=_symptom(rule) if "symptom" in rule else None,
+    )
+
+
+def _symptom(rule: Section) -> Symptom:
+    symptom = rule.section("symptom", ("check", "figure", "over", "after"))
+    if ("check" in symptom) == ("figure" in symptom):
+        raise rule.error("symptom", "must have either `check` or `figure`")
+    over = symptom.given.get("over")
+    if over is not None and "check" in symptom:
+        raise symptom.error("over", "applies only to `figure`")
+    if over is not None and (
+        isinstance(over, bool) or not isinstance(over, int | float) or over < 0
+    ):
+        raise symptom.error("over", f"must be a number of seconds, not {over!r}")
+    after = tuple(map(str, symptom.texts("after")))
+    for fault in after:
+        if fault not in _FAULTS:
+            close = nearest(fault, _FAULTS)
+            hint = f"did you mean {close}?" if close else f"known: {', '.join(_FAULTS)}"
+            raise symptom.error("after", f"has the unknown fault {fault!r}", hint)
+    check, figure = symptom.word("check", [*CHECKS, *ALIASES]), symptom.word("figure", [*Figure])
+    return Symptom(
+        check=ALIASES.get(check, check),
+        figure=Figure(figure) if figure else None,
+        over=None if over is None else float(over),
+        after=after,
+    )
+
+
+def evaluate_rules(
+    rules: Sequence[Rule], variables: Mapping[str, Any], version: str
+) -> Iterator[Setting]:
+    """Yield each rule's setting with its value on one node, and the proposed value if there is one.
+
+    ``version`` is the node's product version. If it is empty, the rules that need it are skipped.
+    """
+    scope = Scope(({"version": version} if version else {}, variables))
+
+    def text(template: str) -> str:
+        value = scope.evaluate(template, of_file=True) if template else ""
+        if isinstance(value, bool):
+            return str(value).lower()
+        return f"{value:.12g}" if isinstance(value, float) else str(value).strip()
+
+    for rule in rules:
+        try:
+            proposal = None
+            if scope.evaluate(rule.when, of_file=True):
+                proposal = Proposal(
+                    value=text(rule.proposed),
+                    trade_off=text(rule.trade_off),
+                    how=text(rule.how),
+                    symptom=rule.symptom,
+                    risk=text(rule.risk),
+                )
+            yield Setting(rule.name, rule.setting, text(rule.current), proposal=proposal)
+        except TemplatingError as error:
+            if not error.undefined:
+                raise
