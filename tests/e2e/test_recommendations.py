@@ -1,0 +1,98 @@
+"""Every bundled recommendation is applied to the real product, and has to improve the result.
+
+Each product's proofs share one cluster.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from .conftest import only_in_soak, shipped_fleet
+from .test_existing_cluster import on
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from .conftest import Fleet
+
+pytestmark = pytest.mark.hosts
+
+NODES = ("n1", "n2", "n3")
+
+
+class Drill:
+    """Runs a drill, and gives access to its output and its summary."""
+
+    def __init__(self, fleet: Fleet, command: str) -> None:
+        self.output = fleet.run("drill", *command.split(), "-i", fleet.inventory, timeout=300)
+        print(self.output.text[self.output.text.rfind("verdict:") :])  # noqa: T201 - shown on failure
+        assert self.output.code != 2, self.output.text
+        self.summary = fleet.summary()
+
+    @property
+    def recommended(self) -> dict[str, tuple[str, str]]:
+        """The current and the proposed value of each setting with a recommendation."""
+        return {
+            r["setting"]: (r["current"], r["proposed"]) for r in self.summary["recommendations"]
+        }
+
+    @property
+    def problems(self) -> set[str]:
+        return {f["check"] for f in self.summary["findings"] if f["severity"] != "note"}
+
+    @property
+    def failover(self) -> list[float]:
+        bounds: list[float] = self.summary["drills"][0]["counted_failover"]
+        return bounds
+
+    @property
+    def outage(self) -> list[float]:
+        return self.summary["drills"][0]["longest_outage"] or [0.0, 0.0]
+
+    @property
+    def lost(self) -> int:
+        drill = self.summary["drills"][0]
+        assert drill["lost"], "no node's data was verified"
+        return int(drill["lost_as_configured"] + max(drill["lost"].values()))
+
+
+def on_all(fleet: Fleet, line: str) -> None:
+    for node in NODES:
+        on(fleet, node, line)
+
+
+@pytest.fixture(scope="module")
+def redis(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
+    """A cluster whose inventory has no settings, so that drills read them from the servers."""
+    unset = dict.fromkeys(("redis_down_after", "redis_min_replicas", "redis_max_lag"))
+    with shipped_fleet(tmp_path_factory.mktemp("redis"), "redis", systemd=True, **unset) as fleet:
+        yield fleet
+
+
+def configure_redis(redis: Fleet, settings: str, down_after: int = 5000) -> None:
+    on_all(
+        redis,
+        f"redis-cli config set {settings} && redis-cli config rewrite && "
+        f"redis-cli -p 26379 sentinel set mymaster down-after-milliseconds {down_after}",
+    )
+
+
+@only_in_soak
+def test_redis_partition(redis: Fleet) -> None:
+    configure_redis(redis, "min-replicas-to-write 0 min-replicas-max-lag 10", down_after=15000)
+    unlimited = Drill(redis, "isolate-leader")
+    assert unlimited.recommended == {
+        "down-after-milliseconds": ("15000", "5000"),
+        "min-replicas-to-write": ("0", "1"),
+    }
+    configure_redis(redis, "min-replicas-to-write 1", down_after=15000)
+    limited = Drill(redis, "isolate-leader")
+    assert limited.lost < unlimited.lost
+    assert limited.recommended["min-replicas-max-lag"] == ("10", "3")
+    configure_redis(redis, "min-replicas-max-lag 3", down_after=5000)
+    tuned = Drill(redis, "isolate-leader")
+    assert tuned.lost < limited.lost / 2  # the faster failover alone would not halve the loss
+    assert tuned.failover[1] < limited.failover[0]
+    assert tuned.recommended == {}
