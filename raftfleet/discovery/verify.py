@@ -13,6 +13,7 @@ from raftfleet.cluster import (
     on_each,
     status_hint,
 )
+from raftfleet.cluster.host_shell import plain
 from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
 from raftfleet.journal.values import Role
 from raftfleet.session.session import Session
@@ -22,7 +23,7 @@ from raftfleet.transport import Command
 from .search import unreachable
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from raftfleet.cluster import Control
     from raftfleet.journal.values import GroupStatus
@@ -40,7 +41,7 @@ def verify(options: RunOptions, *, writes: bool) -> str:
     """Log in to the hosts of the cluster that ``options`` select, and read every node's status.
 
     If ``writes`` is true, the cluster also has to have a leader and to permit a drill's reads and
-    writes. Returns a summary of what was tested. Raises a `RaftfleetError` that names the cause if
+    writes. Returns a summary of what was tested, with any warnings. Raises a `RaftfleetError` that names the cause if
     a drill could not start.
     """
     with Session(options) as session:
@@ -59,7 +60,30 @@ def verify(options: RunOptions, *, writes: bool) -> str:
         checked = "SSH login, status and write access"
         if not (writes and control.system.writes):
             checked = "SSH login and status"
-        return f"checked {checked} on {', '.join(control.cluster.names)}"
+        summary = f"checked {checked} on {', '.join(control.cluster.names)}"
+        return "\n".join([summary, *(_missing_logs(control) if writes else ())])
+
+
+def _missing_logs(control: Control) -> Iterator[str]:
+    """Yield a warning for each log file that a node's configuration names, but that does not exist."""
+    cluster, logs = control.cluster, control.system.logs
+    missing: dict[str, list[str]] = {}
+
+    def check(name: str) -> None:
+        files = logs.files(cluster.settings.as_running(name)) if logs else ()
+        if patterns := [path for path in files if path.startswith("/")]:
+            reply = cluster.process(name).shell.ask(
+                "logs.sh", *patterns, timeout=_TIMEOUT, home="/"
+            )
+            for pattern in reply.all("no"):
+                missing.setdefault(pattern, []).append(name)
+
+    on_each(cluster.names, check)
+    for pattern, names in sorted(missing.items()):
+        yield (
+            f"warning: there is no log file {plain(pattern)} on {', '.join(sorted(names))}. Drills "
+            "that need the log will be inconclusive: check the product's logging configuration"
+        )
 
 
 def _log_in(control: Control) -> None:
