@@ -93,6 +93,10 @@ version:
   ask: {api: /patroni}
   value: json.patroni.version ~ ' with PostgreSQL ' ~ json.server_version // 10000 ~ '.' ~ json.server_version % 10000
 
+cluster_id:
+  ask: {api: /patroni}
+  value: json.patroni.scope ~ ' ' ~ json.database_system_identifier
+
 # Variables that the inventory does not set are read from the cluster.
 settings:
   ask: {api: /config}

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from raftfleet.errors import UsageError
+from raftfleet.errors import ExitCode, UsageError
 from raftfleet.redaction import is_secret_name
 
 from .options import shared_options
@@ -17,7 +17,7 @@ from .password_options import password_arguments
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.discovery.attach import Attached
+    from raftfleet.discovery.attach import Attached, AttachedEnvironment
     from raftfleet.discovery.cluster import FoundCluster
 
     from .options import SharedOptions
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     "[default: hosts.yml, or raftfleet.yml next to the inventory]",
 )
 def command(shared: SharedOptions, hosts: tuple[str, ...], output: Path | None) -> int:
-    """Discover the cluster that runs on the given hosts, and write an inventory for drills.
+    """Discover the clusters that run on the given hosts, and write an inventory for drills.
 
     HOST is an ssh destination: a name from ~/.ssh/config, an address, user@host or host:port.
 
@@ -44,10 +44,13 @@ def command(shared: SharedOptions, hosts: tuple[str, ...], output: Path | None) 
     The inventory is written only if it works: init logs in to every node's host, reads every node's
     status and checks write access. Otherwise it names the cause and the variable to set.
 
+    If the hosts run several clusters, each gets its own inventory group, and --cluster selects one.
+    The exit code is 2 if a cluster had to be left out.
+
     Variables from -e are written too, except for secrets. Nothing is changed on the hosts, and no
     file is overwritten.
     """
-    from raftfleet.discovery.attach import attach
+    from raftfleet.discovery.attach import Attached, attach
 
     options = shared.for_session("init", localhost=True, keep=False, read_only=True)
     if hosts and not shared.inventories:
@@ -63,13 +66,22 @@ def command(shared: SharedOptions, hosts: tuple[str, ...], output: Path | None) 
             f"{path} already exists and is not overwritten", hint="choose another file with -o FILE"
         )
     attached = attach(options, hosts, path, shared.connection_variables())
+    secrets = [name for name in options.extra_vars if is_secret_name(name)]
     if str(path) == "-":
         click.echo(attached.text, nl=False)
-        return 0
-    if attached.text:
-        _write(attached.text, path)
-    _show(attached, path, [name for name in options.extra_vars if is_secret_name(name)])
-    return 0
+    else:
+        if attached.text:
+            _write(attached.text, path)
+        if isinstance(attached, Attached):
+            _show(attached, path)
+            first = "drill crash -e victim=leader"
+        else:
+            _show_environment(attached, path)
+            first = "validate"
+        _show_next_steps(attached, path, secrets, first)
+    for reason in attached.left_out:
+        click.echo(f"error: {reason}", err=True)
+    return ExitCode.TASK_FAILED if attached.left_out else ExitCode.PASSED
 
 
 def _write(text: str, path: Path) -> None:
@@ -94,9 +106,7 @@ def _default_output(inventories: Sequence[Path]) -> Path:
     return (last if last.is_dir() else last.parent) / "raftfleet.yml"
 
 
-def _show(attached: Attached, path: Path, secrets: Sequence[str]) -> None:
-    from raftfleet.cluster.sudoers import sudoers_text
-
+def _show(attached: Attached, path: Path) -> None:
     cluster = attached.cluster
     _show_nodes(cluster)
     if attached.store.cluster:
@@ -109,6 +119,26 @@ def _show(attached: Attached, path: Path, secrets: Sequence[str]) -> None:
     click.echo(f"wrote {path}" if attached.text else "your inventory is already complete")
     if attached.store.advice:
         click.echo(attached.store.advice)
+
+
+def _show_environment(attached: AttachedEnvironment, path: Path) -> None:
+    for entry in attached.clusters:
+        role = f" (elects the leader of {', '.join(entry.used_by)})" if entry.used_by else ""
+        click.echo(f"cluster {entry.name}{role}")
+        _show_nodes(entry.cluster, indent="  ")
+    for error in attached.clusters[0].cluster.silent:
+        click.echo(f"warning: {error.message}")
+    for note in attached.notes:
+        click.echo(note)
+    click.echo(f"wrote {path}")
+
+
+def _show_next_steps(
+    attached: Attached | AttachedEnvironment, path: Path, secrets: Sequence[str], first: str
+) -> None:
+    """Print the secrets and privileges that are still missing, and suggest the command ``first``."""
+    from raftfleet.cluster.sudoers import sudoers_text
+
     if secrets:
         click.echo(
             f"secrets are not written: pass {', '.join(secrets)} with -e again, or set them in "
@@ -123,9 +153,11 @@ def _show(attached: Attached, path: Path, secrets: Sequence[str]) -> None:
     ):
         click.echo(f"the nodes' logs cannot be read yet: {hint}")
     words = " ".join([attached.options, *map(shlex.quote, password_arguments())])
-    click.echo(f"next: raftfleet drill crash -e victim=leader --plan {words}")
+    click.echo(f"next: raftfleet {first} --plan {words}")
 
 
-def _show_nodes(cluster: FoundCluster) -> None:
+def _show_nodes(cluster: FoundCluster, indent: str = "") -> None:
     for node in cluster.nodes:
-        click.echo(f"{node.name}: {cluster.system.name} {node.node.identity.id}, {node.runs}")
+        click.echo(
+            f"{indent}{node.name}: {cluster.system.name} {node.node.identity.id}, {node.runs}"
+        )

@@ -14,17 +14,19 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec.structs import replace
 
 from raftfleet.cluster import missing_privileges
-from raftfleet.errors import RaftfleetError
+from raftfleet.errors import RaftfleetError, TaskError, UsageError
 from raftfleet.inventory.vault import is_from_vault
 from raftfleet.record import Record
 from raftfleet.redaction import is_secret_name
+from raftfleet.session.clusters import cluster_named
 from raftfleet.session.ping import hosts_of
 from raftfleet.session.session import Session
 from raftfleet.transport import add_defaults, destination
 
-from .cluster import find_cluster
+from .cluster import find_clusters
 from .coordinator import STORE, FoundCoordinator, find_coordinator, with_watchers
-from .inventory_file import inventory_text
+from .environment import name_clusters, without_coordinators
+from .inventory_file import environment_text, inventory_text
 from .search import unreachable
 from .verify import verify
 
@@ -32,13 +34,14 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from raftfleet.cluster import MissingPrivilege
-    from raftfleet.inventory import Inventory
+    from raftfleet.inventory import Host, Inventory
     from raftfleet.session.options import RunOptions
 
     from .cluster import FoundCluster
+    from .environment import NamedCluster
     from .node import FoundNode
 
-__all__ = ["Attached", "attach"]
+__all__ = ["Attached", "AttachedEnvironment", "attach"]
 
 _GROUP: Final = "raft"
 """The default name of the cluster's inventory group."""
@@ -57,6 +60,7 @@ class Attached(Record, frozen=True):
         missing: The privileges that drills need but the SSH user does not have.
         store: The external service that elects the leader, such as Redis Sentinel, if any.
         checked: A summary of the tests that the inventory has passed.
+        left_out: For each other cluster on the hosts that could not be discovered, the reason.
     """
 
     cluster: FoundCluster
@@ -65,34 +69,64 @@ class Attached(Record, frozen=True):
     missing: tuple[MissingPrivilege, ...]
     store: FoundCoordinator
     checked: str
+    left_out: tuple[str, ...] = ()
+
+
+class AttachedEnvironment(Record, frozen=True):
+    """The result of `raftfleet init` on hosts that run several clusters.
+
+    Attributes:
+        clusters: The clusters in the new inventory.
+        text: The YAML of the new inventory.
+        options: The command-line options with which later commands can use the inventory.
+        missing: The privileges that drills need but the SSH user does not have.
+        notes: The tests that each cluster has passed, and advice about a missing DCS.
+        left_out: For each cluster that is not in the inventory, the reason.
+    """
+
+    clusters: tuple[NamedCluster, ...]
+    text: str
+    options: str
+    missing: tuple[MissingPrivilege, ...]
+    notes: tuple[str, ...]
+    left_out: tuple[str, ...]
 
 
 def attach(
     options: RunOptions, names: Sequence[str], output: Path, given: Mapping[str, Any]
-) -> Attached:
-    """Discover a running cluster for `raftfleet init`, and generate the text of its inventory.
+) -> Attached | AttachedEnvironment:
+    """Discover the running clusters for `raftfleet init`, and generate the text of their inventory.
 
     ``names`` are SSH destinations, or host patterns if the user passed `-i`. ``output`` is the path
     where the caller will save the inventory. The inventory includes the `-e` variables and the SSH
     settings from the command line (``given``).
 
-    Raises `UnreachableError` if a node's host is unreachable, and `TaskError` unless the hosts run
-    exactly one cluster. The inventory is tested on the cluster, and an error is also raised if a drill
-    could not start with it.
+    Raises `UnreachableError` if a node's host is unreachable, and `TaskError` if the hosts run no
+    complete cluster. The inventory is tested on the clusters, and an error is also raised if no drill
+    could start with it.
     """
-    typed = not options.inventories
+    typed, wanted = not options.inventories, options.cluster
+    options = dataclasses.replace(options, cluster=None)
+    options.inventories = () if typed else options.inventories  # not those of ansible.cfg
     with (
         _inventories(options, names, output) as inventories,
         Session(dataclasses.replace(options, inventories=inventories)) as session,
     ):
-        selected = hosts_of(session, ",".join(names) if names and not typed else "all")
-        hosts = [
-            dataclasses.replace(host, variables=session.fleet.variables(host)) for host in selected
-        ]
+        hosts = _hosts(session, () if typed else names, wanted)
         group = _free_group(session.inventory, options)
-        cluster = find_cluster(session, hosts, group)
-        if typed and cluster.silent:  # only an existing inventory can have unrelated hosts
-            raise unreachable(cluster.silent)
+        clusters, left_out = find_clusters(session, hosts, group)
+        if typed and clusters[0].silent:  # only an existing inventory can have unrelated hosts
+            raise unreachable(clusters[0].silent)
+        pairs = without_coordinators(clusters)
+        if len(pairs) > 1:
+            named, advice = name_clusters(session, pairs)
+            named = [
+                _with_login(entry, options, given, session) for entry in _select(named, wanted)
+            ]
+            return _attach_environment(named, options, output, advice, left_out)
+        ((cluster, _),) = pairs
+        if wanted and not session.fleet.clusters:
+            options.extra_vars = {**options.extra_vars, "raft_cluster": wanted}
         store = find_coordinator(session, cluster)
         if store.cluster:
             cluster = with_watchers(cluster, store.cluster)
@@ -101,18 +135,9 @@ def attach(
                 _with_variables(login, given, store.cluster, session.inventory)
             )
         cluster = _with_variables(options.extra_vars, given, cluster, session.inventory)
-        missing = tuple(
-            privilege
-            for member in cluster.nodes
-            for privilege in missing_privileges(
-                cluster.system, group, member.node, member.transport
-            )
-        )
-    paths = list(options.inventories)
+        missing = _missing_privileges(cluster, group)
     complete = not (typed or store.cluster or any(member.added for member in cluster.nodes))
-    if not complete and output.parent not in paths:  # otherwise it is loaded with its directory
-        paths.append(Path("FILE") if str(output) == "-" else output)
-    words = _inventory_options(paths)
+    words = _inventory_options(options.inventories, None if complete else output)
     if not complete and group != _GROUP and _GROUP in session.inventory.groups:
         words += f" -e raft_group={group}"
     text = inventory_text(cluster, group, words, with_hosts=typed, store=store.cluster)
@@ -131,7 +156,84 @@ def attach(
                 advice=f"warning: {name} is left out of the inventory, so drills cannot stop it: {error}"
             )
             text = inventory_text(cluster, group, words, with_hosts=typed)
-    return Attached(cluster, "" if complete else text, words, missing, store, checked)
+    return Attached(cluster, "" if complete else text, words, missing, store, checked, (*left_out,))
+
+
+def _hosts(session: Session, patterns: Sequence[str], cluster: str | None) -> list[Host]:
+    """Return the hosts to search, with evaluated variables.
+
+    If the inventory already defines several clusters, ``cluster`` or ``patterns`` has to select one.
+    """
+    fleet = session.fleet
+    if cluster and fleet.clusters:
+        fleet = fleet.of_group(cluster_named(fleet.clusters, cluster).group)
+        selected: Sequence[Host] = list(fleet.hosts.values())
+    elif len(fleet.clusters) > 1 and not (patterns or fleet.hosts):
+        raise fleet.no_cluster()
+    else:
+        selected = hosts_of(session, ",".join(patterns) or "all")
+    return [dataclasses.replace(host, variables=fleet.variables(host)) for host in selected]
+
+
+def _select(clusters: Sequence[NamedCluster], name: str | None) -> Sequence[NamedCluster]:
+    """Return the cluster that `--cluster` names together with its DCS, or else all clusters."""
+    chosen = [entry for entry in clusters if name in {None, entry.name, *entry.used_by}]
+    if not chosen:
+        raise UsageError(
+            f"no cluster named {name!r} was found on the hosts",
+            hint=f"the clusters are {', '.join(entry.name for entry in clusters)}",
+        )
+    return chosen
+
+
+def _with_login(
+    entry: NamedCluster, options: RunOptions, given: Mapping[str, Any], session: Session
+) -> NamedCluster:
+    """Add the SSH settings and the `-e` variables from the command line to a cluster's nodes."""
+    return replace(
+        entry, cluster=_with_variables(options.extra_vars, given, entry.cluster, session.inventory)
+    )
+
+
+def _attach_environment(
+    clusters: Sequence[NamedCluster],
+    options: RunOptions,
+    output: Path,
+    advice: Sequence[str],
+    undiscovered: Sequence[str],
+) -> AttachedEnvironment:
+    """Test each of several clusters, and generate an inventory of those that can be drilled."""
+    words, typed = _inventory_options(options.inventories, output), not options.inventories
+    text = environment_text(clusters, words, with_hosts=typed)
+    notes, errors = [], {}
+    for entry in clusters:
+        try:
+            checked = _verify(options, text, output, entry.name, writes=not entry.used_by)
+            notes.append(f"{entry.name}: {checked}")
+        except RaftfleetError as error:
+            errors[entry.name] = error
+    usable = [
+        entry
+        for entry in clusters
+        if entry.name not in errors and not (entry.used_by and {*entry.used_by} <= errors.keys())
+    ]
+    left_out = [*undiscovered]
+    left_out += [f"{name} is left out of the inventory: {error}" for name, error in errors.items()]
+    if not usable:
+        raise TaskError("\n".join([*left_out, *advice]), hint=_TRY_AGAIN)
+    missing = [p for entry in usable for p in _missing_privileges(entry.cluster, entry.name)]
+    text = environment_text(usable, words, with_hosts=typed)
+    return AttachedEnvironment(
+        (*usable,), text, words, (*missing,), (*notes, *advice), (*left_out,)
+    )
+
+
+def _missing_privileges(cluster: FoundCluster, group: str) -> tuple[MissingPrivilege, ...]:
+    return tuple(
+        privilege
+        for member in cluster.nodes
+        for privilege in missing_privileges(cluster.system, group, member.node, member.transport)
+    )
 
 
 def _verify(options: RunOptions, text: str, output: Path, group: str, *, writes: bool) -> str:
@@ -153,8 +255,12 @@ def _temporary_inventory(text: str, suffix: str, output: Path) -> Iterator[Path]
         yield Path(file.name)
 
 
-def _inventory_options(inventories: Sequence[Path]) -> str:
-    return shlex.join(word for path in inventories for word in ("-i", str(path)))
+def _inventory_options(inventories: Sequence[Path], output: Path | None) -> str:
+    """Return the `-i` options for the existing inventories and for the new file, if any."""
+    paths = list(inventories)
+    if output and output.parent not in paths:  # otherwise it is loaded with its directory
+        paths.append(Path("FILE") if str(output) == "-" else output)
+    return shlex.join(word for path in paths for word in ("-i", str(path)))
 
 
 @contextmanager

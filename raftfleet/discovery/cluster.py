@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from raftfleet.cluster import access_to, is_externally_managed
-from raftfleet.errors import TaskError, UnreachableError
+from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
 from raftfleet.record import Record
 
+from .grouping import divide_into_clusters
 from .node import found_node
 from .search import in_parallel, search, unreachable
 
@@ -22,8 +25,9 @@ if TYPE_CHECKING:
     from raftfleet.transport import Transport
 
     from .node import FoundNode
+    from .search import Search
 
-__all__ = ["FoundCluster", "check_one_cluster", "find_cluster"]
+__all__ = ["FoundCluster", "check_one_cluster", "find_cluster", "find_clusters"]
 
 
 class FoundCluster(Record, frozen=True):
@@ -62,7 +66,49 @@ def find_cluster(
     is unreachable and the other hosts do not run all members of the cluster.
     """
     found = search(session, hosts)
-    system = _only_system(found.systems.values())
+    cluster = _nodes_of(found, _only_system(found.systems.values()), group, named)
+    check_one_cluster(cluster)
+    return cluster
+
+
+def find_clusters(
+    session: Session, hosts: Sequence[Host], group: str
+) -> tuple[list[FoundCluster], list[str]]:
+    """Discover all clusters that run on ``hosts``, including those that serve as a DCS.
+
+    If the hosts set `raft_system`, only clusters of that product are returned. The second result
+    explains why other clusters could not be discovered. Raises the first such error if there is no
+    cluster left to drill.
+    """
+    found = search(session, hosts)
+    systems = list({system.name: system for system in found.systems.values()}.values())
+    if any(host.variables.get("raft_system") for host in hosts):
+        systems = [_only_system(systems)]
+    coordinators = {name for system in systems for name in system.choosers}
+    clusters: list[FoundCluster] = []
+    errors: list[tuple[str, RaftfleetError]] = []
+    for system in sorted(systems, key=lambda system: system.name):
+        try:
+            every = _nodes_of(found, system, group)
+        except RaftfleetError as error:
+            errors.append((system.name, error))
+            continue
+        for nodes in divide_into_clusters(system, every.nodes):
+            cluster = replace(every, nodes=tuple(nodes))
+            try:
+                check_one_cluster(cluster)
+                clusters.append(cluster)
+            except RaftfleetError as error:
+                errors.append((system.name, error))
+    # A DCS is searched for again at the addresses that its users report, which can be other hosts.
+    errors = [(name, error) for name, error in errors if name not in coordinators]
+    if errors and all(cluster.system.name in coordinators for cluster in clusters):
+        raise errors[0][1]
+    return clusters, [f"{name} is left out of the inventory: {error}" for name, error in errors]
+
+
+def _nodes_of(found: Search, system: System, group: str, named: str = "") -> FoundCluster:
+    """Read the configuration of all nodes of one product. They need not form a single cluster."""
     selected = [
         (host, f"{name}{named}", process)
         for host in found.running
@@ -73,9 +119,7 @@ def find_cluster(
     )
     nodes = tuple(map(_raise_if_unreachable, results))
     without = tuple(host.name for host, nodes_there in found.running.items() if not nodes_there)
-    cluster = FoundCluster(system, nodes, without, found.silent)
-    check_one_cluster(cluster)
-    return cluster
+    return FoundCluster(system, nodes, without, found.silent)
 
 
 def _named(host: Host, processes: Sequence[RunningNode]) -> list[tuple[str, RunningNode]]:

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from .cluster import FoundCluster
     from .node import FoundNode
 
-__all__ = ["STORE", "FoundCoordinator", "find_coordinator", "with_watchers"]
+__all__ = ["STORE", "FoundCoordinator", "chosen_on", "find_coordinator", "with_watchers"]
 
 STORE: Final = "store"
 """The default name of the coordinator's inventory group."""
@@ -57,11 +57,12 @@ def find_coordinator(session: Session, cluster: FoundCluster) -> FoundCoordinato
     The result is empty if the nodes elect their own leader, or if the inventory already lists that
     service in a group named `store`.
     """
-    if not cluster.system.choosers or STORE in session.inventory.groups:
+    group = cluster.nodes[0].host.variables.get("store_group", STORE)
+    if not cluster.system.choosers or group in session.inventory.groups:
         return FoundCoordinator()
     chosen_by = cluster.system.votes(cluster.nodes[0].node).chosen_by
     what = "DCS" if chosen_by is Chooser.STORE else "coordinator"
-    system, addresses = _chosen_on(cluster)
+    system, addresses = chosen_on(cluster)
     if not addresses:
         return FoundCoordinator(
             advice=f"no node reported the address of its {what}. To inject faults into it too, "
@@ -86,7 +87,7 @@ def find_coordinator(session: Session, cluster: FoundCluster) -> FoundCoordinato
         )
 
 
-def _chosen_on(cluster: FoundCluster) -> tuple[str, tuple[str, ...]]:
+def chosen_on(cluster: FoundCluster) -> tuple[str, tuple[str, ...]]:
     """Ask the nodes which external service elects their leader, and return its name and addresses.
 
     Returns ``("", ())`` if no node reports such a service.

@@ -13,12 +13,13 @@ from raftfleet.redaction import is_secret_name
 from raftfleet.transport import CONNECTION_VARIABLES
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
     from .cluster import FoundCluster
+    from .environment import NamedCluster
     from .node import FoundNode
 
-__all__ = ["inventory_text"]
+__all__ = ["environment_text", "inventory_text"]
 
 _HEADING = """\
 # An externally managed {system} cluster, discovered by raftfleet init. To preview a drill:
@@ -26,6 +27,15 @@ _HEADING = """\
 #   raftfleet drill crash -e victim=leader --plan {options}
 #
 # Omit --plan to run it. docs/attach.md lists what raftfleet needs on the hosts.
+all:
+  children:
+"""
+_ENVIRONMENT = """\
+# Externally managed clusters, discovered by raftfleet init. To preview their validation:
+#
+#   raftfleet validate --plan {options}
+#
+# Other commands take --cluster NAME. For the zone drills, set raft_zone on each host (docs/clusters.md).
 all:
   children:
 """
@@ -50,13 +60,30 @@ def inventory_text(
     If ``with_hosts`` is true, each host's SSH settings are included. ``store`` is the external
     service that elects the leader (such as Redis Sentinel), if there is one.
     """
-    versions = sorted({member.version for member in cluster.nodes if member.version})
-    system = " ".join([cluster.system.name, " and ".join(versions)]).rstrip()
-    text = _HEADING.format(system=system, options=options)
+    text = _HEADING.format(system=_product(cluster), options=options)
     text += _group(cluster, group, with_hosts=with_hosts)
     if store:
         text += _line(_STORE, 4) + _group(store, "store", with_hosts=with_hosts)
     return text
+
+
+def environment_text(clusters: Sequence[NamedCluster], options: str, *, with_hosts: bool) -> str:
+    """Return the text of a YAML inventory with one inventory group per discovered cluster.
+
+    ``options`` are the command-line options for the example command at the top. If ``with_hosts``
+    is true, each host's SSH settings are included.
+    """
+    text = _ENVIRONMENT.format(options=options)
+    for entry in clusters:
+        role = f", which elects the leader of {', '.join(entry.used_by)}" if entry.used_by else ""
+        text += _line(f"# {' '.join(_product(entry.cluster).split())}{role}", 4)
+        text += _group(entry.cluster, entry.name, with_hosts=with_hosts)
+    return text
+
+
+def _product(cluster: FoundCluster) -> str:
+    versions = sorted({member.version for member in cluster.nodes if member.version})
+    return " ".join([cluster.system.name, " and ".join(versions)]).rstrip()
 
 
 def _group(cluster: FoundCluster, group: str, *, with_hosts: bool) -> str:

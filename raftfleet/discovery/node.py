@@ -24,6 +24,7 @@ from raftfleet.cluster import (
 from raftfleet.cluster.host_shell import HostShell
 from raftfleet.cluster.node_network import read_network
 from raftfleet.errors import RaftfleetError, TaskError, UsageError
+from raftfleet.journal.values import Role
 from raftfleet.record import Record
 from raftfleet.redaction import secrets_in
 from raftfleet.systems.protocol import AccessError
@@ -52,6 +53,9 @@ class FoundNode(Record, frozen=True):
         voters: The ids of the voters that the node reports. Empty if it did not respond.
         version: The product version, or empty if the node does not report it.
         unsure: Whether default settings are assumed because the node could not be queried.
+        leads: The Raft groups of which the node is leader.
+        history: The ID of the node's replication history, if the product has one.
+        cluster_id: The ID of the node's cluster, if the product reports one.
     """
 
     name: str
@@ -64,6 +68,9 @@ class FoundNode(Record, frozen=True):
     voters: frozenset[str] = frozenset()
     version: str = ""
     unsure: bool = False
+    leads: tuple[str, ...] = ()
+    history: str = ""
+    cluster_id: str = ""
 
 
 def found_node(
@@ -163,12 +170,22 @@ def query_node(system: System, member: FoundNode) -> FoundNode:
     """Query a node for its voters, version and settings, and return ``member`` with them added."""
     access = access_to(member.node, system.ports(member.node), member.transport)
     try:
-        views = system.status(access, timeout=_STATUS_TIMEOUT).values()
+        statuses = system.status(access, timeout=_STATUS_TIMEOUT)
         version = system.version(access, timeout=_STATUS_TIMEOUT)
+        cluster_id = ""
+        with suppress(AccessError):  # needed only if the hosts run several clusters of the product
+            cluster_id = system.cluster_id(access, timeout=_STATUS_TIMEOUT)
     finally:
         access.close()
-    voters = frozenset(voter for view in views for part in view.voters or () for voter in part)
-    return replace(_with_settings(system, member), voters=voters, version=version)
+    views = statuses.values()
+    return replace(
+        _with_settings(system, member),
+        voters=frozenset(voter for view in views for part in view.voters or () for voter in part),
+        version=version,
+        leads=tuple(group for group, view in statuses.items() if view.role is Role.LEADER),
+        history=next((view.history for view in views if view.history), ""),
+        cluster_id=cluster_id,
+    )
 
 
 def _commands_for(name: str, running: RunningNode, transport: Transport) -> dict[str, Any]:

@@ -415,6 +415,14 @@ class System(Protocol):
         del at, timeout
         return ""
 
+    def cluster_id(self, at: Access, *, timeout: float) -> str:
+        """Return an ID that only the nodes of one cluster share, or "" if the product has none.
+
+        `raftfleet init` uses it to tell several clusters of a product apart. Raises `AccessError`.
+        """
+        del at, timeout
+        return ""
+
     def is_simulated(self, at: Access, *, timeout: float) -> bool:
         """Return whether a node runs a simulator instead of the real product. The default is False.
 

@@ -279,6 +279,11 @@ class Described(System):
         part = self.description.version
         return self._client(at).send(part.ask, timeout=timeout).text(part.value) if part else ""
 
+    def cluster_id(self, at: Access, *, timeout: float) -> str:
+        """Return the ID of the node's cluster, or "" if the description has no `cluster_id` query."""
+        part = self.description.cluster_id
+        return self._client(at).send(part.ask, timeout=timeout).text(part.value) if part else ""
+
     def data_size(self, at: Access, *, timeout: float) -> int | None:
         """Return the size of the node's data in bytes, or None if there is no query for it.
 

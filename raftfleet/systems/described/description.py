@@ -407,6 +407,7 @@ class Description(Record, frozen=True):
         data: A template for the data directory, or "".
         lacks: Maps each unsupported feature, such as ``membership``, to an explanation.
         version: The query for the product's version.
+        cluster_id: The query for an ID that only the nodes of one cluster share.
     """
 
     name: str
@@ -433,6 +434,7 @@ class Description(Record, frozen=True):
     lacks: Mapping[str, str] = field(default_factory=dict)
     data: str = ""
     version: ReadPart | None = None
+    cluster_id: ReadPart | None = None
     watchdog: str = ""
     """An expression for the watchdog device that a node opens as leader."""
     after_start: AfterStartPart | None = None

@@ -69,6 +69,7 @@ _KEYS: Final = (
     "first_start",
     "data",
     "version",
+    "cluster_id",
     "watchdog",
     "start",
     "after_start",
@@ -174,7 +175,8 @@ class _Reader:
             stop_signal=self._stop_signal(),
             lacks=self._lacks(),
             data=top.template("data", self._known),
-            version=self._version(),
+            version=self._query("version"),
+            cluster_id=self._query("cluster_id"),
             watchdog=top.expression("watchdog", ("config",)),
             after_start=self._after_start(),
             starts_within=read_seconds(top.section("start", ("within",)), "within", self._known),
@@ -492,10 +494,10 @@ class _Reader:
             reached.expression("size", names),
         )
 
-    def _version(self) -> ReadPart | None:
-        if "version" not in self._top:
+    def _query(self, key: str) -> ReadPart | None:
+        if key not in self._top:
             return None
-        section = self._top.section("version", ("ask", "value"))
+        section = self._top.section(key, ("ask", "value"))
         section.need("value")
         return ReadPart(self._ask(section), section.expression("value", (*self._known, *ANSWER)))
 

@@ -21,7 +21,7 @@ from .locks import Locks
 from .logs import Logs, redact
 from .membership import Membership
 from .settings import ENVIRONMENT_FILE, Settings, settings_of, variable_of
-from .status import GROUP, NodeView, read_version
+from .status import GROUP, NodeView, read_cluster_id, read_version
 from .store import delete, put, read_keys, stored_keys, swap, write_nothing
 from .timing import exit_times_of, timing_of
 from .variables import PREFIX, home_of, read_variables
@@ -108,6 +108,10 @@ class Etcd(System):
     def version(self, at: Access, *, timeout: float) -> str:
         """Return the etcd version that the member reports."""
         return read_version(at, timeout=timeout)
+
+    def cluster_id(self, at: Access, *, timeout: float) -> str:
+        """Return the ID of the member's cluster."""
+        return read_cluster_id(at, timeout=timeout)
 
     def data_size(self, at: Access, *, timeout: float) -> int:
         """Return the size of the member's database in bytes."""

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.protocol import Access
 
-__all__ = ["GROUP", "Member", "NodeView", "read_members", "read_version"]
+__all__ = ["GROUP", "Member", "NodeView", "read_cluster_id", "read_members", "read_version"]
 
 GROUP = "raft"
 _ALARM = re.compile(r"alarm:(\w+)")
@@ -101,6 +101,11 @@ class _PeerMember(Member, frozen=True):
     """An entry in the member list that etcd serves at `/members` on its peer port."""
 
     id: int = 0
+
+
+def read_cluster_id(at: Access, *, timeout: float) -> str:
+    """Return the ID of a node's cluster, in hexadecimal as etcdctl prints it."""
+    return f"{call(at, 'maintenance/status', {}, _Status, timeout=timeout).header.cluster_id:x}"
 
 
 def read_version(at: Access, *, timeout: float) -> str:

@@ -1,0 +1,60 @@
+"""Divides the discovered nodes of one product into the clusters that they form."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Hashable, Sequence
+
+    from raftfleet.systems import System
+
+    from .node import FoundNode
+
+__all__ = ["divide_into_clusters"]
+
+
+def divide_into_clusters(system: System, nodes: Sequence[FoundNode]) -> list[Sequence[FoundNode]]:
+    """Return the nodes of each cluster among these nodes of one product.
+
+    Nodes are separated only by evidence that results in complete clusters: a cluster ID, the
+    voters, the replication history, or a different unit or port on the same hosts. Without such
+    evidence, all nodes are returned as one cluster.
+    """
+    identified = {member.cluster_id for member in nodes} - {""}
+    if len(identified) <= 1 and _is_consistent(nodes):
+        return [nodes]
+    keys: tuple[Callable[[FoundNode], Hashable], ...] = (
+        lambda member: member.cluster_id,
+        lambda member: member.voters,
+        lambda member: member.history,
+        lambda member: member.runs,
+        lambda member: tuple(port.number for port in system.ports(member.node)),
+    )
+    for key in keys:
+        parts: dict[Hashable, list[FoundNode]] = {}
+        for member in nodes:
+            parts.setdefault(key(member), []).append(member)
+        if len(parts) > 1 and all(map(_is_cluster, parts.values())):
+            return list(parts.values())
+    return [nodes]
+
+
+def _is_consistent(nodes: Sequence[FoundNode]) -> bool:
+    """Return whether these nodes have unique IDs, the same voters and no competing leaders."""
+    leaders = Counter(group for member in nodes for group in member.leads)
+    histories = {member.history for member in nodes} - {""}
+    return (
+        (bool(leaders) or len(histories) <= 1)  # a replica can lag behind its leader's history
+        and len({member.node.identity.id for member in nodes}) == len(nodes)
+        and len({member.voters for member in nodes if member.voters}) <= 1
+        and max(leaders.values(), default=0) <= 1
+    )
+
+
+def _is_cluster(nodes: Sequence[FoundNode]) -> bool:
+    """Return whether these nodes are consistent, and show some sign of being a cluster."""
+    ids = {member.cluster_id for member in nodes} - {""}
+    is_running = any(member.leads or member.voters or member.history for member in nodes)
+    return len(ids) <= 1 and _is_consistent(nodes) and (is_running or bool(ids))

@@ -1,0 +1,175 @@
+"""`raftfleet init` on fake hosts that run several clusters."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import pytest
+import yaml
+
+from raftfleet.cli import run
+from raftfleet.cluster import RunningNode, make_nodes
+from raftfleet.discovery.node import FoundNode
+from raftfleet.discovery.search import Search
+from raftfleet.errors import TaskError
+from raftfleet.session import RunOptions, list_clusters
+from raftfleet.session.fleet import offline_fleet
+from raftfleet.systems import system_named
+from raftfleet.testing.transport import FakeTransport
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from raftfleet.discovery.cluster import FoundCluster
+    from raftfleet.inventory import Host
+    from raftfleet.systems import System
+
+HOSTS = [f"192.0.2.{number}" for number in range(1, 7)]
+
+
+class Environment:
+    """Fake hosts. `add` puts the nodes of a cluster on them, and `init` discovers those."""
+
+    def __init__(self, folder: Path) -> None:
+        self.path = folder / "hosts.yml"
+        self.nodes: dict[tuple[str, str], tuple[str, dict[str, Any], dict[str, Any]]] = {}
+        self.broken: set[str] = set()
+        self.verified: dict[str, bool] = {}
+
+    def add(self, system: str, unit: str, hosts: Sequence[str], **settings: Any) -> None:
+        is_etcd = system == "etcd"
+        ids = [f"m{index}" for index in range(len(hosts))] if is_etcd else hosts
+        for host, node_id in zip(hosts, ids, strict=True):
+            reported: dict[str, Any] = {"leads": ("group",) if host == hosts[0] else ()}
+            if is_etcd:
+                reported |= {"voters": frozenset(ids), "cluster_id": f"{unit} {hosts[0]}"}
+            elif system == "redis":
+                reported["history"] = hosts[0]
+            self.nodes[host, unit] = system, {"raft_node_id": node_id, **settings}, reported
+
+    def search(self, _: object, hosts: Sequence[Host]) -> Search:
+        running = {
+            host: [
+                RunningNode(system, unit, {"raft_service": f"{unit}.service"}, "")
+                for (name, unit), (system, *_) in self.nodes.items()
+                if name == host.name
+            ]
+            for host in hosts
+        }
+        systems = {system: system_named(system) for system, *_ in self.nodes.values()}
+        return Search(running, systems, {h.name: FakeTransport(h.name) for h in hosts}, ())
+
+    def found_node(self, system: System, _: str, host: Host, name: str, *more: Any) -> FoundNode:
+        process, transport = more
+        _, setup, reported = self.nodes[host.name, process.name]
+        added = {"raft_system": system.name, **process.variables}
+        (node,) = make_nodes(system, {name: {"ansible_host": host.name, **added, **setup}})
+        return FoundNode(name, host, added, setup, node, transport, process.name, **reported)
+
+    def verify(self, options: RunOptions, *, writes: bool) -> str:
+        fleet = offline_fleet(options)
+        if fleet.group in self.broken:
+            raise TaskError("the password was rejected")
+        self.verified[fleet.group] = writes
+        return f"checked {len(fleet.hosts)} nodes"
+
+    def init(self, *words: str, code: int = 0) -> dict[str, tuple[str, int, tuple[str, ...]]]:
+        """Return the product, the size and the dependencies of each cluster in the new file."""
+        hosts = dict.fromkeys(host for host, _ in self.nodes)
+        assert run(["init", *hosts, *words]) == code
+        clusters = list_clusters(RunOptions(inventories=[self.path]))
+        return {each.name: (each.system, len(each.hosts), each.depends_on) for each in clusters}
+
+
+def chosen_on(cluster: FoundCluster) -> tuple[str, tuple[str, ...]]:
+    return "redis-sentinel" if cluster.system.name == "redis" else "etcd", tuple(HOSTS[:3])
+
+
+@pytest.fixture
+def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Environment:
+    monkeypatch.chdir(tmp_path)
+    fake = Environment(tmp_path)
+    replacements = {
+        "cluster.search": fake.search,
+        "cluster.found_node": fake.found_node,
+        "attach.verify": fake.verify,
+        "attach.missing_privileges": lambda *_: (),
+        "environment.chosen_on": chosen_on,
+        "environment.with_watchers": lambda cluster, _: cluster,
+    }
+    for name, replacement in replacements.items():
+        monkeypatch.setattr(f"raftfleet.discovery.{name}", replacement)
+    return fake
+
+
+@pytest.fixture
+def staging(hosts: Environment) -> Environment:
+    """etcd, Redis with Sentinel, and Patroni with its own etcd, all on three hosts."""
+    hosts.add("etcd", "etcd", HOSTS[:3])
+    hosts.add("etcd", "dcs", HOSTS[:3], etcd_client_port=2479, etcd_peer_port=2480)
+    hosts.add(
+        "patroni", "patroni", HOSTS[:2], patroni_store_port=2479, patroni_store_peer_port=2480
+    )
+    hosts.add("redis", "redis-server", HOSTS[:3])
+    hosts.add("redis-sentinel", "redis-sentinel", HOSTS[:3])
+    return hosts
+
+
+def test_three_products_and_their_coordinators_get_one_inventory(staging: Environment) -> None:
+    assert staging.init() == {
+        "etcd": ("etcd", 3, ()),
+        "patroni": ("patroni", 2, ("patroni_dcs",)),
+        "patroni_dcs": ("etcd", 3, ()),
+        "redis": ("redis", 3, ("redis_sentinel",)),
+        "redis_sentinel": ("redis-sentinel", 3, ()),
+    }
+    written = {name for name, writes in staging.verified.items() if writes}
+    assert (len(staging.verified), written) == (5, {"etcd", "patroni", "redis"})
+    for cluster, unit in (("etcd", "etcd.service"), ("patroni_dcs", "dcs.service")):
+        fleet = offline_fleet(RunOptions(inventories=[staging.path], cluster=cluster))
+        assert {host.variables["raft_service"] for host in fleet.hosts.values()} == {unit}
+
+
+def test_a_cluster_that_fails_its_check_is_left_out(
+    staging: Environment, capsys: pytest.CaptureFixture[str]
+) -> None:
+    staging.broken.add("redis")
+    assert list(staging.init(code=2)) == ["etcd", "patroni", "patroni_dcs"]
+    assert "redis is left out of the inventory: the password" in capsys.readouterr().err
+
+
+def test_one_cluster_can_be_selected(staging: Environment) -> None:
+    assert list(staging.init("--cluster", "patroni")) == ["patroni", "patroni_dcs"]
+
+
+def test_clusters_with_the_same_member_names_are_told_apart(hosts: Environment) -> None:
+    hosts.add("etcd", "etcd", HOSTS[:3])
+    hosts.add("etcd", "etcd", HOSTS[3:])
+    assert hosts.init() == {"etcd": ("etcd", 3, ()), "etcd2": ("etcd", 3, ())}
+
+
+def test_two_redis_clusters_can_share_their_sentinels(hosts: Environment) -> None:
+    hosts.add("redis", "redis-server", HOSTS[:2])
+    hosts.add("redis", "redis-server", HOSTS[3:5])
+    hosts.add("redis-sentinel", "redis-sentinel", HOSTS[:3])
+    clusters = hosts.init()
+    assert clusters["redis_server"][2] == clusters["redis_server2"][2] == ("redis_server_sentinel",)
+
+
+def test_a_single_cluster_is_written_as_the_group_raft(hosts: Environment) -> None:
+    hosts.add("etcd", "etcd", HOSTS[:3])
+    assert hosts.init() == {"raft": ("etcd", 3, ())}
+    variables = yaml.safe_load(hosts.path.read_text())["all"]["children"]["raft"]["vars"]
+    assert variables == {"raft_system": "etcd", "raft_service": "etcd.service"}
+
+
+@pytest.mark.parametrize("reported", [(), ("sentinel.example.test",), ("198.51.100.1",)])
+def test_sentinels_at_unknown_addresses_are_not_a_second_cluster(
+    hosts: Environment, monkeypatch: pytest.MonkeyPatch, reported: tuple[str, ...]
+) -> None:
+    monkeypatch.setattr("raftfleet.discovery.environment.chosen_on", lambda _: ("", reported))
+    monkeypatch.setattr("raftfleet.discovery.coordinator.chosen_on", lambda _: ("", ()))
+    hosts.add("redis", "redis-server", HOSTS[:3])
+    hosts.add("redis-sentinel", "redis-sentinel", HOSTS[:3], redis_sentinel_port=5000)
+    assert list(hosts.init()) == ["raft"]
