@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 __all__ = ["Recommendation", "distinct", "from_configuration", "from_drill"]
 
+_DCS_LOSS = "lose-store"
+
 
 class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     """A recommended change of one of the product's settings.
@@ -174,8 +176,9 @@ def _outages(window: DrillFacts) -> Iterator[tuple[float, str, str]]:
         if outage.via or not outage.cause:
             continue
         cause, seconds = outage.cause.partition(" of ")[0], outage.bounds.lo
-        text = f"no write was acknowledged for {seconds:.1f} s after the {outage.cause}"
-        if cause != "lose-store":
+        after = "loss of the DCS" if cause == _DCS_LOSS else outage.cause
+        text = f"no write was acknowledged for {seconds:.1f} s after the {after}"
+        if cause != _DCS_LOSS:
             seconds -= window.excluded_from_limits(outage.start, outage.end).hi
         yield seconds, cause, text
 

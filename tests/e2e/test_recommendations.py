@@ -5,11 +5,12 @@ Each product's proofs share one cluster.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
+import yaml
 
-from .conftest import only_in_soak, shipped_fleet
+from .conftest import SOAK, only_in_soak, shipped_fleet
 from .test_existing_cluster import on
 
 if TYPE_CHECKING:
@@ -58,9 +59,61 @@ class Drill:
         return int(drill["lost_as_configured"] + max(drill["lost"].values()))
 
 
+def set_variables(fleet: Fleet, **variables: Any) -> None:
+    inventory = yaml.safe_load(fleet.inventory.read_text())
+    inventory["all"]["vars"] |= variables
+    fleet.inventory.write_text(yaml.safe_dump(inventory))
+
+
+def restart_with(fleet: Fleet, **variables: Any) -> None:
+    output = fleet.run("down", "-i", fleet.inventory)
+    assert output.code == 0, output.text
+    set_variables(fleet, **variables)
+    fleet.up()
+
+
 def on_all(fleet: Fleet, line: str) -> None:
     for node in NODES:
         on(fleet, node, line)
+
+
+@pytest.fixture(scope="module")
+def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
+    with shipped_fleet(tmp_path_factory.mktemp("etcd"), "etcd", systemd=False) as fleet:
+        yield fleet
+
+
+def test_etcd_pre_vote(etcd: Fleet) -> None:
+    if "Version: 3.4." not in on(etcd, "n1", "etcd --version"):
+        pytest.skip("pre-vote is off by default only in etcd 3.4")
+    if "etcd_config" in etcd.inventory.read_text():  # another test has changed the cluster
+        restart_with(etcd, etcd_config={}, etcd_election_timeout=1000)
+    plan = etcd.run("drill", "crash", "--plan", "-i", etcd.inventory)
+    assert "change `--pre-vote` from false to true" in plan.unwrapped, plan.text
+    for _ in range(3):  # on an overloaded machine, an observation gap can hide the evidence
+        before = Drill(etcd, "isolate-follower -e seconds=6")
+        if before.recommended or before.summary["verdict"] == "fail":
+            break
+    assert before.recommended == {"--pre-vote": ("false", "true")}
+    assert "leader-undisturbed" in before.problems
+    assert "recommend change `--pre-vote`" in before.output.unwrapped
+
+    restart_with(etcd, etcd_config={"pre-vote": True})
+    after = Drill(etcd, "isolate-follower -e seconds=6")
+    assert after.recommended == {}
+    # An overloaded machine can cause an election by itself, so only the soak run insists on none.
+    assert "leader-undisturbed" not in after.problems or not SOAK
+
+
+@only_in_soak
+def test_etcd_election_timeout(etcd: Fleet) -> None:
+    restart_with(etcd, etcd_config={"pre-vote": True}, etcd_election_timeout=5000)
+    before = Drill(etcd, "crash")
+    assert before.recommended == {"--election-timeout": ("5000", "1000")}
+    restart_with(etcd, etcd_election_timeout=1000)
+    after = Drill(etcd, "crash")
+    assert after.failover[1] < before.failover[0]
+    assert after.recommended == {}
 
 
 @pytest.fixture(scope="module")

@@ -20,6 +20,7 @@ from .discovery import Discovery
 from .locks import Locks
 from .logs import Logs, redact
 from .membership import Membership
+from .recommendations import tunable_settings
 from .settings import ENVIRONMENT_FILE, Settings, settings_of, variable_of
 from .status import GROUP, NodeView, read_cluster_id, read_version
 from .store import delete, put, read_keys, stored_keys, swap, write_nothing
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
     from datetime import tzinfo
 
+    from raftfleet.journal.tuning import Setting
     from raftfleet.journal.values import GroupStatus, Port, Timing
     from raftfleet.systems.protocol import (
         Access,
@@ -112,6 +114,10 @@ class Etcd(System):
     def cluster_id(self, at: Access, *, timeout: float) -> str:
         """Return the ID of the member's cluster."""
         return read_cluster_id(at, timeout=timeout)
+
+    def tunable_settings(self, node: Node, version: str) -> Sequence[Setting]:
+        """Return the node's settings that recommendations refer to, with any proposed values."""
+        return tunable_settings(node, version)
 
     def data_size(self, at: Access, *, timeout: float) -> int:
         """Return the size of the member's database in bytes."""

@@ -1,0 +1,24 @@
+# Recommended changes of etcd's options. docs/recommendations.md documents the keys.
+#
+# The variables are `version`, `election_timeout` (milliseconds) and `pre_vote` (the option in lower case, or empty).
+recommendations:
+  pre-vote:
+    setting: --pre-vote
+    current: pre_vote in ['true', 't', '1'] if pre_vote else version is not match('3[.][0-4][.]')   # the default since 3.5
+    when: pre_vote not in ['true', 't', '1'] if pre_vote else version is match('3[.]4[.]')
+    proposed: "true"
+    symptom: {check: leader-undisturbed, after: [partition, partition-in, partition-out, pause]}
+    risk: without pre-vote, a member that returns from a partition forces an election
+    trade_off: each election takes one more round trip
+    how: "restart one member at a time with the option, and set `etcd_config: {pre-vote: true}` in the inventory"
+
+  election-timeout:
+    setting: --election-timeout
+    current: election_timeout
+    when: election_timeout > 1000
+    proposed: "1000"
+    symptom: {figure: failover, over: 4}
+    trade_off: a network or disk stall of 1 s then causes an election. Keep the timeout above ten round trips
+    how: >-
+      restart one member at a time with the option and a `--heartbeat-interval` of at most 100, and set
+      `etcd_election_timeout` in the inventory

@@ -1,0 +1,96 @@
+"""The rules that recommend settings: the bundled ones, and mistakes in a user's own."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from raftfleet.cluster.tunable_settings import tunable_settings
+from raftfleet.errors import SourceError
+from raftfleet.inventory import load_yaml
+from raftfleet.systems import system_named
+from raftfleet.systems.described.recommendations import read_rules
+from raftfleet.systems.described.section import Section
+from tests.systems.described.examples import node
+
+REDIS = {"redis_down_after": 2, "redis_min_replicas": 1, "redis_max_lag": 2}
+
+
+def proposed(system: str, version: str, variables: dict[str, Any]) -> dict[str, tuple[str, str]]:
+    settings = system_named(system).tunable_settings(
+        replace(node("n1"), variables=variables), version
+    )
+    return {s.name: (s.value, s.proposal.value) for s in settings if s.proposal}
+
+
+@pytest.mark.parametrize(
+    ("system", "version", "variables"),
+    [
+        ("etcd", "3.4.23", {"etcd_config": {"pre-vote": True}}),
+        ("etcd", "3.4.23", {"etcd_environment": {"ETCD_PRE_VOTE": "true"}}),
+        ("etcd", "3.5.21", {}),
+        ("etcd", "", {}),
+        ("redis", "7.0.15", REDIS | {"redis_appendfsync": "always"}),
+        ("redis", "7.0.15", {}),  # no setting was reported, so the defaults are only a guess
+    ],
+)
+def test_nothing_is_proposed_for_good_or_unknown_settings(
+    system: str, version: str, variables: dict[str, Any]
+) -> None:
+    assert proposed(system, version, variables) == {}
+
+
+@pytest.mark.parametrize(
+    ("system", "version", "variables", "expected"),
+    [
+        ("etcd", "3.4.23", {}, {"--pre-vote": ("false", "true")}),
+        ("etcd", "3.6.1", {"etcd_config": {"pre-vote": False}}, {"--pre-vote": ("false", "true")}),
+        ("etcd", "", {"etcd_election_timeout": "5000"}, {"--election-timeout": ("5000", "1000")}),
+        ("redis", "", {"redis_down_after": 30.0}, {"down-after-milliseconds": ("30000", "5000")}),
+        ("redis", "", {"redis_min_replicas": "0"}, {"min-replicas-to-write": ("0", "1")}),
+        ("redis", "", REDIS | {"redis_max_lag": 10}, {"min-replicas-max-lag": ("10", "3")}),
+    ],
+)
+def test_a_better_value_is_proposed(
+    system: str, version: str, variables: dict[str, Any], expected: dict[str, tuple[str, str]]
+) -> None:
+    assert proposed(system, version, variables) == expected
+
+
+def test_a_setting_lists_only_the_nodes_that_have_its_value() -> None:
+    nodes = [
+        replace(node(name), variables={"redis_min_replicas": replicas})
+        for name, replicas in (("n1", 0), ("n2", 1), ("n3", 0))
+    ]
+    settings = tunable_settings(system_named("redis"), nodes, {})
+    assert [(s.value, s.nodes, bool(s.proposal)) for s in settings] == [
+        ("0", ("n1", "n3"), True),
+        ("1", ("n2",), False),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("keys", "message"),
+    [
+        ("", "has no evidence"),
+        ("risk: x, hwo: y", "has no key 'hwo'"),
+        ("risk: '{{ my_tiemout }}'", "my_tiemout"),
+        ("symptom: {}", "must have either `check` or `figure`"),
+        ("symptom: {check: progres}", "unknown value 'progres'"),
+        ("symptom: {figure: latency}", "unknown value 'latency'"),
+        ("symptom: {check: progress, over: 1}", "applies only to `figure`"),
+        ("symptom: {figure: outage, over: soon}", "must be a number of seconds"),
+        ("symptom: {figure: outage, after: [freeze]}", "unknown fault 'freeze'"),
+    ],
+)
+def test_a_mistake_in_a_rule_is_reported_with_its_place(
+    tmp_path: Any, keys: str, message: str
+) -> None:
+    path = tmp_path / "my.yml"
+    rule = f"setting: s, current: my_timeout, when: true, proposed: 1, trade_off: t, {keys}"
+    path.write_text(f"recommendations:\n  rule: {{{rule}}}\n")
+    with pytest.raises(SourceError, match=message) as raised:
+        read_rules(Section(load_yaml(path=path), "", ["recommendations"], None), ["my_timeout"])
+    assert "my.yml:2" in str(raised.value)
