@@ -54,6 +54,8 @@ bind {bind}
 protected-mode no
 dir /var/lib/redis
 dbfilename {port}.rdb
+appendonly yes
+appenddirname {port}
 repl-diskless-sync-delay 0
 """
 SENTINEL = """\
