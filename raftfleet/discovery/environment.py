@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from typing import TYPE_CHECKING, Final, cast
+from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
@@ -16,7 +16,7 @@ from .coordinator import STORE, chosen_on, find_coordinator, with_watchers
 from .node import with_variables
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Sequence
+    from collections.abc import Collection, Sequence
 
     from raftfleet.session.session import Session
 
@@ -75,7 +75,7 @@ def _addresses(cluster: FoundCluster) -> set[str]:
             member.node.identity.id,
             str(member.host.variables.get("ansible_host", "")),
             *(str(member.node.variables.get(key)) for key in ("api_address", "raft_peer_address")),
-            *map(str, cast("Iterable[object]", member.node.variables.get("raft_addresses") or ())),
+            *str(member.node.variables.get("raft_addresses", "")).split(),
         )
     }
 

@@ -157,6 +157,13 @@ def test_two_redis_clusters_can_share_their_sentinels(hosts: Environment) -> Non
     assert clusters["redis_server"][2] == clusters["redis_server2"][2] == ("redis_server_sentinel",)
 
 
+def test_a_dcs_is_recognised_by_another_address_of_its_hosts(hosts: Environment) -> None:
+    hosts.add("etcd", "etcd", HOSTS[3:], raft_addresses=f"fd00::1 {HOSTS[0]}")
+    hosts.add("patroni", "patroni", HOSTS[3:])
+    hosts.add("nats", "nats", HOSTS[3:])
+    assert hosts.init()["patroni"][2] == ("patroni_dcs",)
+
+
 def test_a_single_cluster_is_written_as_the_group_raft(hosts: Environment) -> None:
     hosts.add("etcd", "etcd", HOSTS[:3])
     assert hosts.init() == {"raft": ("etcd", 3, ())}
