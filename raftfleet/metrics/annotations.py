@@ -133,7 +133,10 @@ def _elections(judgement: Judgement, events: Sequence[Event]) -> Iterator[Annota
 
 
 def _after(failover: Failover | None) -> str:
-    """Return a suffix such as ", 1.20 s after the exit of n1", or "" if the time was not measured."""
+    """Return the failover time as text to append to the Grafana annotation of an election.
+
+    An example is ", 1.20 s after the exit of n1". Return "" if the failover time was not measured.
+    """
     if failover is None or failover.elected is None or failover.unobserved:
         return ""
     seconds = failover.elected.middle

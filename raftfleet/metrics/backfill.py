@@ -66,7 +66,11 @@ def _pieces(judgement: Judgement, journal: Journal, folder: Path) -> Iterator[by
 
 
 def _seconds(spool: Spool, journal: Journal, seconds: range, offset: float) -> None:
-    """Replay the journal, and add one sample of each cluster state metric per second to ``spool``."""
+    """Replay a run's journal, and sample the cluster state (roles, terms) once per second.
+
+    The samples are added to the output buffer ``spool``. ``seconds`` holds Unix times, and
+    ``offset`` is the Unix time minus the journal's own time.
+    """
     live_series = _LiveSeries(spool)
     cluster_state, progress, position = ClusterState(), DrillProgress(), 0
     events = journal.events
@@ -105,10 +109,10 @@ class _LiveSeries:
             self._held.add((name, labels))
 
     def end(self) -> None:
-        """Append a NaN to every time series, so that Prometheus stops showing its last value.
+        """End every time series with a NaN, so that Prometheus stops showing its last value.
 
-        A series for a role or process state is dropped instead if the node never had that role or
-        state.
+        Role and process state series that were always 0 are deleted instead. An example is the
+        "leader" series of a node that was never leader.
         """
         for (name, labels), last in self._last.items():
             if name in _STATES and (name, labels) not in self._held:
@@ -122,9 +126,10 @@ class _LiveSeries:
 
 
 def _results(spool: Spool, judgement: Judgement, journal: Journal, seconds: range) -> None:
-    """Add the run's results, such as failover times, to ``spool`` at the time each was measured.
+    """Add timestamped samples of a run's results, such as failover times, to the buffer ``spool``.
 
-    Counters and histograms start with a sample of 0, so that Prometheus sees their first increase.
+    Each result appears at the time at which it was measured. Counters and histograms start with a
+    sample of 0, so that Prometheus sees their first increase.
     """
     live = {sample.metric for sample in live_samples(ClusterState(), DrillProgress(), 0.0)}
     live |= spool.names
@@ -150,9 +155,9 @@ def _results(spool: Spool, judgement: Judgement, journal: Journal, seconds: rang
 
 
 def _snapshot(spool: Spool, metric_values: MetricValues, shown: MetricValues, second: int) -> None:
-    """Add a sample at time ``second`` to ``spool`` for each time series that occurs in ``shown``.
+    """Add current values from ``metric_values`` to the buffer ``spool``, at Unix time ``second``.
 
-    The samples' values are taken from ``metric_values``.
+    ``shown`` only selects which time series get a sample. Its values are ignored.
     """
     for name, values in shown.values.items():
         for labels in values:

@@ -19,11 +19,11 @@ def file_name(cluster: str) -> str:
 
 
 def file_of_cluster(plain: Path, cluster: str, owner: Callable[[Path], str | None]) -> Path:
-    """Return a path for a cluster's metrics file that no other cluster uses.
+    """Return the path of a cluster's metrics file, avoiding a name collision with another cluster.
 
-    The result is the default path ``plain``. If another cluster already uses that path, a hash of
-    this cluster's name is added to it. ``owner`` is a function that takes a path and returns the
-    name of the cluster that the file belongs to, or None if the file is missing or unreadable.
+    The default path ``plain`` can collide, because different cluster names can map to one file
+    name. In that case, a hash of the cluster's name is added. ``owner(path)`` has to return the
+    name of the cluster that a file belongs to, or None if the file is missing or unreadable.
     """
     mark = hashlib.sha256(cluster.encode()).hexdigest()[:8]
     beside = plain.with_name(f"{plain.stem}-{mark}{plain.suffix}")

@@ -152,9 +152,10 @@ def _phases(timeline: Timeline, outages: Sequence[Outage], labels: Labels) -> It
 
 
 def _first_acknowledgement(timeline: Timeline, outages: Sequence[Outage]) -> Interval | None:
-    """Return the time of the first acknowledged write after a failover.
+    """Return when a client write first succeeded after the old leader failed.
 
-    Returns None if writes did not resume, or if a gap in monitoring may hide an earlier write.
+    Returns None if writes did not resume. It also returns None if raftfleet was not observing for
+    part of the outage, because writes might have been possible earlier.
     """
     at = min((first.hi for first in timeline.first_writes.values() if first), default=None)
     gaps = (gap for outage in outages if not outage.via for gap in outage.gaps)

@@ -1,8 +1,9 @@
 """The definitions of all metrics: name, type, labels and help text.
 
-Metrics use base units, and labels have bounded cardinality. A run's name appears only in one
-info metric, in exemplars and in a Pushgateway's bounded list of counted runs. The `node` label
-appears only on gauges, so that the series of a removed node disappear.
+Metrics use base units, such as seconds. To keep cardinality bounded, run names are not used as
+labels, except in one info metric and in a fixed-length list of recent runs on a Pushgateway.
+Exemplars also carry run names. Only gauges have a `node` label, so that the series of a removed
+node can disappear.
 """
 
 from __future__ import annotations
@@ -66,14 +67,12 @@ def _rounded(buckets: tuple[float, ...]) -> tuple[float, ...]:
 class Metric(Record, frozen=True):
     """The definition of a Prometheus metric.
 
-    ``name`` omits the type's suffix, such as `_total`. ``buckets`` holds a histogram's bucket
-    bounds.
-
-    A gauge normally disappears when a newer run of the same drill produces no value for it. If
-    ``kept`` is true, the gauge keeps its old value instead.
-
-    ``first_of`` names a histogram if this gauge holds the time of that histogram's first
-    observation. Queries use such a gauge to recognize a new or reset series.
+    * ``name`` omits the type's suffix, such as `_total`.
+    * ``buckets`` holds a histogram's bucket bounds.
+    * ``kept`` makes a gauge keep its value if a later run of the drill does not measure it. By
+      default, the gauge is then removed.
+    * ``first_of`` is set on a gauge that holds the time of a histogram's first observation, and is
+      the name of that histogram. PromQL queries use the gauge to detect a new or reset histogram.
     """
 
     name: str

@@ -30,11 +30,13 @@ _START = "raftfleet_run_last_start_timestamp_seconds"
 
 
 def merge(pushed: MetricValues, local: StateFile, runs: Iterable[StateFile]) -> MetricValues:
-    """Return the metrics that replace ``pushed``, a cluster's current metrics on a Pushgateway.
+    """Add new runs to a cluster's totals from a Pushgateway, and return the totals to push back.
 
-    ``runs`` holds the metrics of single runs. Each is added unless it was counted before.
-    ``local`` holds the totals of the current directory. If those include every run that was pushed,
-    they also restore the totals that a restarted Pushgateway has lost.
+    ``pushed`` holds the totals that the Pushgateway has now. Each item of ``runs`` holds the
+    metrics of one run, and is skipped if ``pushed`` already includes that run.
+
+    ``local`` holds the totals that are stored on this machine. They restore the counts that a
+    Pushgateway lost in a restart, provided that they include every run in ``pushed``.
     """
     cluster, totals = local.cluster, MetricValues()
     totals.add(pushed)
@@ -66,10 +68,11 @@ def merge(pushed: MetricValues, local: StateFile, runs: Iterable[StateFile]) -> 
 
 
 def _take_counted_runs(totals: MetricValues, cluster: str) -> tuple[dict[str, float], float | None]:
-    """Remove the list of counted runs from a cluster's pushed metrics, and return it.
+    """Remove the series that list which runs ``totals`` includes, and return (runs, cutoff).
 
-    Returns the start time of each run by name, and the time up to which unlisted runs are treated
-    as counted. Older versions of raftfleet pushed only the name of their latest run.
+    ``runs`` maps each run's name to its start time. The list has a limited length, so any run that
+    started at or before the Unix time ``cutoff`` also counts as included. Older versions of
+    raftfleet pushed only the name of their latest run.
     """
     counted = {name: started for (_, name), started in totals.values.pop(_RUN, {}).items()}
     cutoff = totals.values.pop(_CUTOFF, {}).get((cluster,))
@@ -90,10 +93,11 @@ def _zeroed_counters(metric_values: MetricValues) -> MetricValues:
 
 
 def _restore(totals: MetricValues, local: MetricValues, nodes: tuple[str, ...]) -> MetricValues:
-    """Combine two sets of metrics that count some of the same runs.
+    """Recover the counts that a restarted Pushgateway lost from ``totals``, using ``local`` totals.
 
-    The result has the larger of each pair of counters or histograms, and the newer of each pair of
-    gauges. ``totals`` must already have every counter of ``local``.
+    Both can include the same runs, so they are not summed. Each counter and histogram takes the
+    larger value, and each gauge takes the newer value. ``totals`` must already have every counter
+    of ``local``.
     """
     counters = {name for name in local.values if METRICS[name].kind is Kind.COUNTER}
     gauges = {name: series for name, series in local.values.items() if name not in counters}

@@ -83,11 +83,13 @@ class Pushgateway:
     def add_runs(
         self, state: MetricsState, run: StateFile | None, warn: Callable[[str], None]
     ) -> str:
-        """Add a run to its cluster's totals on the Pushgateway, and return a summary to print.
+        """Add a run's metrics to the cluster's totals on the Pushgateway. Return a line to print.
 
-        ``state`` holds the cluster's totals in the current directory. If ``run`` is None, only
-        missing counters are added. Raises `UsageError` if a request fails. The run is then stored,
-        and the next push from this directory adds it.
+        ``state`` is the local file in which the cluster's metrics accumulate. If ``run`` is None,
+        this only creates the counters that the Pushgateway does not have yet.
+
+        Raises `UsageError` if a request fails. The run's metrics then stay on disk, and the next
+        push from the same working directory includes them.
         """
         cluster, unpushed = state.read().cluster, UnpushedRuns(state.path)
         if run is not None:
@@ -127,11 +129,11 @@ class Pushgateway:
 
     @contextmanager
     def _locked(self, cluster: str) -> Iterator[MetricValues]:
-        """Keep other processes from pushing a cluster's metrics, and yield the current metrics.
+        """Lock a cluster's metrics on the Pushgateway against other writers, and yield them.
 
-        A Pushgateway has no compare-and-swap. Each process therefore pushes an empty group as its
-        claim, and continues only if it then reads no other claim. Otherwise it withdraws its claim
-        and retries after a random delay.
+        A Pushgateway has no locks or compare-and-swap. To request the lock, a process pushes an
+        empty metrics group with a unique key (a "claim"). It holds the lock if it then sees no
+        other claim. Otherwise it deletes its claim and retries after a random delay.
         """
         claim = {"job": _LOCK_JOB, "cluster": cluster, "holder": uuid.uuid4().hex}
         deadline, condition = Deadline.after(self._lock_timeout, self._clock), threading.Condition()
@@ -154,9 +156,11 @@ class Pushgateway:
                 self._clock.wait(condition, random.SystemRandom().uniform(0.05, 1.0))
 
     def _read_if_only_claim(self, claim: dict[str, str]) -> MetricValues | None:
-        """Return a cluster's pushed metrics, or None unless ``claim`` is the only claim on its lock.
+        """Return a cluster's metrics on the Pushgateway, or None if locking them failed.
 
-        Expired claims, which killed processes leave behind, are deleted.
+        Each process requests the lock by pushing an empty metrics group, and ``claim`` is the
+        grouping key of this process's request. The lock is granted if there is no other request.
+        Expired requests, which killed processes leave behind, are deleted.
         """
         groups = [group for group in self._groups() if group.key.get("cluster") == claim["cluster"]]
         claims = [group for group in groups if group.key.get("job") == _LOCK_JOB]

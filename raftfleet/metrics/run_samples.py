@@ -55,7 +55,7 @@ def cluster_samples(described: ClusterDescribed) -> Iterator[Sample]:
 
 
 def _product(described: ClusterDescribed) -> tuple[str, str]:
-    """Return the values of the labels `system` and `build` for a cluster."""
+    """Return the metric labels `system` (the product under test) and `build` (or "simulator")."""
     return described.system, "simulator" if described.simulated else described.build
 
 
@@ -85,7 +85,11 @@ def samples(judgement: Judgement, journal: Journal) -> Iterator[Sample]:
 
 
 def _drills(judgement: Judgement, journal: Journal, cluster: str) -> Iterator[Sample]:
-    """Yield the samples of a run's drills. If a drill ran twice, its last run sets the gauges."""
+    """Yield the metric samples of all drills in a run.
+
+    If the run repeated a drill, every repetition adds to the counters and histograms. Gauges that
+    describe the latest drill come only from the last repetition.
+    """
     newest = {drill.drill: drill for drill in judgement.drills}
     for description in journal.of(ClusterDescribed)[-1:]:
         for name, drill in newest.items():
@@ -126,10 +130,10 @@ def _status(event: TaskResult) -> str:
 
 
 def _left_down(journal: Journal, cluster: str) -> Iterator[Sample]:
-    """Yield a gauge sample per node, which is 1 if a drill stopped it and did not restart it.
+    """Yield `raftfleet_node_left_down` for each node: 1 if a drill unintentionally left it stopped.
 
-    A node that was already down before this run gets no sample, so it keeps the value from the run
-    that stopped it.
+    A node that is down but was not stopped by this run gets no sample. It therefore keeps the value
+    from the run that stopped it.
     """
     cluster_state, left = ClusterState(), set[str]()
     for event in journal.events:

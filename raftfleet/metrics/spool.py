@@ -66,7 +66,7 @@ class Spool:
 
     @property
     def names(self) -> set[str]:
-        """The names of all metrics added so far, including metrics whose samples were discarded."""
+        """The names of all metrics passed to `add`, even if `drop` later removed their series."""
         return set(self._series)
 
     def has(self, name: str, labels: Labels) -> bool:

@@ -91,10 +91,11 @@ class MetricsState:
         return metric_values
 
     def begin(self, described: ClusterDescribed, drill: str) -> MetricValues | None:
-        """Initialise a drill's counters to 0, so that Prometheus sees their first increase.
+        """Add a drill's counters to the state file with the value 0, before the drill starts.
 
-        Returns all accumulated metrics, or None if the counters already existed. Raises
-        `UsageError` or `JournalError` if the state file cannot be updated.
+        Prometheus needs that 0 to see the first increase. Returns the cluster's updated metrics, or
+        None if all counters already existed. Raises `UsageError` or `JournalError` if the file
+        cannot be updated.
         """
         cluster, nodes = cluster_name(described), tuple(node.name for node in described.nodes)
         with self._locked():
@@ -208,10 +209,10 @@ def _sweep(path: Path) -> None:
 
 
 def _is_older_than_remembered(run: str, runs: tuple[str, ...]) -> bool:
-    """Return whether a run is too old to tell from the list ``runs`` if it was already counted.
+    """Return whether ``run`` predates ``runs``, the size-limited list of runs in the totals.
 
-    That list keeps only the names of the newest counted runs. Run names start with a timestamp, so
-    they sort by age.
+    If so, it is unknown whether the totals already include the run. Run names start with a
+    timestamp, so they sort by age.
     """
     return len(runs) >= REMEMBERED and run < runs[0]
 
@@ -260,11 +261,12 @@ def scope(metric: Metric, labels: Labels) -> Labels:
 def _values_to_add(
     name: str, run: MetricValues, before: MetricValues, newer: set[Labels]
 ) -> dict[Labels, float]:
-    """Return the values of one metric that a run contributes to the accumulated metrics.
+    """Return the values of the metric ``name`` to merge from ``run`` into the totals ``before``.
 
-    All counter values are returned. A gauge value is returned only if no newer run has set that
-    gauge. For a timestamp gauge, the later of the old and the new time is returned. The time of a
-    histogram's first observation is returned only if that histogram is new.
+    * Counters: all values.
+    * Gauges with the time of a histogram's first observation: only if the histogram is new.
+    * Other timestamp gauges: the later of the two times.
+    * Other gauges: only for the clusters and drills in ``newer``, for which this run is the newest.
     """
     metric, series = METRICS[name], run.values[name]
     if metric.kind is Kind.COUNTER:

@@ -37,14 +37,14 @@ def _exposition(metric_values: MetricValues) -> str:
 def write_shared(
     metric_values: MetricValues, directory: Path, cluster: str, counted_in: Path | None = None
 ) -> Path:
-    """Write a cluster's metrics to a file in node_exporter's textfile directory.
+    """Write a cluster's metrics to its own file in node_exporter's textfile directory.
 
-    Each cluster has a separate file. Metrics without a `cluster` label are omitted, because
-    node_exporter rejects a series that occurs in two files.
+    Metrics without a `cluster` label are omitted, because node_exporter rejects a series that
+    occurs in the files of two clusters.
 
-    Raises `UsageError` if a different cluster with the same name already uses the file. Such
-    clusters are told apart by ``counted_in``, the path of the JSON file in which a cluster's
-    metrics accumulate.
+    ``counted_in`` is the path of the cluster's metrics state file, and is noted in the textfile. If
+    the existing textfile names another state file that still exists, two clusters have the same
+    name, and `UsageError` is raised.
     """
     values = {
         name: series for name, series in metric_values.values.items() if name != "raftfleet_build"

@@ -125,7 +125,10 @@ def _walk(
 
 
 def _name(task: Task, prefix: str) -> str:
-    """Return a task's name. Named tasks, except `include_role`, get the role name as a prefix."""
+    """Return a task's name for `--list-tasks`, or its module's name if the task is unnamed.
+
+    ``prefix`` names the enclosing role. It is not added to unnamed tasks or to `include_role`.
+    """
     if not task.name:
         return task.action_key or task.action
     return task.name if task.action == "include_role" else f"{prefix}{task.name}"

@@ -272,7 +272,10 @@ def _health(check: str, *, ready: bool) -> Response:
 
 
 def _padded(status: Json) -> Json:
-    """Add two placeholder fields to a Raft group's status, to match the real broker's admin API."""
+    """Return a Raft group's status with constant `last_quorum_acked` and `heartbeat` fields added.
+
+    The real broker's admin API has these fields, but the simulator does not track them.
+    """
     result = {}
     for key, value in status.items():
         result[key] = value

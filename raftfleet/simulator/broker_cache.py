@@ -65,7 +65,10 @@ class Cache:
             await self._pushed.wait()
 
     def follow(self, what: str, key: str | int, value: Json) -> None:
-        """Update a cached tenant or node after it has changed in this node's Raft state machine."""
+        """Copy a change from this node's Raft state machine into the cache.
+
+        ``what`` says whether ``key`` identifies a tenant or a node. A ``value`` of None deletes it.
+        """
         self.update([[what, key, value]])
 
     def update(self, changes: list[Json]) -> None:
@@ -83,11 +86,11 @@ class Cache:
 
 
 class Pusher:
-    """Sends tenant, node and topic changes to the cache of every broker, in order.
+    """Sends tenant, node and topic changes from the leader to every broker's cache, in order.
 
-    A leader that has just restarted can commit a write before `start` is called. The change is then
-    queued. If ``refuses`` is true, the write's client gets an error instead, which imitates a bug
-    of the real broker.
+    Changes that are committed during startup, before `start` is called, are queued. Set ``refuses``
+    to imitate a bug of the real broker, which returns an error for those writes although they are
+    committed.
     """
 
     def __init__(
@@ -117,7 +120,9 @@ class Pusher:
     def push(self, what: str, key: str | int, value: Json) -> None:
         """Queue a cache update for every registered broker, including this broker.
 
-        With the simulated bug ``cache-gap``, raises `RefusedError` until `start` has been called.
+        ``what`` is the kind of the changed item, such as a tenant. If the simulated bug
+        ``cache-gap`` is enabled and the node is still starting up, this raises `RefusedError`
+        instead.
         """
         change = [what, key, value]
         if self._started:

@@ -134,10 +134,10 @@ class Group:
         return not self._stopped and self.core.role == LEADER
 
     def answer(self, method: str, body: list[Json]) -> Json:
-        """Handle a Raft RPC from a peer and return the reply.
+        """Handle a Raft RPC from a peer, and return the reply or an awaitable reply.
 
-        Returns an awaitable of a delayed reply if the process has just resumed from SIGSTOP. Raises
-        `RefusedError` if the Raft group has stopped.
+        The reply is an awaitable just after the process has resumed from SIGSTOP, when a simulated
+        node responds with a delay. Raises `RefusedError` if the Raft group has stopped.
         """
         self._run_due_tick()
         handler = getattr(self, f"_{method}_arrived")
@@ -243,7 +243,7 @@ class Group:
         self._end_step()
 
     def log_leadership(self) -> None:
-        """Start logging a line whenever this node becomes leader of the Raft group."""
+        """From now on, log "Leader transition has occurred" whenever this node becomes leader."""
         self._watching = True
         self._notice_leader()
 

@@ -94,7 +94,11 @@ class LogFile:
         self._write("INFO", target, message, fields)
 
     def info_in(self, span: str, target: str, message: str) -> None:
-        """Log an INFO line with the Rust tracing span's name before the module name ``target``."""
+        """Log an INFO line in the form ``SPAN: TARGET: MESSAGE``, as Rust's `tracing` crate does.
+
+        ``span`` names the operation in progress, and ``target`` is the Rust module that logs the
+        line.
+        """
         self._write("INFO", target, message, {}, f"{BOLD}{span}{PLAIN}{DIM}:{PLAIN} ")
 
     def warn(self, target: str, message: str, /, **fields: object) -> None:

@@ -26,11 +26,13 @@ class VoteRequest(NamedTuple):
 
 
 class VoteReply(NamedTuple):
-    """A RequestVote reply: whether the vote was granted, and the voter's vote and last log ID.
+    """The reply to a RequestVote request.
 
-    Count votes by ``granted`` only. A refusal can also have the candidate in ``vote``, because a
-    deposed leader adopts the higher vote in a follower's reply without checking the candidate's
-    log.
+    ``granted`` says whether the candidate receives the vote. ``last`` is the ID of the voter's last
+    log entry. ``vote`` is the voter's current term and the node that it supports.
+
+    Only ``granted`` counts in an election. ``vote`` can name the candidate even in a refusal,
+    because a deposed leader copies that value from a follower without checking the candidate's log.
     """
 
     granted: bool

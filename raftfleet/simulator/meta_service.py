@@ -96,7 +96,7 @@ class MetaService:
         return (self.store.keys if self._stale_data is None else self._stale_data).get(key, "")
 
     def serve_stale(self) -> None:
-        """Briefly serve reads from a frozen copy, to simulate the bug ``stale-reads``."""
+        """Simulate the bug ``stale-reads``: briefly serve reads from a frozen copy of the data."""
         if self._stale_data is None:
             self._stale_data = dict(self.store.keys)
             asyncio.get_running_loop().call_later(STALE, self._stop_serving_stale)
@@ -110,10 +110,10 @@ class MetaService:
         self._saved_data = asyncio.get_running_loop().time(), dict(self.store.keys)
 
     def serve_saved(self) -> None:
-        """Briefly serve reads from the data that this node had when it last lost leadership.
+        """Simulate the bug ``old-answers``: a re-elected leader briefly serves outdated reads.
 
-        This simulates the bug ``old-answers`` in a re-elected leader. It does nothing if the node
-        lost leadership 8 or more seconds ago.
+        The reads return the data from the moment at which the node last lost leadership. The bug
+        only occurs if that was less than 8 seconds ago.
         """
         loop, (when, values) = asyncio.get_running_loop(), self._saved_data
         if self._stale_data is None and loop.time() - when < RECENT:

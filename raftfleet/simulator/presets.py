@@ -77,7 +77,10 @@ class Preset(NamedTuple):
 
     @property
     def longer_log_wait(self) -> float:
-        """The seconds by which a candidate delays its next election if a voter had a newer log."""
+        """The extra seconds that a candidate waits to retry after it saw a node with a newer log.
+
+        The delay gives that node time to win the election.
+        """
         return 2 * self.election[1]
 
 

@@ -195,8 +195,8 @@ class Core:
     def vote_answered(self, peer: int, requested: Vote, reply: VoteReply, now: float) -> None:
         """Count a RequestVote reply, and become leader if a quorum has granted the vote.
 
-        If the voter reports a newer term or supports a higher-ranking candidate, this node ends its
-        candidacy.
+        This node ends its candidacy if the voter reports a newer term, or supports a leader or a
+        candidate with a higher node ID in the same term.
         """
         if self.granted is None or requested != self.vote:
             self.observer.stale(requested, "VoteResponse")
@@ -490,7 +490,10 @@ class Leadership:
             core.commit(entry.id.index)
 
     def quorum_acked(self, now: float) -> float | None:
-        """Return when the leader sent the latest request that a quorum acknowledged, or None."""
+        """Return the last time at which a quorum is known to have followed this leader, or None.
+
+        This is the send time of the newest request that a majority of the voters has acknowledged.
+        """
         acked = {p: f.acked for p, f in self.followers.items() if f.acked is not None}
         times = [
             _majority_value(config, {**acked, self._core.node: now}) for config in self._configs

@@ -177,7 +177,7 @@ class RaftLines(Observer):
         self._log.info(STATES, "quit leader", id=self._node)
 
     def transition(self, previous: int | None) -> None:
-        """Log that this node became the leader of the Raft group that stores metadata."""
+        """Log that this node replaced node ``previous`` as leader of the metadata Raft group."""
         before = "None" if previous is None else f"Some({previous})"
         self._log.info(
             LEADERSHIP,
@@ -213,7 +213,11 @@ class RaftLines(Observer):
         self._log.info(CORE, received, target=peer, higher_vote=higher, sender_vote=mine)
 
     def membership_changed(self, before: object, after: object, followers: int) -> None:
-        """Log that each follower's reply was ignored because the membership had changed."""
+        """Log openraft's warning about an ignored replication reply, once per follower.
+
+        openraft ignores replies to requests that were sent before a membership change. ``before``
+        and ``after`` are the log IDs of the old and the new membership.
+        """
         for _ in range(followers):
             self._log.warn(
                 CORE,

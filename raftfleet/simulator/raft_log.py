@@ -68,10 +68,10 @@ class Log:
         return entry.id if entry else None
 
     def holds(self, position: LogId | None) -> bool:
-        """Return whether the log ID ``position`` passes the AppendEntries consistency check.
+        """Return whether this log matches the leader's at ``position`` (the prevLogIndex check).
 
-        It passes if the log has an entry with that ID. None (the start of the log) always passes.
-        So does an ID before the last compacted entry, because compacted entries are committed.
+        It matches if it has an entry with that ID. It also matches if ``position`` is None (the
+        start of the log) or lies in the compacted part, because compacted entries are committed.
         """
         if position is None or position.index < self.first - 1:
             return True

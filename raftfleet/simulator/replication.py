@@ -28,7 +28,11 @@ __all__ = ["Replication"]
 
 
 class Replication:
-    """Sends one Raft group's RPCs to its peers, and calls ``after_step`` after each reply."""
+    """Sends one Raft group's vote requests, log entries and snapshots to its peers.
+
+    ``after_step`` is a callback that runs after each reply, so that the node can flush its log and
+    apply newly committed entries.
+    """
 
     def __init__(
         self,

@@ -47,10 +47,10 @@ class Inherited(Record, frozen=True):
         return replace(self, settings=self.settings.with_inner(_bare(settings)), layers=layers)
 
     def enter_role(self, use: RoleUse) -> Inherited:
-        """Return the keywords and variables that apply to the tasks inside the role ``use``.
+        """Return the keywords and variables that the tasks inherit inside the role ``use``.
 
-        If role A imports or includes role B, the tasks of B also see the parameters of A. A's
-        parameters override parameters of the same name that B passes to its dependencies.
+        An imported or included role also inherits the parameters of the role that calls it. Those
+        take precedence over the parameters that the called role passes to its own dependencies.
         """
         inner = self.enter(use.settings)
         parent = self.uses[-1].parameters if use.imported and self.uses else {}
@@ -91,8 +91,9 @@ class Inherited(Record, frozen=True):
     def role_variables(self) -> Iterator[Mapping[str, Any]]:
         """The variables of the roles that contain the task, highest precedence first.
 
-        In the task's own role, the `vars:` given where the role is used override the role's
-        `vars/main.yml`. In a role that includes the task's role, `vars/main.yml` overrides `vars:`.
+        Each role has two sources: its `vars/main.yml`, and the `vars:` keyword where it is called.
+        As in Ansible, `vars:` wins for the innermost role, and `vars/main.yml` wins for outer
+        roles.
         """
         *outer, inner = self.uses or (None,)
         if inner is not None:

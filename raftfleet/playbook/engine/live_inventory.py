@@ -39,7 +39,11 @@ class LiveInventory:
             self.add(placement)
 
     def host(self, name: str) -> Host:
-        """Return a host by name. For an unlisted name, return a temporary host object."""
+        """Return the inventory host with this name.
+
+        If the inventory has no such host, as with `delegate_to: localhost`, return an implicit host
+        without adding it to the inventory.
+        """
         return self.inventory.host(name) or self.inventory.implicit(name)
 
     def add(self, placement: Placement) -> None:

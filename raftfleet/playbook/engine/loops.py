@@ -19,10 +19,10 @@ __all__ = ["ends", "items_of", "iterations"]
 
 
 def items_of(loop: Loop, scope: Scope, conditions: Iterable[Any], action: str) -> list[Any] | None:
-    """Evaluate a task's loop and return its items.
+    """Evaluate a task's loop and return its items, or raise `TemplatingError`.
 
-    If the evaluation fails, raise `TemplatingError`. The exception is a task whose `when`
-    ``conditions`` are false: it would be skipped anyway, so None is returned.
+    If the loop cannot be evaluated but the task's `when` (``conditions``) is false, return None
+    instead of raising, because the task is skipped anyway.
     """
     try:
         return _items(loop, scope, action)

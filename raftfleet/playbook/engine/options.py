@@ -52,10 +52,10 @@ class Options(Record, frozen=True, kw_only=True):
 
     @classmethod
     def named(cls, given: Mapping[str, Any]) -> Options:
-        """Build playbook options from a mapping of names to values.
+        """Build playbook options from a dict such as `{"check": True, "become": True}`.
 
-        A key that is not a field of `Options`, such as `become`, sets the default value of the
-        playbook keyword with the same name.
+        A key that is a field of `Options` (`check`) sets that field. Any other key (`become`) is a
+        playbook keyword, and sets its default for all plays.
         """
         options = {name: value for name, value in given.items() if name in cls.__struct_fields__}
         keywords = {

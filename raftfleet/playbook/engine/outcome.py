@@ -113,7 +113,7 @@ class Outcome(Record):
 
     @classmethod
     def failed(cls, message: str, **more: Any) -> Outcome:
-        """Return a failed outcome with this message."""
+        """Return a failed task's result, with ``message`` as `msg` and ``more`` as other keys."""
         return cls({"changed": False, "failed": True, "msg": message, **more})
 
     @classmethod

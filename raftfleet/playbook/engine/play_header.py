@@ -43,11 +43,11 @@ def header_of(
     loader: Loader,
     inherited: Inherited | None = None,
 ) -> Scope:
-    """Return the variables of a play that are the same on all hosts, such as play and role vars.
+    """Return the variables for templates that are evaluated once per play, as in `hosts` or `tags`.
 
-    ``uses`` lists the play's roles. Variables from `vars_files` are included if the file name does
-    not depend on a host. If ``inherited`` is given, the variables of the blocks and roles around a
-    task are included too.
+    These variables do not depend on a host. They include play vars, the variables of the roles in
+    ``uses``, and `vars_files` whose names need no host variables. ``inherited`` adds the variables
+    of the blocks and roles around a task.
     """
     roles = [use.role for use in reversed(uses) if use.public]
     weaker = chain(
@@ -121,7 +121,7 @@ class _Header(Record, frozen=True):
             raise SourceError(f"{key}: must be {wanted}, not {value!r}", mark, hint=hint) from None
 
     def several(self, original: Any) -> list[Any]:
-        """Template a value and return it as a list."""
+        """Evaluate the templates in ``original``, and return the result as a list."""
         value = self.scope.template(original)
         return value if isinstance(value, list) else [value]
 

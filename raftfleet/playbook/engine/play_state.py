@@ -106,15 +106,18 @@ class PlayState(Record):
             self.all_hosts = [*self.all_hosts, Host(name)]
 
     def mark_active(self, role: Role, name: str) -> None:
-        """Record that a task of ``role`` ran, and was not skipped, on the host ``name``."""
+        """Record that the host ``name`` has executed at least one task of ``role``.
+
+        A repeated role is skipped only on such hosts, and not on hosts that skipped all its tasks.
+        """
         self.active.setdefault(role.path, set()).add(name)
 
     def leave_block(self, failed: set[str]) -> set[str]:
-        """Return the hosts in ``failed`` that have to skip the current block's `rescue` section.
+        """Return and forget the hosts in ``failed`` that failed only because of a `run_once` task.
 
-        A host skips `rescue` if it is marked as failed only because a `run_once` task failed on
-        another host. This method also clears that mark, so that an outer block can rescue the host.
-        Call it at the end of every block, role and play section.
+        If a `run_once` task fails on one host, the other hosts fail too. Those other hosts skip the
+        `rescue` section of the innermost block, but an outer block can rescue them. Call this at
+        the end of every block, role and task list of a play.
         """
         failed_run_once = self.failed_run_once & failed
         self.failed_run_once -= failed_run_once

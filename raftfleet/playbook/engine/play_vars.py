@@ -36,10 +36,10 @@ def read_vars_files(play: Play, scope: Scope, loader: Loader) -> tuple[Mapping[s
 def read_known_vars_files(
     play: Play, scope: Scope, loader: Loader
 ) -> tuple[tuple[Mapping[str, Any], ...], bool]:
-    """Read the play's `vars_files`, skipping files whose names use an undefined variable.
+    """Read those `vars_files` of a play whose names can already be evaluated.
 
-    A name can use a fact that has not been gathered yet. Return a pair: the variables of each file
-    that was read, and whether no file was skipped.
+    A file is skipped if its name uses an undefined variable, such as a fact that has not been
+    gathered yet. Returns (the variables of each file that was read, True if all files were read).
     """
     layers: list[Mapping[str, Any]] = []
     for entry in play.vars_files:

@@ -89,7 +89,11 @@ class Recorder:
         *,
         secret: bool,
     ) -> None:
-        """Record a remote command or file transfer before it runs."""
+        """Record in the journal that a task is about to run a command or transfer a file.
+
+        ``number`` identifies the task. ``what`` is `run`, `open`, `put` or `get`, and ``line`` is
+        the command line or the file's path. ``secret`` censors that line, for `no_log`.
+        """
         shown = CENSORED if secret else line
         self._write(
             TaskCommand(task=number, host=host.name, what=what, line=shown, become=become or "")
@@ -106,7 +110,11 @@ class Recorder:
         left: int | None = None,
         secret: bool = False,
     ) -> None:
-        """Record the progress of a task."""
+        """Record a progress message of a running task, such as a retry, in the journal.
+
+        ``number`` identifies the task. ``done`` of ``total`` units of work, such as bytes, are
+        complete. ``left`` is the number of remaining retries. ``secret`` censors the message.
+        """
         shown = CENSORED if secret else str(text)
         self._write(
             TaskProgress(task=number, host=host.name, text=shown, done=done, total=total, left=left)

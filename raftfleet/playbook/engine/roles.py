@@ -26,8 +26,9 @@ class UsedRole(NamedTuple):
 def used_roles(play: Play, inherited: Inherited) -> tuple[list[UsedRole], list[UsedRole]]:
     """Return two lists: the roles under a play's `roles:`, and the roles from `import_role` tasks.
 
-    The second list is ordered by the location of the import: inside the roles under `roles:`, then
-    in `pre_tasks`, `post_tasks` and `tasks`. If role A imports role B, B is listed before A.
+    The second list follows Ansible's load order. Imports inside the roles of the first list come
+    first, then those in `pre_tasks`, `post_tasks` and `tasks`. An imported role precedes the role
+    that imports it.
     """
     entries = [UsedRole(use, inherited.enter_role(use)) for use in play.roles]
     imports = [used for entry in entries for used in _inside(entry.use.role, entry.inherited)]

@@ -71,7 +71,11 @@ def masked_diff(diff: Any, secrets: Collection[str]) -> Any:
 
 
 def _mark_new_lines(before: str, after: str, shown: str) -> str:
-    """Append "(new)" to the masked secret on each changed line, so the change is visible."""
+    """Append "(new)" to masked secrets on the changed lines of a file, so that a diff shows them.
+
+    ``before`` and ``after`` are the file's real contents. ``shown`` is ``after`` with its secrets
+    masked, and is the text that is returned with the additions.
+    """
     real, lines = after.splitlines(keepends=True), shown.splitlines(keepends=True)
     if len(real) != len(lines):
         return shown  # a multi-line secret was collapsed into one line

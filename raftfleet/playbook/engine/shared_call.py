@@ -47,10 +47,11 @@ class SharedCall:
 
     @contextmanager
     def host(self) -> Iterator[None]:
-        """Return a context manager that marks the current thread as running the task for one host.
+        """Announce that the current thread handles one host of the task, for the `with` block.
 
-        The combined module call for all hosts does not start until this thread has called `run` or
-        left the `with` block.
+        Some modules process all hosts in a single `run_all` call. That call waits until each
+        announced thread has either submitted its host's arguments with `run` or left the `with`
+        block.
         """
         with self._changed:
             self._expected -= 1

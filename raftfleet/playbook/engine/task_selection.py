@@ -158,10 +158,10 @@ def has_task(play: Play, wanted: str) -> bool:
 
 
 def which_starts(playbooks: Sequence[Playbook], title: str | None) -> int:
-    """Return the index of the playbook that has the task which `--start-at-task` names.
+    """Return the index of the first playbook with a task matching `--start-at-task` (``title``).
 
-    Return 0 if the option is not used. Raise `UsageError` if no playbook has the task, because a
-    run that skips every task would look successful.
+    Return 0 if ``title`` is None. Raise `UsageError` if no playbook has the task, because a run
+    that skips every task would look successful.
     """
     if title is None:
         return 0

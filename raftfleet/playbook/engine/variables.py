@@ -169,10 +169,10 @@ def magic_of_play(state: PlayState, inherited: Inherited) -> dict[str, Callable[
 
 
 class Provided(Lazy):
-    """A thread-safe mapping of raftfleet's own template variables, such as `raft`.
+    """The template variables that raftfleet adds to Ansible's, such as `raft` (the cluster state).
 
-    Each variable is computed on first access. All hosts of a task share one instance, so each
-    variable is computed at most once per task.
+    This mapping is thread-safe and computes each variable on first access. All hosts of a task
+    share one instance, so each variable is computed at most once per task.
     """
 
     def __init__(self, providers: Mapping[str, Callable[[], object]]) -> None:
@@ -204,9 +204,10 @@ class Variables:
         provided: Mapping[str, Any],
         fresh: Mapping[str, Any] | None = None,
     ) -> Scope:
-        """Return the variables that a task sees on a host.
+        """Return the variables that a task sees on a host, combined by Ansible's precedence rules.
 
-        ``fresh`` holds the facts that earlier iterations of the task's loop have set.
+        ``provided`` holds raftfleet's own variables, such as `raft`. ``fresh`` holds the facts that
+        earlier iterations of the task's loop have set.
         """
         host = self.live_inventory.inventory.host(host.name) or host  # picks up groups added since
         host_facts = self.fact_cache[host.name]
@@ -262,7 +263,11 @@ class Variables:
         host_facts.included = combine(host_facts.included, variables)
 
     def of_play(self, variables: Mapping[str, Any]) -> Scope:
-        """Return the scope for play keywords: extra vars and play vars, without host variables."""
+        """Return the variables for templates in play keywords such as `hosts` and `serial`.
+
+        These are the play's own ``variables``, extra vars (`-e`) and a few magic variables such as
+        `groups`. They do not depend on a host.
+        """
         without_host: dict[str, Any] = {
             "groups": self.live_inventory.groups,
             "hostvars": self.hostvars(),

@@ -189,11 +189,10 @@ class ActionReader:
     def _for_background(
         self, module: Module, background: Background | None, mark: Mark | None
     ) -> Module:
-        """Return ``module``, or a replacement if it cannot run a background task.
+        """Return the module implementation for a task that might have `async` with `poll: 0`.
 
-        A task runs in the background if it has `async` with `poll: 0`. The replacement is the
-        module of the same name from the installed Ansible. Raises `SourceError` if a replacement is
-        needed but not available.
+        Such a task runs in the background. If raftfleet's ``module`` cannot do that, the module of
+        the same name from the installed Ansible is returned. Raises `SourceError` if there is none.
         """
         if not _may_detach(background) or getattr(module, "can_run_in_background", False):
             return module

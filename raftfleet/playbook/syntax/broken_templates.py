@@ -18,11 +18,11 @@ __all__ = ["without_broken_templates"]
 
 
 def without_broken_templates(reader: Reader, *, but: Collection[str]) -> Reader:
-    """Return a task without the keywords that contain invalid templates, so that it can be parsed.
+    """Return a copy of a task's YAML mapping without the keywords that have invalid templates.
 
-    The keys in ``but`` are always kept. In a `when` list, the conditions before the first invalid
-    condition are kept. If one of them is false, the task is skipped without an error, as in
-    Ansible.
+    This allows the rest of the task to be parsed. The keys in ``but`` are never removed. A `when`
+    list keeps the conditions before the first invalid one, because Ansible skips the task without
+    an error if one of those is false.
     """
     data = reader.data
     kept = {}

@@ -44,9 +44,9 @@ _INCLUDES: Final = ("include_tasks", "include_role")
 
 
 class Reached(enum.IntEnum):
-    """A classification of a task by how certain it is to run and to fail the play if it is invalid.
+    """Whether a task is certain to run, which decides if an error in it is fatal at load time.
 
-    An invalid task that always runs stops the playbook before it starts. An invalid task that has a
+    An invalid task that always runs stops the playbook before it starts. An invalid task that has
     `when` or `ignore_errors` does not.
     """
 

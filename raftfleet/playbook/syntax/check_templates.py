@@ -46,7 +46,7 @@ def check_value(value: Any, *, names: bool = True) -> None:
 
 
 def check_raw(value: Any) -> None:
-    """Check the syntax of a module argument that the module evaluates itself, such as a condition.
+    """Check the syntax of a module argument that is passed untemplated, such as `that` of `assert`.
 
     The argument can be a condition, a list of conditions, or a mapping of task keywords. Raises
     `TemplatingError` if it is invalid.

@@ -59,7 +59,10 @@ class Playbook(Record, frozen=True):
 
     @property
     def blocking_errors(self) -> list[SourceError]:
-        """The errors that prevent unconditional tasks from running, such as a missing Ansible."""
+        """The errors in tasks that always run, which are therefore certain to fail the playbook.
+
+        An example is a task whose module needs Ansible when Ansible is not installed.
+        """
         return [error for use in self.uses if not use.reached and (error := use.blocking_error)]
 
     @property

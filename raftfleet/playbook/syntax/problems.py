@@ -41,9 +41,9 @@ class ErrorCollector:
             self._fatal = True
 
     def note(self, error: SourceError) -> None:
-        """Store a non-fatal error, which was found in a task that might never run.
+        """Store an error from a task that might never run, but let the playbook load.
 
-        The error is reported only if another error prevents the playbook from loading.
+        If loading fails for another reason, this error is listed along with the others.
         """
         self._errors.append(error)
 

@@ -102,7 +102,11 @@ class Reader:
         return Reader(MarkedDict(given, data.mark, keys, values), self.what, self.mark)
 
     def only(self, known: Iterable[str], *, also: Iterable[str] = ()) -> None:
-        """Raise `SourceError` for any key that is in neither ``known`` nor ``also``."""
+        """Raise `SourceError` if the YAML mapping has a key that is not allowed.
+
+        The keys in ``known`` and ``also`` are allowed, but the error's hint suggests only
+        ``known``.
+        """
         known = set(known)
         for key in self.data:
             if not isinstance(key, str):

@@ -305,9 +305,10 @@ class RoleReader:
 
 
 def _validated(role: Role, parameters: Mapping[str, Any] | None) -> Role:
-    """Return a copy of the role that validates ``parameters`` against the role's `argument_specs`.
+    """Return the role with ``parameters`` passed to its argument validation task.
 
-    If ``parameters`` is None, the copy does not validate any arguments.
+    That task is generated as the first task of a role that has `argument_specs`. If ``parameters``
+    is None, the task is removed.
     """
     first = role.tasks[0] if role.checks_arguments else None
     if not isinstance(first, Task) or parameters == {}:

@@ -169,9 +169,10 @@ def _plain_message(message: str) -> str:
 
 
 def _alternative(kind: str, name: str) -> tuple[str, bool]:
-    """Return a pair for an unknown filter or test: a hint, and whether it counts as unsupported.
+    """Return (hint, unsupported) for the error about an unknown Jinja filter or test.
 
-    The second value is false if the name looks like a mistake, such as a typo.
+    ``unsupported`` is true if the name is probably a real Ansible plugin that raftfleet does not
+    have. It is false if the name is probably the user's mistake, such as a typo.
     """
     _, dot, last = name.rpartition(".")
     if last in NOT_SUPPORTED:

@@ -39,7 +39,10 @@ class TemplatingError(SourceError):
         return "\n".join([super().__str__(), *map(_link, self.chain)])
 
     def through(self, name: str, mark: Mark | None) -> Self:
-        """Return a copy of this error whose message also names the variable being evaluated."""
+        """Return a copy of this error that notes that it occurred in the variable ``name``.
+
+        ``mark`` is the file position at which that variable is defined.
+        """
         return type(self)(
             self.message,
             self.mark or mark,

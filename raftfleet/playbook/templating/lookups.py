@@ -539,7 +539,7 @@ def _text(scope: TemplateVariables, name: str) -> str:
 
 
 def _concealing(text: str) -> str:
-    """Return a file's text. If the file was encrypted, its text is masked in output from now on."""
+    """Return ``text``. If it was decrypted with ansible-vault, also mask it in all later output."""
     if isinstance(text, DecryptedText):
         conceal([text])
     return str(text)

@@ -48,7 +48,10 @@ _others: list[OtherFunctions] = []
 
 
 def use_others(others: OtherFunctions) -> None:
-    """Set the object through which all templates call the installed Ansible's Jinja plugins."""
+    """Register ``others`` as the fallback for filters, tests and lookups that are not built in.
+
+    The fallback runs them in the installed Ansible. It applies to all templates in this process.
+    """
     _others[:] = [others]
 
 
@@ -59,15 +62,18 @@ def close_others() -> None:
 
 
 def add_plugins(folder: Path) -> None:
-    """Make the plugins in the directory of a playbook or role available to templates."""
+    """Make the custom Jinja plugins of a playbook or role, such as `filter_plugins/`, usable.
+
+    ``folder`` is the directory of that playbook or role.
+    """
     for provider in _others:
         provider.add_folder(folder)
 
 
 def known_elsewhere(kind: str, name: str) -> bool:
-    """Return whether a filter, test or lookup should be passed on to the installed Ansible.
+    """Return whether the installed Ansible might have a plugin that raftfleet does not implement.
 
-    A true result does not guarantee that Ansible has the plugin.
+    ``kind`` is `filter`, `test` or `lookup`. Calling the plugin can still fail if it is missing.
     """
     return any(provider.knows(kind, name) for provider in _others)
 
@@ -78,10 +84,10 @@ def call_other(kind: str, name: str, arguments: Sequence[Any], options: Mapping[
 
 
 class WithOthers(dict[str, "Callable[..., Any]"]):
-    """A dict of Jinja filters or tests that looks up missing names in the installed Ansible.
+    """A dict of Jinja filters or tests that falls back to the installed Ansible for unknown names.
 
-    Each function from Ansible is wrapped with ``prepare``, so that it treats undefined values like
-    the functions in ``builtin`` do.
+    ``builtin`` holds raftfleet's own filters or tests. ``prepare`` is a decorator for the functions
+    from Ansible, which makes them handle undefined values as raftfleet's own functions do.
     """
 
     def __init__(

@@ -54,7 +54,11 @@ def render(text: str, scope: TemplateVariables) -> Any:
 def finished(
     text: str, scope: TemplateVariables, *, of_file: bool = False, condition: bool = False
 ) -> Any:
-    """Render a template. Raise `TemplatingError` if the result or any item in it is undefined."""
+    """Render a template to its final value, which contains no undefined items.
+
+    Raises `TemplatingError` if the result or any item in it is undefined. Set ``of_file`` if the
+    text is a template file, or ``condition`` if it is a condition such as `when`.
+    """
     kind = "file" if of_file else "condition" if condition else "inline"
     return _guarded(lambda *a: finalize(_render(*a)), text, scope, kind)
 
@@ -135,7 +139,7 @@ def _undefined(
 
 
 def _other_name(message: str) -> str | None:
-    """Return a hint for an unknown filter or test in a Jinja error message."""
+    """Return a hint such as "did you mean upper?" for an unknown Jinja filter or test."""
     name = message.split("'")[1] if message.count("'") > 1 else ""
     if name in NOT_SUPPORTED:
         return NOT_SUPPORTED[name]

@@ -24,7 +24,10 @@ __all__ = ["Scope", "run_lookup", "undefined"]
 
 
 def _absolute(kind: str, name: str) -> Path:
-    """Locate a file for a lookup outside a task, where there are no directories to search."""
+    """Return ``name`` as an absolute path, or raise `UsageError` if it is relative.
+
+    Lookups use this when no task is running, because only a task has directories to search.
+    """
     path = Path(name).expanduser()
     if not path.is_absolute():
         raise UsageError(
@@ -60,7 +63,10 @@ class Scope(TemplateVariables):
         return Scope((*layers, *self._layers), find=self.find)
 
     def nothing(self) -> Scope:
-        """Return a scope without variables that searches the same directories for files."""
+        """Return a copy of this scope with no variables, for `{% include ... without context %}`.
+
+        Lookups in the copy still search the same directories for files.
+        """
         return Scope((), find=self.find)
 
     def raw(self, name: str) -> Any:
@@ -106,9 +112,12 @@ class Scope(TemplateVariables):
         return self.evaluate(value) if is_text_template(value) else value
 
     def template_or_unavailable(self, name: str) -> Any:
-        """Return a variable with its templates evaluated, or `Unavailable` if it stays encrypted.
+        """Return a variable's evaluated value, tolerating a missing vault password.
 
-        An undefined variable counts as encrypted if an ansible-vault file had to be skipped.
+        If the value needs ansible-vault data that could not be decrypted, the result is an
+        `Unavailable` placeholder that holds the error. The same applies if the value uses an
+        undefined variable and an encrypted file was skipped, because that file might define the
+        variable.
         """
         raw = self.raw(name)
         try:

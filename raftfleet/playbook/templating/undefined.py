@@ -80,14 +80,18 @@ class Missing(StrictUndefined):
 
     @property
     def failure(self) -> TemplatingError | None:
-        """The error from evaluating this variable, or None if the variable is not defined."""
+        """The error that the variable's own template raised, such as a division by zero.
+
+        It is None if this value is undefined simply because the variable or key does not exist.
+        """
         return self._failure
 
     @property
     def broken(self) -> bool:
-        """Whether evaluating this variable failed for a reason other than an undefined variable.
+        """Whether the variable exists but its template has an error, such as a division by zero.
 
-        The `default()` filter must not hide such an error.
+        The `default()` filter must not hide such an error. Using an undefined variable does not
+        count.
         """
         return self._failure is not None and not self._failure.undefined
 

@@ -82,7 +82,10 @@ class TemplateVariables(Mapping[str, Any]):
 
     @abstractmethod
     def nothing(self) -> TemplateVariables:
-        """Return an empty set of variables with the same file search path."""
+        """Return a copy of this object with no variables, for `{% include ... without context %}`.
+
+        Lookups in the copy still search the same directories for files.
+        """
 
     @abstractmethod
     def read(self, name: str) -> Any:
