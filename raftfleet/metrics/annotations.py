@@ -128,11 +128,11 @@ def _elections(judgement: Judgement, events: Sequence[Event]) -> Iterator[Annota
                 votes[group] = max(vote, before or vote)
                 if before is not None and vote > before:
                     text = f"{group}: {event.node} is leader in term {status.term}"
-                    text += _after(measured.get((group, status.term)))
+                    text += _failover_time_text(measured.get((group, status.term)))
                     yield Annotation((event.since + event.t) / 2, text, ("election", group))
 
 
-def _after(failover: Failover | None) -> str:
+def _failover_time_text(failover: Failover | None) -> str:
     """Return the failover time as text to append to the Grafana annotation of an election.
 
     An example is ", 1.20 s after the exit of n1". Return "" if the failover time was not measured.

@@ -58,14 +58,14 @@ def _pieces(judgement: Judgement, journal: Journal, folder: Path) -> Iterator[by
             offset = events[0].wall - events[0].t
             first = math.ceil(events[0].wall)
             last = max(first + 1, math.ceil(max(event.t for event in events) + offset))
-            _seconds(spool, journal, range(first, last + 1), offset)
-            _results(spool, judgement, journal, range(first, last + 1))
+            _add_state_samples(spool, journal, range(first, last + 1), offset)
+            _add_result_samples(spool, judgement, journal, range(first, last + 1))
         for name in METRICS:
             yield from spool.family(name)
     yield b"# EOF\n"
 
 
-def _seconds(spool: Spool, journal: Journal, seconds: range, offset: float) -> None:
+def _add_state_samples(spool: Spool, journal: Journal, seconds: range, offset: float) -> None:
     """Replay a run's journal, and sample the cluster state (roles, terms) once per second.
 
     The samples are added to the output buffer ``spool``. ``seconds`` holds Unix times, and
@@ -125,7 +125,9 @@ class _LiveSeries:
             self._spool.add(name, labels, math.nan, second)
 
 
-def _results(spool: Spool, judgement: Judgement, journal: Journal, seconds: range) -> None:
+def _add_result_samples(
+    spool: Spool, judgement: Judgement, journal: Journal, seconds: range
+) -> None:
     """Add timestamped samples of a run's results, such as failover times, to the buffer ``spool``.
 
     Each result appears at the time at which it was measured. Counters and histograms start with a
@@ -151,10 +153,12 @@ def _results(spool: Spool, judgement: Judgement, journal: Journal, seconds: rang
         new = MetricValues.of(reported[begin:position], judgement.run)
         metric_values.add(new)
         whole = (second - seconds[0]) % _REPEATED == 0 or second == seconds[-1]
-        _snapshot(spool, metric_values, metric_values if whole else new, second)
+        _add_current_values(spool, metric_values, metric_values if whole else new, second)
 
 
-def _snapshot(spool: Spool, metric_values: MetricValues, shown: MetricValues, second: int) -> None:
+def _add_current_values(
+    spool: Spool, metric_values: MetricValues, shown: MetricValues, second: int
+) -> None:
     """Add current values from ``metric_values`` to the buffer ``spool``, at Unix time ``second``.
 
     ``shown`` only selects which time series get a sample. Its values are ignored.

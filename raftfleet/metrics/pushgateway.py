@@ -100,8 +100,9 @@ class Pushgateway:
             with unpushed.taken():
                 self.push(state.metric_values(), cluster)
             warn(
-                f"metrics: {refusal.message}, so the totals of this directory replaced the pushed"
-                " totals; allow that request, or keep .raftfleet/metrics between CI jobs"
+                f"metrics: cannot read the existing totals from the Pushgateway: {refusal.message}."
+                " They were overwritten with the local totals from `.raftfleet/metrics`. Allow that"
+                " request, or keep that directory between CI jobs."
             )
         else:
             with self._locked(cluster) as pushed, unpushed.taken() as runs:

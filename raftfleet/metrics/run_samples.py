@@ -50,11 +50,11 @@ def cluster_of(journal: Journal) -> str:
 def cluster_samples(described: ClusterDescribed) -> Iterator[Sample]:
     """Yield the samples that identify a cluster's product, and whether it is simulated."""
     cluster = cluster_name(described)
-    yield Sample("raftfleet_cluster", (cluster, *_product(described)), 1)
+    yield Sample("raftfleet_cluster", (cluster, *_product_labels(described)), 1)
     yield Sample("raftfleet_cluster_simulated", (cluster,), bool(described.simulated))
 
 
-def _product(described: ClusterDescribed) -> tuple[str, str]:
+def _product_labels(described: ClusterDescribed) -> tuple[str, str]:
     """Return the metric labels `system` (the product under test) and `build` (or "simulator")."""
     return described.system, "simulator" if described.simulated else described.build
 
@@ -94,7 +94,7 @@ def _drills(judgement: Judgement, journal: Journal, cluster: str) -> Iterator[Sa
     for description in journal.of(ClusterDescribed)[-1:]:
         for name, drill in newest.items():
             yield Sample(
-                "raftfleet_drill", (cluster, name, *_product(description)), 1, drill.ended_at
+                "raftfleet_drill", (cluster, name, *_product_labels(description)), 1, drill.ended_at
             )
     for drill, span in zip(judgement.drills, journal.spans, strict=True):
         for sample in drill_samples(drill, journal, span, (cluster, drill.drill)):

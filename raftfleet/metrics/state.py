@@ -150,7 +150,9 @@ class MetricsState:
         except FileNotFoundError:
             return StateFile()
         except OSError as error:
-            raise UsageError(f"cannot read {self.path}: {error.strerror}") from None
+            raise UsageError(
+                f"cannot read the metrics state file {self.path}: {error.strerror}"
+            ) from None
         return self._seen[1]
 
     def _check(self, kept: StateFile, cluster: str, nodes: tuple[str, ...]) -> None:
@@ -170,7 +172,9 @@ class MetricsState:
             self.path.parent.mkdir(parents=True, exist_ok=True)
             held = os.open(lock, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
         except OSError as error:
-            raise UsageError(f"cannot lock {self.path}: {error.strerror}") from None
+            raise UsageError(
+                f"cannot lock the metrics state file {self.path}: {error.strerror}"
+            ) from None
         try:
             self._wait_for(held)
             _sweep(self.path)

@@ -159,17 +159,17 @@ def _check(kept: StateFile) -> None:
             continue  # the metric may have been removed since the file was written
         if len(row.labels) != len(metric.labels):
             raise ValueError(
-                f"{row.metric} has {len(row.labels)} labels, but is defined with {len(metric.labels)}"
+                f"the stored metric {row.metric} has {len(row.labels)} labels, but should have {len(metric.labels)}"
             )
         if isinstance(row, Buckets) != (metric.kind is Kind.HISTOGRAM):
             raise ValueError(
-                f"{row.metric} is defined as a {metric.kind}, but is stored as another type"
+                f"the metric {row.metric} should be a {metric.kind}, but is stored as another type"
             )
         if isinstance(row, Buckets):
             _check_buckets(row, metric)
         elif not math.isfinite(row.value) or (metric.kind is Kind.COUNTER and row.value < 0):
             raise ValueError(
-                f"{row.metric} is {row.value}, which is not a valid value for a {metric.kind}"
+                f"the stored value of {row.metric} is {row.value}, which is not a valid value for a {metric.kind}"
             )
 
 
@@ -178,11 +178,13 @@ def _check_buckets(row: Buckets, metric: Metric) -> None:
     unknown = {*row.counts, *row.exemplars} - bounds
     if unknown:
         raise ValueError(
-            f"{row.metric} has no bucket {min(unknown)}, but the metrics state file "
+            f"the histogram {row.metric} has no bucket {min(unknown)}, but the metrics state file "
             "holds observations for a bucket with that upper bound"
         )
     if any(count < 0 for count in row.counts.values()) or not math.isfinite(row.total):
-        raise ValueError(f"{row.metric} has a negative count or an invalid sum in its histogram")
+        raise ValueError(
+            f"the stored histogram {row.metric} has a negative count or a sum that is not finite"
+        )
 
 
 def _values(metric_values: MetricValues) -> Iterator[Value]:

@@ -34,7 +34,10 @@ class UnpushedRuns:
         try:
             self._directory.mkdir(exist_ok=True)
         except OSError as error:
-            raise UsageError(f"cannot create {self._directory}: {error.strerror}") from None
+            raise UsageError(
+                f"cannot create the directory {self._directory}, which holds metrics until they are"
+                f" pushed to the Pushgateway: {error.strerror}"
+            ) from None
         write_file(self._directory / f"{file_name(run.runs[0])}.json", encode(run), mode=0o644)
 
     @contextmanager

@@ -47,7 +47,8 @@ def words_of(text: str) -> list[Word]:
         if match is None or not (match.end() == len(text) or text[match.end()].isspace()):
             wrong = at if match is None else match.end()
             raise SourceError(
-                f"the {text[wrong]} that begins here is not closed", _mark(text, wrong)
+                f"cannot parse the `key=value` arguments: the `{text[wrong]}` that begins here is not closed",
+                _mark(text, wrong),
             )
         words.append(_word(text, match[0], at))
         at = match.end()

@@ -39,8 +39,8 @@ def _never() -> bool:
 def _no_other(name: str, arguments: Mapping[str, Any]) -> Result:
     del arguments
     raise TaskError(
-        f"there is no module {name!r} here",
-        hint="this context cannot run one module from another module",
+        f"cannot run the module {name!r} from another module",
+        hint="one module can call another only when it runs as a task of a playbook",
     )
 
 

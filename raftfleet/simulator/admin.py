@@ -182,7 +182,7 @@ class Admin:
             "cluster_name": self._settings.tree["cluster_name"],
             "start_time": self._started,
             "broker_node_list": nodes,
-            "meta": {name: _padded(meta[name]) for name in _shuffled(meta)},
+            "meta": {name: _with_untracked_fields(meta[name]) for name in _shuffled(meta)},
             # With an empty cache, the node lists only its own address.
             "nodes": [node["node_ip"] for node in _shuffled(nodes)]
             or [self._settings.tree["broker_ip"]],
@@ -271,7 +271,7 @@ def _health(check: str, *, ready: bool) -> Response:
     return _json({"code": 0, "data": data, "error": None}, 200 if ready else 503)
 
 
-def _padded(status: Json) -> Json:
+def _with_untracked_fields(status: Json) -> Json:
     """Return a Raft group's status with constant `last_quorum_acked` and `heartbeat` fields added.
 
     The real broker's admin API has these fields, but the simulator does not track them.

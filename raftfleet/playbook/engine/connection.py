@@ -36,7 +36,7 @@ def flag(value: Any, scope: Scope, *, key: str) -> bool:
     try:
         return to_flag(templated)
     except WrongKindError as error:
-        raise TaskError(f"{key}: must be {error.wanted}, not {templated!r}") from None
+        raise TaskError(f"the keyword `{key}` must be {error.wanted}, not {templated!r}") from None
 
 
 def number(value: Any, scope: Scope, *, key: str, default: float = 0.0) -> float:
@@ -47,7 +47,7 @@ def number(value: Any, scope: Scope, *, key: str, default: float = 0.0) -> float
     try:
         return float(templated)
     except (TypeError, ValueError):
-        raise TaskError(f"{key}: must be a number, not {templated!r}") from None
+        raise TaskError(f"the keyword `{key}` must be a number, not {templated!r}") from None
 
 
 def acting_host(host: Host, inherited: Inherited, scope: Scope, variables: Variables) -> Host:

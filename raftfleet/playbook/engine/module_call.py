@@ -96,11 +96,13 @@ class ModuleCall(Record, frozen=True):
         """Run the module on the given host, retrying if the task has `until` or `retries`."""
         module = self.job.task.module
         if module is None:  # the strategy handles includes and meta
-            raise TypeError(f"{self.job.task.action} is not a module")
+            raise TypeError(
+                f"cannot run `{self.job.task.action}` on a host: it is a built-in action, not a module"
+            )
         for key in _RESULT_KEYWORDS:  # validate these keywords before the module changes anything
             connection.flag(self.job.inherited.value(key), self.scope, key=key)
         if self._leave_after() is not None and not getattr(module, "can_run_in_background", False):
-            raise TaskError(f"{module.name} {NOT_IN_BACKGROUND}", hint=WAIT_INSTEAD)
+            raise TaskError(f"the module {module.name} {NOT_IN_BACKGROUND}", hint=WAIT_INSTEAD)
         arguments = self._arguments(module)
         began = self.job.services.clock.monotonic()
         try:

@@ -105,7 +105,9 @@ class SharedCall:
         return full and len(self._waiting) == self._present
 
     def _run(self, calls: list[_Call]) -> None:
-        problem: BaseException = RuntimeError("the module gave no result for this host")
+        problem: BaseException = RuntimeError(
+            "the module's `run_all` method ended without yielding a result for this host"
+        )
         try:
             given = [(call.arguments, call.context) for call in calls]
             for number, result in calls[0].module.run_all(given):

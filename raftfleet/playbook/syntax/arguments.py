@@ -98,7 +98,11 @@ def _no_text(module: ArgumentSpec, text: str, at: Mark | None) -> SourceError:
     if is_text_template(text):
         message = f"{module.name}: a template for the whole argument string is not supported"
         return SourceError(message, at, hint=hint, unsupported=True)
-    return SourceError(f"{module.name}: does not accept a free-form string", at, hint=hint)
+    return SourceError(
+        f"`{module.name}` needs named arguments and does not accept a free-form string",
+        at,
+        hint=hint,
+    )
 
 
 def _command_line(module: ArgumentSpec, key: str, text: str, mark: Mark | None) -> MarkedDict:
@@ -141,7 +145,10 @@ def read_arguments(
     elif module.free_form is not None:
         given = MarkedDict({module.free_form: value}, mark, values=_at(module.free_form, mark))
     else:
-        raise SourceError(f"{module.name}: must be a mapping of arguments", find_mark(value, mark))
+        raise SourceError(
+            f"the arguments of `{module.name}` must be a mapping of names to values",
+            find_mark(value, mark),
+        )
     return _named(module, join_arguments(given, more))
 
 
@@ -171,7 +178,7 @@ def _named(module: ArgumentSpec, given: MarkedDict) -> MarkedDict:
             raise _unknown(module, str(key), given.key_mark(key))
         if name in named:
             raise SourceError(
-                f"{module.name}: {key} is the same argument as {name}, and both are given",
+                f"{module.name}: `{key}` and `{name}` are names for the same argument, so give only one of them",
                 given.key_mark(key),
             )
         named[name] = value

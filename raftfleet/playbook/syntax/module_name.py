@@ -133,9 +133,9 @@ def with_module_as_key(reader: Reader) -> Reader:
     name, value, mark = _named(reader, word)
     if name in reader:
         raise SourceError(
-            f"{word} and {name} are both given",
+            f"the task names its module twice: under `{word}`, and as the key `{name}`",
             reader.key_at(word),
-            hint="a task names its module only once: remove one of the two keys",
+            hint="remove one of the two keys",
         )
     data = reader.data
     items = {name if key == word else key: item for key, item in data.items()} | {name: value}
@@ -185,7 +185,9 @@ def _named(reader: Reader, word: str) -> tuple[str, object, Mark | None]:
         return name, MarkedStr(rest, mark) if rest else None, mark
     if rest:
         raise SourceError(
-            f"{word}: the arguments of {name} are given in two forms", value.mark, hint=_HINT
+            f"`{word}` gives the arguments of `{name}` both as a string and as separate keys",
+            value.mark,
+            hint=_HINT,
         )
     others = {key: item for key, item in value.items() if key != "module"}
     keys = {key: at for key in others if (at := value.key_mark(key))}

@@ -103,9 +103,9 @@ class PlayReader:
         wanted = reader.flag("gather_facts")
         if wanted is True and "setup" not in self._modules:
             raise SourceError(
-                "gather_facts: true needs the module setup, which does not exist",
+                "`gather_facts: true` needs the `setup` module, which is not available",
                 reader.at("gather_facts"),
-                hint="set gather_facts: false",
+                hint="set `gather_facts: false`",
             )
         return wanted
 
@@ -121,9 +121,9 @@ class PlayReader:
             for other in extension.forbids:
                 if other in reader:
                     raise SourceError(
-                        f"{other}: cannot be combined with {key}:",
+                        f"a play cannot have both `{other}` and `{key}`",
                         reader.key_at(other),
-                        hint=f"remove {other}: from this play",
+                        hint=f"remove `{other}` from this play",
                     )
             parsed[key] = extension.parse(reader.data[key], reader.at(key))
         return parsed

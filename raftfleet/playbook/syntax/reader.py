@@ -34,7 +34,12 @@ def unknown_keyword(word: str, known: Iterable[str], what: str, mark: Mark | Non
         return lookalike
     alternative = why_not_supported(short_name(word))
     if alternative:
-        return SourceError(f"{word!r} is not supported", mark, hint=alternative, unsupported=True)
+        return SourceError(
+            f"the Ansible keyword {word!r} is not supported",
+            mark,
+            hint=alternative,
+            unsupported=True,
+        )
     close = nearest(word, known)
     hint = f"did you mean {close}?" if close else f"known: {', '.join(sorted(known))}"
     return SourceError(f"{word!r} is not a keyword of {what}", mark, hint=hint)
@@ -128,7 +133,9 @@ class Reader:
         value = self.text(key)
         if is_text_template(value):
             raise SourceError(
-                f"{key}: the name cannot be a template", self.at(key), unsupported=True
+                f"`{key}` needs a literal variable name, not a template",
+                self.at(key),
+                unsupported=True,
             )
         if value is not None and not value.isidentifier():
             raise SourceError(

@@ -152,7 +152,7 @@ class RoleReader:
                 parameters[word] = value
         settings = self._tasks.settings(reader)
         role = self.role(name, RoleFiles.of(reader.data), location, reader.at(key))
-        role = _validated(role, parameters)
+        role = _with_validation_of(role, parameters)
         return RoleUse(
             role,
             replace(settings, variables={}),
@@ -173,7 +173,7 @@ class RoleReader:
         at = arguments.value_mark("name") if isinstance(arguments, MarkedDict) else None
         role = self.role(arguments["name"], RoleFiles.of(arguments), location, at or mark)
         if not arguments.get("rolespec_validate", True):
-            role = _validated(role, None)
+            role = _with_validation_of(role, None)
         repeat = arguments.get("allow_duplicates", True)
         return RoleUse(
             role,
@@ -304,7 +304,7 @@ class RoleReader:
         return merged
 
 
-def _validated(role: Role, parameters: Mapping[str, Any] | None) -> Role:
+def _with_validation_of(role: Role, parameters: Mapping[str, Any] | None) -> Role:
     """Return the role with ``parameters`` passed to its argument validation task.
 
     That task is generated as the first task of a role that has `argument_specs`. If ``parameters``

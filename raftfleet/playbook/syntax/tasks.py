@@ -154,9 +154,11 @@ class TaskReader:
             return self._block(reader, location)
         for word in PARTS[1:]:
             if word in reader:
-                hint = "put the tasks that may fail into block:"
+                hint = "put the tasks that can fail under `block:`"
                 raise SourceError(
-                    f"{word}: can only be used with block:", reader.key_at(word), hint=hint
+                    f"`{word}` can only be used together with `block`",
+                    reader.key_at(word),
+                    hint=hint,
                 )
         node = self.task(reader, location, TASK)
         if not isinstance(node, ImportedFile):
@@ -254,7 +256,9 @@ class TaskReader:
             if is_loop(key):
                 hint = f"use {action.replace('import', 'include')}"
                 raise SourceError(
-                    f"{action} cannot be used in a loop with {key}", reader.key_at(key), hint=hint
+                    f"`{action}` cannot run in a loop, but this task has `{key}`",
+                    reader.key_at(key),
+                    hint=hint,
                 )
         if action == "import_role":
             return self._importer.imported_role(arguments, settings, location, reader.mark)

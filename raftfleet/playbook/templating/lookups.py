@@ -101,7 +101,8 @@ def _numbers(settings: dict[str, Any]) -> list[str]:
         return [shape % number for number in range(start, end + (1 if stride > 0 else -1), stride)]
     except (ValueError, TypeError) as error:
         raise TemplatingError(
-            f"sequence: the format {shape!r} is not valid for a number", None
+            f"the `sequence` lookup needs a `format` for one number, such as 'host%02d', not {shape!r}",
+            None,
         ) from error
 
 
@@ -128,8 +129,10 @@ def password(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]
     for term in terms:
         name, settings = _split_options("password", term, options, _KNOWN)
         if settings["encrypt"]:
-            hint = "hash it where it is used, or keep the hash itself in a file"
-            raise TemplatingError("password: encrypt is not supported", None, hint=hint)
+            hint = "hash the password where it is used, or store the hash in a file"
+            raise TemplatingError(
+                "the `password` lookup does not support the option `encrypt`", None, hint=hint
+            )
         path = Path(str(scope["playbook_dir"])) / Path(name).expanduser()
         passwords.append(
             _new_password(settings) if path == _NOWHERE else _stored_password(path, settings)
@@ -224,7 +227,9 @@ def ini(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> 
                 values.append(parser.get(section, key, fallback=settings["default"]))
         except configparser.Error as error:
             reason = " ".join(str(error).split())
-            raise TemplatingError(f"ini: {settings['file']}: {reason}", None) from error
+            raise TemplatingError(
+                f"the `ini` lookup cannot parse {settings['file']}: {reason}", None
+            ) from error
     return values
 
 
@@ -238,7 +243,10 @@ def csvfile(scope: TemplateVariables, terms: list[Any], options: dict[str, Any])
     for term in terms:
         key, settings = _split_options("csvfile", term, options, _CSV)
         if not key:
-            raise TemplatingError("csvfile needs the key of a row", None)
+            raise TemplatingError(
+                "the `csvfile` lookup needs a value to search for, as in `lookup('csvfile', 'n1', file='racks.csv')`",
+                None,
+            )
         delimiter = "\t" if settings["delimiter"] in {"TAB", "t"} else str(settings["delimiter"])
         text = _data_text(scope, settings["file"], settings["encoding"])
         if text.strip() and delimiter not in text:
@@ -250,7 +258,9 @@ def csvfile(scope: TemplateVariables, terms: list[Any], options: dict[str, Any])
             value = settings["default"] if row is None else row[int(settings["col"])]
             values += [] if value is None else [value]
         except (csv.Error, TypeError, ValueError, IndexError) as error:
-            raise TemplatingError(f"csvfile: {settings['file']}: {error}", None) from error
+            raise TemplatingError(
+                f"the `csvfile` lookup cannot read a value from {settings['file']}: {error}", None
+            ) from error
     return values
 
 
@@ -289,7 +299,9 @@ def _data_text(scope: TemplateVariables, name: str, encoding: str) -> str:
     try:
         return VAULT.plaintext(path.read_bytes(), str(path)).decode(encoding)
     except (OSError, LookupError, UnicodeDecodeError) as error:
-        raise TemplatingError(f"cannot read {path}: {error}", None) from error
+        raise TemplatingError(
+            f"the lookup cannot read {path} with the encoding {encoding!r}: {error}", None
+        ) from error
 
 
 _ABSENT = object()
@@ -357,7 +369,9 @@ def _first_found(scope: TemplateVariables, terms: list[Any], options: dict[str, 
             continue
     if skip:
         return []
-    raise TemplatingError(f"none of these files exists: {', '.join(names)}", None)
+    raise TemplatingError(
+        f"the `first_found` lookup found none of these files: {', '.join(names)}", None
+    )
 
 
 def _candidates(terms: list[Any], options: dict[str, Any]) -> tuple[list[str], bool]:
@@ -413,7 +427,8 @@ def _output(command: str, scope: TemplateVariables) -> str:
     if process.returncode:
         stderr = process.stderr.decode("utf-8", "replace").strip()
         raise TemplatingError(
-            f"{command!r} failed with exit code {process.returncode}: {stderr}", None
+            f"the `pipe` lookup's command {command!r} failed with exit code {process.returncode}: {stderr}",
+            None,
         )
     try:
         return process.stdout.decode().rstrip()

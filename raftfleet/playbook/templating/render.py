@@ -92,7 +92,8 @@ def _guarded(work: Callable[..., Any], text: str, scope: TemplateVariables, kind
         raise _located(error, mark_of(text)) from None
     except RecursionError:
         raise TemplatingError(
-            "variables refer to each other in an endless loop", mark_of(text)
+            "cannot evaluate the template: variables, macros or includes refer to each other endlessly",
+            mark_of(text),
         ) from None
     except Exception as error:  # noqa: BLE001 - a template can trigger any exception
         raise _translate_error(error, text, scope) from None
@@ -107,7 +108,9 @@ def _translate_error(error: Exception, text: str, scope: TemplateVariables) -> T
     if isinstance(error, MissingUsedError):
         return _undefined(error, scope, mark)
     if isinstance(error, TemplateAssertionError):
-        return TemplatingError(str(error.message), mark, hint=_other_name(str(error.message)))
+        return TemplatingError(
+            str(error.message), mark, hint=_unknown_plugin_hint(str(error.message))
+        )
     if isinstance(error, TemplateSyntaxError):
         return TemplatingError(f"invalid template: {error.message}", mark)
     if isinstance(error, TemplateNotFound):
@@ -115,7 +118,9 @@ def _translate_error(error: Exception, text: str, scope: TemplateVariables) -> T
         hint = f"looked in {looked}" if looked else None
         return TemplatingError(f"there is no template {error.name!r}", mark, hint=hint)
     if isinstance(error, SecurityError):
-        return TemplatingError(f"not allowed in a template: {error}", mark)
+        return TemplatingError(
+            f"Jinja's sandbox blocked an unsafe operation in the template: {error}", mark
+        )
     if isinstance(error, TemplateRuntimeError | TemplateError):
         return TemplatingError(str(error), mark, undefined=isinstance(error, UndefinedError))
     # The messages of filters are self-explanatory. Other errors need their exception type.
@@ -138,7 +143,7 @@ def _undefined(
     return TemplatingError(str(error), mark, hint=hint, undefined=True)
 
 
-def _other_name(message: str) -> str | None:
+def _unknown_plugin_hint(message: str) -> str | None:
     """Return a hint such as "did you mean upper?" for an unknown Jinja filter or test."""
     name = message.split("'")[1] if message.count("'") > 1 else ""
     if name in NOT_SUPPORTED:

@@ -31,7 +31,7 @@ def _absolute(kind: str, name: str) -> Path:
     path = Path(name).expanduser()
     if not path.is_absolute():
         raise UsageError(
-            f"the file {kind}/{name} cannot be looked up outside a task",
+            f"the relative path {name} cannot be looked up outside a task, because only a task has a `{kind}/` directory to search",
             hint="use an absolute path",
         )
     return path

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 def test_dnf5_is_left_to_its_own_module(faked: Bench, fake: FakeTransport) -> None:
     fake.on("*", Exited(status=dnf._DNF5))
-    assert "there is no module 'dnf5' here" in faked.failure("dnf", name="tool")
+    assert "cannot run the module 'dnf5'" in faked.failure("dnf", name="tool")
 
 
 def test_a_host_without_dnf_is_named(faked: Bench, fake: FakeTransport) -> None:

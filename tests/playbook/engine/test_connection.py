@@ -152,4 +152,4 @@ def test_a_timeout_is_the_modules_deadline_and_a_task_that_outlasts_it_failed(
 
 def test_a_keyword_with_an_invalid_templated_value_fails_the_task(stage: Stage) -> None:
     ran = stage.tasks('- {ask: ls, become: "{{ 5 }}"}')
-    assert ran.failures() == ["become: must be true or false, not 5"]
+    assert ran.failures() == ["the keyword `become` must be true or false, not 5"]

@@ -93,7 +93,7 @@ def test_an_extensions_exception_ends_the_run(stage: Stage) -> None:
         (
             "- hosts: e1\n  drill: {id: a}\n  serial: 1\n",
             "3:3",
-            "serial: cannot be combined with drill:",
+            "a play cannot have both `serial` and `drill`",
         ),
         ("- hosts: e1\n  dril: {id: a}\n", "2:3", "'dril' is not a keyword of a play"),
     ],

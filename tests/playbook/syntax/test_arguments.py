@@ -100,11 +100,16 @@ def test_a_mode_that_is_a_decimal_number_is_taken_as_by_ansible_with_a_warning(
         (
             "{dest: a, path: b}",
             "3:24",
-            "typed: path is the same argument as dest, and both are given",
+            "typed: `path` and `dest` are names for the same argument, so give only one of them",
             "",
         ),
-        ("text", "3:14", "typed: does not accept a free-form string", "mapping"),
-        ("[1]", "3:14", "typed: must be a mapping of arguments", ""),
+        (
+            "text",
+            "3:14",
+            "`typed` needs named arguments and does not accept a free-form string",
+            "mapping",
+        ),
+        ("[1]", "3:14", "the arguments of `typed` must be a mapping of names to values", ""),
     ],
 )
 def test_wrong_arguments_are_refused_before_anything_runs(

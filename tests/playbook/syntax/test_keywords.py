@@ -203,7 +203,7 @@ def test_a_role_may_bring_all_its_folders(stage: Stage) -> None:
     ("text", "message"),
     [
         ("dependancies: []", "'dependancies' is not a keyword of the meta of a role"),
-        ("accelerate: true", "'accelerate' is not supported"),
+        ("accelerate: true", "the Ansible keyword 'accelerate' is not supported"),
     ],
 )
 def test_unknown_keys_in_role_meta_are_rejected(stage: Stage, text: str, message: str) -> None:
@@ -287,7 +287,7 @@ def test_values_that_were_merged_keep_their_places(stage: Stage) -> None:
         ("- {hosts: e1, roles: [a.b.c]}", "roles of collections are not supported: a.b.c"),
         ("- {hosts: e1, tasks: [{import_role: {name: r, tasks_from: '{{ x }}'}}]}", "tasks_from: the name cannot"),
         ("- import_playbook: a.b.c.d", "playbooks of collections are not supported: a.b.c.d"),
-        ("- {hosts: e1, tasks: [{say: 1, loop: [1], loop_control: {loop_var: '{{ x }}'}}]}", "loop_var: the name"),
+        ("- {hosts: e1, tasks: [{say: 1, loop: [1], loop_control: {loop_var: '{{ x }}'}}]}", "`loop_var` needs a literal"),
         ("- {hosts: e1, vars: {a: !!binary aGk=}}", "the tag '!!binary' is not known"),
     ],
 )  # fmt: skip

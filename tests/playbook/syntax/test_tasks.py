@@ -66,17 +66,17 @@ def test_the_error_shows_three_lines_a_caret_and_the_hint(stage: Stage) -> None:
         ("say: 1\nenvironment: word", "4:20", "environment: must be a mapping", ""),
         ("block: [{say: 1}]\nloop: [1]", "4:7", "loop: is not allowed on a block", "include_tasks"),
         ("block: {say: 1}", "3:14", "tasks must be a list", "'- '"),
-        ("rescue: [{say: 1}]", "3:7", "rescue: can only be used with block:", "block:"),
+        ("rescue: [{say: 1}]", "3:7", "`rescue` can only be used together with `block`", "block:"),
         ("import_playbook: x.yml", "3:7", "import_playbook belongs among plays", ""),
         ("import_tasks: '{{ x }}'", "3:21", "import_tasks: the name cannot be a template", "include_tasks"),
-        ("import_tasks: x.yml\nloop: [1]", "4:7", "import_tasks cannot be used in a loop with loop", "include_tasks"),
+        ("import_tasks: x.yml\nloop: [1]", "4:7", "`import_tasks` cannot run in a loop, but this task has `loop`", "include_tasks"),
         ("import_tasks: nowhere.yml", "3:21", "the file nowhere.yml does not exist", "looked in"),
         ("import_role: {name: nowhere}", "3:27", "the role 'nowhere' was not found", "looked in"),
         ("include_tasks: {fil: x.yml}", "3:23", "include_tasks has no argument 'fil'", "did you mean file?"),
         ("typed: dest=a b count=1", "3:21", "typed: 'b' is not KEY=VALUE", 'dest="..."'),
         ("typed: dest=x count=many", "3:27", "typed: count must be a whole number, not 'many'", ""),
         ("typed: dest=x dest=y", "3:26", "typed: dest appears twice", "only once"),
-        ("typed: dest='x", "3:19", "the ' that begins here is not closed", ""),
+        ("typed: dest='x", "3:19", "the `'` that begins here is not closed", ""),
         ("user: {name: x}", "3:7", "there is no module 'user'", ""),
         ("include_tasks: {file: x.yml, apply: {whn: x}}", "3:44", "'whn' is not a keyword of apply", "when"),
         ("meta: end_paly", "3:13", "meta: there is no action 'end_paly'", "did you mean end_play?"),
@@ -96,7 +96,11 @@ def test_a_wrong_task_is_refused(
 @pytest.mark.parametrize("word", sorted(NOT_SUPPORTED))
 def test_an_unsupported_keyword_names_its_alternative(stage: Stage, word: str) -> None:
     place, message, hint = of_task(stage, f"say: 1\n{word}: x")
-    assert (place, message, hint) == ("4:7", f"{word!r} is not supported", NOT_SUPPORTED[word])
+    assert (place, message, hint) == (
+        "4:7",
+        f"the Ansible keyword {word!r} is not supported",
+        NOT_SUPPORTED[word],
+    )
 
 
 def test_an_unknown_with_loop_is_rejected(stage: Stage) -> None:
@@ -136,7 +140,7 @@ def test_names_may_carry_the_prefix_of_ansibles_own_collection(stage: Stage) -> 
         ("- hosts: e1\n  module_defaults: {sya: {}}\n", "2:21", "no module 'sya'", "mean say"),
         ("- hosts: e1\n  order: random\n", "2:10", "order: must be one of inventory", ""),
         ("- hosts: e1\n  serial: some\n", "2:11", "serial: must be a number", ""),
-        ("- hosts: e1\n  gather_facts: true\n", "2:17", "needs the module setup", "gather_facts: false"),
+        ("- hosts: e1\n  gather_facts: true\n", "2:17", "needs the `setup` module", "gather_facts: false"),
         ("- hosts: e1\n  max_fail_percentage: x\n", "2:24", "max_fail_percentage: must be a number", ""),
         ("- hosts: e1\n  roles: r\n", "2:10", "roles: must be a list, not the string r", ""),
         ("- hosts: e1\n  roles: [{tags: x}]\n", "2:11", "a role entry needs role: NAME", "role: common"),

@@ -86,11 +86,17 @@ def test_a_code_page_is_named_or_refused_with_the_line(files: Path) -> None:
             "lookup('csvfile', 'n1', file='racks.csv', delimiter=';')",
             "no line contains the delimiter ';'",
         ),
-        ("lookup('csvfile', 'n1', file='racks.csv', delimiter=',', col=7)", "csvfile: racks.csv: "),
+        (
+            "lookup('csvfile', 'n1', file='racks.csv', delimiter=',', col=7)",
+            "cannot read a value from racks.csv: ",
+        ),
         ("lookup('csvfile', 'n1', file='racks.csv', delimeter=',')", "no option 'delimeter'"),
         ("lookup('ini', 'port', fil='a.ini')", "no option 'fil'"),
-        ("lookup('ini', 'port', file='racks.csv')", "ini: racks.csv: File contains no section"),
-        ("lookup('password', 'p', encrypt='md5_crypt')", "encrypt is not supported"),
+        (
+            "lookup('ini', 'port', file='racks.csv')",
+            "cannot parse racks.csv: File contains no section",
+        ),
+        ("lookup('password', 'p', encrypt='md5_crypt')", "does not support the option `encrypt`"),
         ("lookup('password', 'p', length='many')", "length must be a number, not 'many'"),
     ],
 )

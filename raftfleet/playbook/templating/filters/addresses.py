@@ -118,7 +118,9 @@ def _range(parsed: ParsedAddress) -> str | None:
 def _peer(parsed: ParsedAddress) -> str:
     first, last = parsed.usable
     if parsed.size not in {2, 4}:
-        raise ValueError(f"{parsed.cidr} is not a point-to-point network")
+        raise ValueError(
+            f"the `peer` query needs a point-to-point network, such as a /30 or /31, not {parsed.cidr}"
+        )
     if not first <= int(parsed.ip) <= last:
         raise ValueError(
             f"{parsed.cidr} is a network or broadcast address, so `peer` cannot return the other end of its point-to-point link"
@@ -341,7 +343,9 @@ def _ipsubnet(value: Any, query: Any = "", index: Any = None) -> Any:
 
 def _rank(parsed: ParsedAddress, outer: ParsedAddress) -> str:
     if not _contains(outer.network, parsed.network):
-        raise ValueError(f"{parsed.network} is not in the network {outer.network}")
+        raise ValueError(
+            f"`ipsubnet` cannot compute the subnet's index: {parsed.network} is not in the network {outer.network}"
+        )
     return str((int(parsed.network[0]) - int(outer.network[0])) // parsed.size + 1)
 
 

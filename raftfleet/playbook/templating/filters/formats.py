@@ -39,7 +39,9 @@ def _bare(value: Any, named: Callable[[Any], Any] | None = None) -> Any:
     if isinstance(value, list | tuple | set | frozenset):
         return [_bare(item, named) for item in value]
     if isinstance(value, Omit):
-        raise TypeError("omit cannot be written as JSON or YAML")
+        raise TypeError(
+            "the data contains Ansible's `omit` placeholder, which cannot be converted to JSON or YAML"
+        )
     if isinstance(value, bool | int | float | None):
         return plain(value)
     if hasattr(value, "__iter__"):

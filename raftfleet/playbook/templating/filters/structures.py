@@ -195,7 +195,9 @@ def _to_unit(text: Any, unit: str = "ms", *, year: float = 365, month: float = 3
     """
     seconds = {**_SECONDS, "mo": month * _SECONDS["d"], "y": year * _SECONDS["d"]}
     if unit not in _UNITS:
-        raise ValueError(f"there is no unit {unit!r}; known: {', '.join(_UNITS)}")
+        raise ValueError(
+            f"cannot convert a duration to the unknown time unit {unit!r}; known: {', '.join(_UNITS)}"
+        )
     total = 0.0
     for word in str(text).split():
         match = _DURATION.fullmatch(word)
@@ -277,7 +279,7 @@ def _at(environment: Environment, node: nodes.Node, value: Any) -> Any:
         return environment.getattr(_at(environment, node.node, value), node.attr)
     if isinstance(node, nodes.Getitem):
         return environment.getitem(_at(environment, node.node, value), node.arg.as_const())
-    raise ValueError("get_path needs a path such as a.b[0]")
+    raise ValueError("the `get_path` filter needs a path of keys and indexes, such as `a.b[0]`")
 
 
 def _to_paths(value: Any, prepend: str | None = None, wantlist: bool = False) -> Any:  # noqa: FBT001, FBT002
@@ -414,7 +416,9 @@ def _deep_replace_keys(
 
 def _container(data: Any) -> Any:
     if not isinstance(data, list | Mapping):
-        raise TypeError(f"this filter needs a list or a mapping, not {type(data).__name__}")
+        raise TypeError(
+            f"`keep_keys`, `remove_keys` and `replace_keys` need a list or a mapping, not {type(data).__name__}"
+        )
     return data
 
 

@@ -67,7 +67,9 @@ def _group(reference: str) -> int | str:
         return int(named[1]) if named[1].isdecimal() else named[1]
     numbered = re.fullmatch(r"\\(\d+)", reference)
     if numbered is None:
-        raise ValueError(f"{reference!r} is not a group: write '\\1' or '\\g<name>'")
+        raise ValueError(
+            f"`regex_search`: {reference!r} is not a reference to a capture group: write '\\1' or '\\g<name>'"
+        )
     return int(numbered[1])
 
 

@@ -84,13 +84,15 @@ def compare_versions(
 ) -> bool:
     """Compare two versions. Implements the `version` test and the old `version_compare` filter."""
     if not value or not version:
-        raise ValueError("the version to compare is empty")
+        raise ValueError(
+            "the `version` test needs two versions to compare, but one of them is empty"
+        )
     if operator not in _OPERATORS:
         raise ValueError(
             f"{operator!r} is not a version comparison operator; known: {', '.join(_OPERATORS)}"
         )
     if strict is not None and version_type is not None:
-        raise ValueError("version takes strict or version_type, not both")
+        raise ValueError("the `version` test accepts either `strict` or `version_type`, not both")
     kind = "strict" if strict else version_type or "loose"
     if kind not in _KINDS:
         raise ValueError(f"{kind!r} is not a valid version_type; known: {', '.join(_KINDS)}")
