@@ -149,7 +149,15 @@ def _other_routes(system: System, group: str, member: FoundNode) -> Iterator[dic
     only on another address than its SSH address.
     """
     node = member.node
-    through = {} if "api_via" in node.variables else {"api_via": "ssh"}
+    advertised = node.variables.get("raft_peer_address")
+    if (
+        advertised
+        and member.setup.get("api_via") == "direct"
+        and "raft_address" not in node.variables
+    ):
+        yield {"raft_address": str(advertised)}  # where a container's ports are published
+    settled = "api_via" in node.variables and member.setup.get("api_via") != "direct"
+    through = {} if settled else {"api_via": "ssh"}
     if through:
         yield through
     if "api_address" in node.variables:
