@@ -50,11 +50,11 @@ class OnHost:
     A command that times out is stopped and raises `TaskError`. `UnreachableError` is raised if the
     connection is lost, or if the host does not respond to the request to stop a command.
 
-    raftfleet locks a cluster so that two runs cannot change it at the same time. The optional
-    function ``fenced`` wraps each command, so that the host runs it only while this run holds that
-    lock.
-
-    ``retries`` counts the commands that were run again because the connection broke.
+    Attributes:
+        fenced: An optional function that adds a fencing check to a shell command. The host then
+            runs the command only if this run still holds the cluster lock, which keeps two
+            raftfleet runs from changing one cluster at the same time.
+        retries: The number of commands that were run again because the connection broke.
     """
 
     def __init__(

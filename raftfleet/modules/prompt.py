@@ -26,9 +26,10 @@ _MAX_LINE_BYTES: Final = 4096  # the terminal's limit on the bytes in a line
 
 
 class PromptOptions(Record, frozen=True):
-    """Limits the wait for user input at a prompt.
+    """The conditions under which a terminal prompt stops waiting for the user's input.
 
-    ``deadline`` is the timeout in seconds. ``stopping`` returns true once the run is interrupted.
+    ``deadline`` is a timeout in seconds. ``stopping`` is a function that returns True once the run
+    has been interrupted, for example by Ctrl-C.
     """
 
     deadline: float

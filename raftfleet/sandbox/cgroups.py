@@ -37,7 +37,10 @@ def hierarchy() -> Path | None:
 
 
 def problems() -> Iterator[tuple[str, str]]:
-    """Yield (problem, remedy) if this machine has no writable cgroup hierarchy for systemd."""
+    """Check that this machine has the writable cgroups that systemd needs in a sandbox host.
+
+    If it does not, yield a pair of texts for the error message: (problem, remedy).
+    """
     root = hierarchy()
     if root is None:
         yield (
@@ -66,7 +69,10 @@ def command_prefix(host: SandboxHost) -> tuple[str, ...]:
 
 
 def remove(name: str) -> list[str]:
-    """Remove a sandbox's cgroups and return their names. Kill the sandbox's processes first."""
+    """Remove a sandbox's cgroups and return their names.
+
+    The caller must already have killed the sandbox's processes.
+    """
     root = hierarchy()
     groups = sorted(root.glob(f"{link_prefix(name)}-*")) if root else []
 

@@ -101,7 +101,10 @@ def running(
 
 
 def _remove_residue(name: str) -> None:
-    """Remove an incomplete or dead sandbox of this name. Raise SandboxError if it is running."""
+    """Remove an earlier sandbox of this name that is incomplete or whose hosts have all died.
+
+    Raise SandboxError if a sandbox of this name is still running.
+    """
     if name not in state.registered():
         if network.links(name) or find_tagged(name):  # its state directory was deleted by hand
             down(name)

@@ -58,9 +58,11 @@ class Init(enum.Enum):
 class SandboxHost(msgspec.Struct, frozen=True):
     """One test host of a sandbox: a set of Linux namespaces with its own address and clocks.
 
-    ``monotonic_offset`` and ``boottime_offset`` are the seconds by which the host's clocks are
-    ahead of the controller's. ``init`` is the host's PID 1. ``keeper`` is the unshare(1) process
-    that started ``init``, and the host dies if it exits.
+    Attributes:
+        monotonic_offset: The seconds by which its monotonic clock is ahead of the controller's.
+        boottime_offset: The same for its boot clock (CLOCK_BOOTTIME).
+        init: The host's PID 1.
+        keeper: The parent of ``init``, an unshare(1) process. The host dies if this process exits.
     """
 
     name: str
@@ -143,9 +145,11 @@ class Sandbox(msgspec.Struct, frozen=True):
 
     @property
     def join_variables(self) -> dict[str, str]:
-        """The inventory variables that tell raftfleet to enter this sandbox's network namespace.
+        """The inventory variables that raftfleet needs to reach the hosts of a rootless sandbox.
 
-        The result is empty if root created the sandbox, because its hosts are directly reachable.
+        This is `raftfleet_sandbox: NAME`, which makes raftfleet enter the sandbox's network
+        namespace. It is empty if root created the sandbox, because those hosts are directly
+        reachable.
         """
         return {SANDBOX_VARIABLE: self.name} if self.rootless else {}
 

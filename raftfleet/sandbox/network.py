@@ -144,9 +144,10 @@ def remove_routes(name: str, *, lock_fd: int) -> list[str]:
 
 
 def _mark(name: str) -> str:
-    """Return the ``metric`` and ``proto`` arguments of ip(8) that identify a sandbox's routes.
+    """Return "metric N proto 77", the `ip route` arguments that tag a route as this sandbox's.
 
-    The metric is above 0, so that the route through the sandbox's bridge takes precedence.
+    N is derived from the sandbox's name, so that cleanup can find the route. It is above 0, so that
+    the direct route through the sandbox's bridge takes precedence over a tagged route.
     """
     return f"metric {int(link_prefix(name)[3:], 16) | 1 << 16} proto {_PROTOCOL}"
 

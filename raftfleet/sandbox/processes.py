@@ -124,9 +124,9 @@ def _system_call(*arguments: int) -> int:
 
 
 def find_tagged(sandbox: str, kind: str = TAG) -> dict[Process, str]:
-    """Return the processes of a sandbox, each mapped to the name of its sandbox host.
+    """Find a sandbox's processes by a tag in their environment. Return {process: host name}.
 
-    A process matches if its environment variable named ``kind`` has the value ``SANDBOX/HOST``.
+    The tag looks like ``RAFTFLEET_SANDBOX=SANDBOX/HOST``. ``kind`` is the name of the variable.
     """
     tag = f"{kind}={sandbox}/".encode()
     uid = os.geteuid()

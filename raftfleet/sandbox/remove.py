@@ -115,8 +115,9 @@ def _remove_resources(name: str, lock_fd: int, progress: Callable[[str], None]) 
 def _unregister(name: str, removed: Removed, progress: Callable[[str], None]) -> Removed:
     """Delete a sandbox's state directory, which frees its name and subnet for reuse.
 
-    Returns ``removed`` with the deleted directories added. The caller must hold the lock on the
-    list of sandboxes, `state.registry_lock`.
+    ``removed`` lists the resources that have been removed so far. Return a copy that also lists the
+    deleted directories. The caller must hold `state.registry_lock`, the lock on the list of
+    sandboxes.
     """
     progress("folder")
     swept = state.sweep()
@@ -125,7 +126,10 @@ def _unregister(name: str, removed: Removed, progress: Callable[[str], None]) ->
 
 
 def _kill_recorded(name: str) -> set[str]:
-    """Mark a sandbox as being removed, kill the hosts in its state file and return their names."""
+    """Kill the hosts that a sandbox's state file lists, and return the names of those killed.
+
+    The state file is first updated to show that the sandbox is being removed.
+    """
     record = state.read(name)
     if record is None:
         return set()

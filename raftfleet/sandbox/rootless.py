@@ -104,7 +104,10 @@ def find(name: str) -> Process | None:
 
 
 def stop(name: str) -> set[str]:
-    """Kill all processes of an unprivileged user's sandbox. Return their hosts' names."""
+    """Kill all processes of an unprivileged user's sandbox.
+
+    Return the names of the sandbox hosts that still had processes.
+    """
     hosts: set[str] = set()
 
     def check() -> str | None:

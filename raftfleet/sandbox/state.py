@@ -153,7 +153,10 @@ def publish(sandbox: Sandbox) -> int:
 
 
 def directories(name: str) -> list[Path]:
-    """Return the path of a sandbox's state directory, and its paths during creation and removal."""
+    """Return the three paths at which a sandbox's state directory can be found.
+
+    These are its normal path, and the temporary paths that it has while it is created and removed.
+    """
     return [HOME / f"{stage}{name}" for stage in ("", _NEW, _GONE)]
 
 

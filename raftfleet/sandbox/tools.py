@@ -64,7 +64,11 @@ def require_systemd() -> None:
 
 
 def refuse(problems: list[tuple[str, str]]) -> None:
-    """Raise a SandboxError for a list of (problem, remedy) pairs, unless it is empty."""
+    """Raise one SandboxError that lists why this machine cannot run sandbox hosts.
+
+    ``problems`` has a pair (problem, remedy) for each unmet requirement. If it is empty, do
+    nothing.
+    """
     if problems:
         raise SandboxError(
             f"cannot create sandbox hosts on this machine: {'; '.join(problem for problem, _ in problems)}",

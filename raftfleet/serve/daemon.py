@@ -70,7 +70,7 @@ class DrillResult(Record, frozen=True):
 
     @property
     def result(self) -> str:
-        """The value of the `result` label in metrics and logs."""
+        """The outcome for metrics and logs: pass, fail, inconclusive, interrupted or error."""
         return {
             ExitCode.PASSED: "pass",
             ExitCode.DRILL_FAILED: "fail",
@@ -159,7 +159,7 @@ class Daemon:
         return metric_values
 
     def show(self, recorder: Recorder) -> None:
-        """Export a running drill's live metrics on `/metrics`, using the events in ``recorder``."""
+        """Make `/metrics` report on a running drill, whose events ``recorder`` receives."""
         self._live = Live(recorder, self._clock)
 
     # --- main loop and signals ------------------------------------------------------------
@@ -254,9 +254,10 @@ class Daemon:
                 self._queue.append(due.name)
 
     def _queue_due_during(self, running: str, since: float) -> None:
-        """Queue the schedules that came due while the drills of the schedule ``running`` ran.
+        """After a scheduled run has ended, queue the schedules that came due in the meantime.
 
-        If that schedule itself came due again, this occurrence is skipped.
+        ``running`` names the schedule that has just run, and ``since`` is the Unix time at which it
+        started. That schedule is not queued again, even if it came due during its own run.
         """
         for due in self.timetable.take(self._clock.wall()):
             if due.name == running:

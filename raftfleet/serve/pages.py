@@ -50,13 +50,15 @@ raftfleet serve
 class Pages:
     """Routes HTTP requests to `/metrics`, `/probe` and the health endpoints. It is thread-safe.
 
-    ``groups`` lists the inventory groups that `/probe` accepts. ``targets`` is a function that
-    returns the nodes to probe for such a group, or raises `UsageError` if the group is not a
-    cluster. A configuration reload can replace the attributes ``groups``, ``targets`` and ``users``
-    at any time.
+    Arguments:
+        groups: The inventory groups that `/probe?target=GROUP` accepts.
+        targets: A function that returns the nodes to probe for such a group. It raises `UsageError`
+            if the group is not a cluster.
+        healthy: The check behind `/-/healthy`. It returns an error message, or None on success.
+        ready: The same for `/-/ready`.
 
-    The functions ``healthy`` and ``ready`` implement `/-/healthy` and `/-/ready`. Each returns an
-    error message, or None on success.
+    A configuration reload can replace the attributes ``groups``, ``targets`` and ``users`` at any
+    time.
     """
 
     def __init__(

@@ -53,9 +53,10 @@ _IDENTIFY_TIMEOUT = 1.0
 
 
 class Target(Record, frozen=True):
-    """The cluster that a `/probe` request checks, with a connection to each node's API.
+    """The cluster that a `/probe?target=GROUP` request checks, with a connection to each node.
 
-    The probe queries all ``nodes``, but only requires those named in ``wanted`` to be healthy.
+    ``wanted`` names the nodes in that inventory group, which can be a subset of the cluster's
+    ``nodes``. The probe queries all nodes, but only those in the group have to be healthy.
     """
 
     cluster: str
@@ -165,7 +166,10 @@ class Targets:
         self._others: dict[str, Target] = {}
 
     def __call__(self, group: str) -> Target:
-        """Return the target for an inventory group. Raise `UsageError` if it is not a cluster."""
+        """Return the cluster and the nodes to check for the request `/probe?target=GROUP`.
+
+        Raise `UsageError` if the hosts of that inventory group are not nodes of a cluster.
+        """
         wanted = tuple(host.name for host in self._session.inventory.select(group))
         if not wanted:
             raise no_nodes(group)

@@ -152,9 +152,10 @@ def _read_settings(path: Path | None) -> Settings:
 
 
 def _steps_of(session: Session, schedule: Schedule) -> list[Step]:
-    """Return the playbooks that a schedule runs, after validating them and their variables.
+    """Return the playbooks of a schedule's drills, in the order in which they run.
 
-    If a validation error has no file position of its own, it points to the schedule in `serve.yml`.
+    Each playbook is loaded now, so that mistakes are found before the schedule is due. An error
+    without a file position is reported at the schedule's entry in `serve.yml`.
     """
     try:
         steps = steps_of(schedule.drills, schedule.rounds, clean=False, given=schedule.variables)
@@ -275,10 +276,10 @@ class _Server:
     # --- metrics of past drills ------------------------------------------------------------
 
     def _read_state(self) -> None:
-        """Open the file that stores the cluster's cumulative drill metrics.
+        """Prepare the metrics of past drills, which a file preserves across restarts of `serve`.
 
-        Counters with the value 0 are also created, so that `/metrics` lists scheduled drills that
-        have never run.
+        Each scheduled drill also gets counters with the value 0, so that `/metrics` lists it before
+        its first run.
         """
         cluster = self._monitor.watch.cluster
         self._state = MetricsState(state_path(PROJECT, cluster.display_name))

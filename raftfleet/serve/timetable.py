@@ -51,7 +51,7 @@ class Every(Record, frozen=True):
     seconds: float
 
     def after(self, wall: float) -> float:
-        """Return the next multiple of the interval after ``wall``."""
+        """Return the next due time after ``wall``. Both are Unix times."""
         return (math.floor(wall / self.seconds) + 1) * self.seconds
 
 
@@ -122,14 +122,17 @@ class Timetable:
         return dict(self._due)
 
     def left(self, wall: float) -> float:
-        """Return the seconds until the next schedule is due, or infinity if there are none."""
+        """Return the seconds from Unix time ``wall`` until the next schedule is due.
+
+        Return infinity if there are no schedules.
+        """
         return max(0.0, min(self._due.values(), default=math.inf) - wall)
 
     def take(self, wall: float) -> Sequence[Due]:
         """Return the schedules that are due at Unix time ``wall``, earliest first.
 
-        Each returned schedule moves on to its next due time. If the system clock was set back, the
-        due times of the other schedules are corrected too.
+        Each of them gets its next due time, so a second call does not return it again. If the
+        system clock was set back, due times that are now too far ahead are recomputed.
         """
         taken = []
         for name, at in sorted(self._due.items(), key=lambda item: item[1]):

@@ -48,15 +48,16 @@ _JOIN = 15.0
 
 
 class Watch:
-    """A context manager that monitors the nodes of one inventory group in the background.
+    """A context manager that monitors a cluster's nodes in the background for `raftfleet serve`.
 
     It polls each node's status every ``period`` seconds. It also connects to each host periodically
-    to check that the node's process is running. Set the `paused` event to suspend these process
-    checks during a drill, which checks the processes itself. ``root`` overrides raftfleet's state
-    directory on the hosts.
+    to check that the node's process is running. ``root`` overrides the directory in which raftfleet
+    keeps its files on the hosts.
 
-    `trouble` maps the name of each node whose host could not be checked to (reason, error message).
-    The reason is a single word, such as `authentication`.
+    Attributes:
+        paused: Set this event to suspend the process checks during a drill, which has its own.
+        trouble: The nodes whose hosts could not be checked, such as
+            ``{"n1": ("authentication", "ERROR MESSAGE")}``.
     """
 
     def __init__(
@@ -100,7 +101,7 @@ class Watch:
 
     @property
     def system(self) -> System:
-        """The adapter for the monitored product."""
+        """The adapter through which raftfleet queries the product that the monitored nodes run."""
         return self.cluster.system
 
     @property
@@ -124,7 +125,10 @@ class Watch:
 
     @property
     def age(self) -> float:
-        """Seconds since monitoring last recorded an event. It normally records one every second."""
+        """The age in seconds of the newest monitoring data.
+
+        Data normally arrives every second, so a large value means that monitoring has stalled.
+        """
         return max(0.0, self._clock.monotonic() - self.cluster_state.t)
 
     @property

@@ -137,7 +137,11 @@ class WebServer:
             thread.join()
 
     def count(self, reason: str) -> None:
-        """Count a connection that got no response, under a ``reason`` such as "broken"."""
+        """Add 1 to the metric of connections that were closed without a response.
+
+        ``reason`` is "crowded" (too many connections), "slow" (a timeout) or "broken" (the client
+        disconnected or TLS failed).
+        """
         with self._changed:
             self.unanswered[reason] += 1
 
@@ -218,7 +222,11 @@ class _Server(HTTPServer):
         self.stop()
 
     def process_conn(self, conn: _Connection) -> None:
-        """Register a new connection, or start a thread for a registered one that has sent data."""
+        """Handle a connection that cheroot has just accepted, or on which data has arrived.
+
+        A new connection is counted against the connection limit, and closed if there is no room. It
+        gets a thread only once it has sent data.
+        """
         if conn.admitted:
             super().process_conn(conn)
         elif self.web.admit(conn):
@@ -282,7 +290,10 @@ class _Connection(HTTPConnection):
         self.dropped = False
 
     def communicate(self) -> bool:
-        """Serve one HTTP request. If none arrives, count the connection as unanswered."""
+        """Serve one HTTP request, and return False so that cheroot closes the connection.
+
+        If the client disconnects without a request, count that in the server's metrics.
+        """
         with suppress(OSError):
             if isinstance(self.socket, ssl.SSLSocket):
                 self.socket.do_handshake()

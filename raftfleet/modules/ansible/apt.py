@@ -257,7 +257,10 @@ def _wanted_version(host: OnHost, name: str, *, latest: bool) -> str:
 
 
 def _status(host: OnHost, names: Sequence[str]) -> list[tuple[str, str]]:
-    """Return the name and dpkg status of each package that matches these names or patterns."""
+    """Return a pair such as ("curl", "installed") for each package that dpkg knows by these names.
+
+    A name can be a glob. A `=VERSION` suffix is ignored.
+    """
     if not names:
         return []
     bare = [quote(name.partition("=")[0]) for name in names]

@@ -48,7 +48,10 @@ class _Key(Record, frozen=True):
         return self.digits[-8:]
 
     def is_in(self, keys: list[str]) -> bool:
-        """Return whether this key is among ``keys``, comparing at most its last 16 hex digits."""
+        """Return whether this key is in a keyring's list of key IDs.
+
+        A key ID is the end of the key's fingerprint, so only the last 16 hex digits are compared.
+        """
         return self.digits[-16:] in keys
 
 

@@ -76,7 +76,11 @@ class AsyncStatus(TaskModule):
 
 
 def _reported(record: Mapping[str, Any], values: dict[str, Any]) -> Result:
-    """Convert the status file of an async job that Ansible started to a task result."""
+    """Return the task result for an async job that the installed Ansible started.
+
+    ``record`` is the job's parsed status file. Its fields are merged into the result fields in
+    ``values``.
+    """
     values |= {"finished": "started" not in record, **record}
     values |= {name: bool(values[name]) for name in ("started", "finished")}
     failed = record.get("failed") or record.get("rc", 0) != 0

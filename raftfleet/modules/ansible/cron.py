@@ -129,7 +129,7 @@ def _check(arguments: Mapping[str, Any]) -> None:
 
 
 def _crontab(user: str | None) -> str:
-    """Return the shell command that accesses a user's crontab.
+    """Return `crontab` or `crontab -u USER` as shell code, to which the caller appends arguments.
 
     The option `-u` needs root, so it is omitted if the command already runs as that user.
     """

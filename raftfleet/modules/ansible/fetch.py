@@ -78,7 +78,10 @@ class Fetch(TaskModule):
 
 
 def _target(arguments: Mapping[str, Any], source: str, context: ModuleContext) -> Path:
-    """Return the path on the controller. Raise `TaskError` if it is outside ``dest``."""
+    """Return the path on the controller at which to save the host's file ``source``.
+
+    Raise `TaskError` if that path would be outside the task's `dest` directory.
+    """
     playbook_dir = Path(str(context.variables.get("playbook_dir", ".")))
     dest = playbook_dir / Path(arguments["dest"]).expanduser()
     if arguments["flat"]:

@@ -112,7 +112,11 @@ class File(TaskModule):
 def _make(
     host: OnHost, path: str, state: str, current: RemoteFile | None, arguments: Mapping[str, Any]
 ) -> tuple[bool, RemoteFile | None]:
-    """Create the path if necessary. Return (whether anything changed, the path's metadata)."""
+    """Create the directory, link or empty file that a `file` task's ``state`` requests.
+
+    ``current`` describes what is at the path now. Return (whether anything changed, the path's
+    metadata afterwards).
+    """
     if state == "directory":
         return _directory(host, path, current, arguments)
     if state == "touch":
@@ -144,7 +148,11 @@ def _directory(
 def _attributes(
     host: OnHost, current: RemoteFile, arguments: Mapping[str, Any], *, touched: bool
 ) -> tuple[bool, RemoteFile]:
-    """Apply mode and ownership. If that fails, remove a file that this task just created."""
+    """Set a file's mode and ownership. Return (whether they changed, the file's metadata).
+
+    ``touched`` means that this task has just created the file with `state: touch`. Such a file is
+    removed again if the attributes cannot be set.
+    """
     try:
         return _with_attributes(host, current, arguments)
     except TaskError:
@@ -305,7 +313,11 @@ def _set_times(
 
 
 def _requested_time(arguments: Mapping[str, Any], name: str, default: str) -> str:
-    """Return "now", "preserve", or a timestamp in the format of `touch -t`."""
+    """Return the time that a `file` task sets in the argument ``name``, such as `access_time`.
+
+    The result is "now", "preserve", or a timestamp for `touch -t`, such as "202401311200.00".
+    ``default`` is used if the task omits the argument.
+    """
     given, form = arguments[name] or default, arguments[f"{name}_format"]
     if given in {"now", "preserve"}:
         return str(given)

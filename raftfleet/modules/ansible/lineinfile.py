@@ -228,9 +228,10 @@ class _LineEdit(Record, frozen=True, kw_only=True):
         return existing, position
 
     def _is_in_place(self, lines: list[str], position: int) -> bool:
-        """Return whether the task's `line` already directly follows the `insertafter` match.
+        """Return whether the line to insert is already at index ``position``, to avoid a duplicate.
 
-        This check is needed with `firstmatch`, because `_position` then stops reading at the match.
+        With `insertafter` and `firstmatch`, the search for an existing copy stops at the first
+        match, so it misses a copy on the following line.
         """
         return not self.before and position < len(lines) and _bare(lines[position]) == self.line
 

@@ -184,7 +184,10 @@ def _would_change(host: OnHost, line: str, names: list[str], versions: Mapping[s
 
 
 def _words(arguments: Mapping[str, Any], names: list[str]) -> str:
-    """Return the shell-quoted arguments for pip, or "" if there is nothing to do."""
+    """Return pip's command line arguments as one string, such as "install -U flask".
+
+    Return "" if the task names neither a package nor a requirements file.
+    """
     targets = [*(["-e"] * arguments["editable"]), *names]
     if arguments["requirements"]:
         targets = ["-r", arguments["requirements"]]

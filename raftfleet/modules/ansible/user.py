@@ -261,7 +261,10 @@ def _needs_password(arguments: Mapping[str, Any], account: _Account | None) -> b
 
 
 def _expiry(arguments: Mapping[str, Any], account: _Account | None = None) -> list[str]:
-    """Return the `-e` option for the account's expiry date, or [] if it needs no change."""
+    """Return the useradd or usermod option for the task's `expires`, such as ["-e", "2030-01-31"].
+
+    Return [] if the account's expiry date needs no change.
+    """
     if arguments["expires"] is None:
         return []
     day = int(arguments["expires"] // 86400) if arguments["expires"] >= 0 else None
@@ -330,7 +333,10 @@ def _usermod_options(arguments: Mapping[str, Any], account: _Account, host: OnHo
 def _key(
     host: OnHost, arguments: Mapping[str, Any], account: _Account
 ) -> tuple[bool, dict[str, Any]]:
-    """Generate the user's SSH key if needed. Return (whether it was generated, result fields)."""
+    """Generate the user's SSH key if it is missing or the task sets `force`.
+
+    Return (whether it was generated, the `ssh_*` fields for the task's result).
+    """
     kind = arguments["ssh_key_type"]
     file = posixpath.join(account.home, arguments["ssh_key_file"] or f".ssh/id_{kind}")
     missing = not host.run(f"[ -e {quote(file)} ] || [ -e {quote(file)}.pub ]").ok

@@ -180,9 +180,10 @@ def _wait(host: OnHost, observe: Callable[[float], _Observation], timeout: float
 
 
 def _observer(host: OnHost, arguments: Mapping[str, Any]) -> Callable[[float], _Observation]:
-    """Return a function that polls the task's port or path for up to a given number of seconds.
+    """Return a function ``poll(seconds)`` that waits that long for a `wait_for` task's condition.
 
-    The function returns whether the condition was met, and a description for messages.
+    Its result has whether the condition was met, and a text for the timeout message, such as
+    "127.0.0.1:80 does not accept connections".
     """
     gone = arguments["state"] in _ABSENT
     max_interval = arguments["sleep"]
@@ -246,13 +247,13 @@ class Watch(Record, frozen=True):
     then: str = ""
 
     def run(self, host: OnHost, seconds: float, seen: str = "") -> Outcome:
-        """Run the polling loop on the host for up to ``seconds``, and return the command's outcome.
+        """Run this polling loop on the host until its condition is true or ``seconds`` have passed.
 
-        Exit status 0 means that the condition became true. Raise `TaskError` if the condition
-        cannot be checked.
+        Return the shell command's outcome, which has exit status 0 if the condition became true.
+        Raise `TaskError` if the loop itself fails.
 
-        ``seen`` is passed to the loop as the shell variable `$seen`. A condition that waits for a
-        change compares the current state with this earlier state.
+        A loop that waits for a file to change needs ``seen``, the file's stat(1) output from the
+        previous call. The loop reads it from the shell variable `$seen`.
         """
         pauses = [pause for pause in _PAUSES if pause < self.max_interval]
         pauses.append(max(0.01, min(self.max_interval, _MAX_INTERVAL)))
@@ -271,10 +272,11 @@ def watch_path(path: str, *, absent: bool, max_interval: float) -> Watch:
 
 
 def watch_content(path: str, *, max_interval: float) -> Watch:
-    """Return a shell polling loop that waits for a file to change, and then prints the file.
+    """Return a shell loop for the host that waits until a file changes, and then prints it.
 
-    The first line of output has the file's device, inode, size and mtime, or ``none`` if the file
-    is missing. The rest is the file's content, limited to the last 3 MiB.
+    `wait_for` searches the output for `search_regex`. The first line identifies this version of the
+    file by device, inode, size and mtime, or is ``none`` if the file is missing. The last 3 MiB of
+    the file follow.
     """
     stat = f"stat -L -c '%d %i %s %.9Y' -- {word(path)} 2>/dev/null"
     check = f'now=$({stat}) || now=none; [ "$now" != "$seen" ]'
@@ -423,7 +425,10 @@ def _state(name: str) -> str:
 
 
 def _addresses(names: Iterable[str]) -> str:
-    """Return a regular expression that matches the addresses in the format of /proc/net/tcp."""
+    """Return a regular expression that matches any of these IP addresses in /proc/net/tcp or tcp6.
+
+    Those files show addresses in hexadecimal: 127.0.0.1 appears as 0100007F.
+    """
     alternatives = []
     for name in names:
         try:

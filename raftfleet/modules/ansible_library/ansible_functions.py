@@ -165,9 +165,10 @@ class _Process:
         self.close = weakref.finalize(self, _close, ours, self._process, scratch)
 
     def is_usable(self, environment: Mapping[str, str]) -> bool:
-        """Return whether the Ansible subprocess is still running and has the right plugin paths.
+        """Return whether this Ansible subprocess can be reused for another filter, test or lookup.
 
-        The paths are right if the subprocess was started with the variables in ``environment``.
+        It must still be running, and must have been started with ``environment``, the environment
+        variables that list the project's plugin directories.
         """
         return self._plugins == environment and self.close.alive and self._process.poll() is None
 

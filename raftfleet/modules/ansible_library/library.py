@@ -76,10 +76,10 @@ class LibraryModule(TaskModule):
 
 
 class Libraries:
-    """Finds the custom Ansible modules in a directory and makes them available to tasks.
+    """Finds custom Ansible modules in directories such as a role's `library`, for use in tasks.
 
-    A file is ignored if its module name is in ``reserved``. The directories in ``other_folders``
-    are skipped, because their files are not Ansible modules.
+    ``reserved`` lists the module names that a custom module is not allowed to override.
+    ``other_folders`` lists directories to skip, because their files are not Ansible modules.
     """
 
     def __init__(

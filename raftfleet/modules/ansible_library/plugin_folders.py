@@ -40,7 +40,10 @@ class PluginFolders:
         return [*self._named(f"{kind}_plugins"), *self._configured.get(kind, ())]
 
     def holds_actions(self, directory: Path) -> bool:
-        """Return whether a directory holds action plugins, which run on the controller."""
+        """Return whether a directory is for Ansible action plugins rather than for modules.
+
+        That is the case if it is named `action_plugins`, or if `ansible.cfg` lists it as such.
+        """
         return directory.name == "action_plugins" or directory in self._configured.get("action", ())
 
     def _named(self, name: str) -> list[Path]:

@@ -144,10 +144,10 @@ class AnsibleRun:
     def _lines(
         self, directory: Path, contexts: Sequence[ModuleContext], keys: Sequence[VaultPassword]
     ) -> Iterator[str]:
-        """Run Ansible and yield the lines of its results file as they are written.
+        """Run `ansible-playbook` in ``directory``, and yield each task result as a JSON line.
 
-        ``keys`` decrypt the inventory. Ansible is stopped if the task times out or the run is
-        interrupted.
+        ``keys`` are the vault passwords for the inventory in ``directory``. Ansible is stopped if
+        the task times out or the run is interrupted.
         """
         command = ansible_playbook()
         if command is None:
@@ -294,9 +294,9 @@ def _result(status: str, values: dict[str, Any], *, diff: bool) -> Result:
 
 
 def last_line(directory: Path) -> str:
-    """Return the last line that Ansible printed, as a suffix for an error message.
+    """Return ": " plus the last line that Ansible printed, to append to an error message.
 
-    The line is read from the file `output` in ``directory``, and prefixed with a colon and a space.
+    ``directory`` is the temporary directory of that Ansible process, where its output is saved.
     Return "" if Ansible printed nothing.
     """
     lines_written = (directory / "output").read_text(encoding="utf-8", errors="replace").split("\n")

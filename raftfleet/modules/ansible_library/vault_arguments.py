@@ -1,4 +1,7 @@
-"""Passes ansible-vault passwords to an Ansible subprocess, without arguments or files."""
+"""Passes ansible-vault passwords to an Ansible subprocess through pipes.
+
+The passwords therefore appear neither on a command line nor on disk.
+"""
 
 from __future__ import annotations
 

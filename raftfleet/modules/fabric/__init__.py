@@ -13,5 +13,8 @@ def fabric_modules() -> LazyModules:
 
 
 def planned_fabric_modules(stub: object) -> LazyModules:
-    """Return the Fabric modules for `--plan`. ``stub`` makes modules only record their tasks."""
+    """Return the `fabric_task` module for `--plan`, which lists tasks without running them.
+
+    ``stub`` is a function that replaces task modules with stand-ins that only record each call.
+    """
     return LazyModules({"fabric_task": "fabric.task:PlannedFabricTask"}, stub)

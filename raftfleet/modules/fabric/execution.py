@@ -31,7 +31,7 @@ _STOP_TIMEOUT: Final = 2.0  # seconds for a task to end after its commands were 
 
 
 class _Cancelled(BaseException):
-    """Ends a Fabric task that tries to run a command after its timeout or after Ctrl-C."""
+    """Raised inside a Fabric task that starts a command after its timeout or after Ctrl-C."""
 
 
 class _ThreadOutput:
@@ -130,7 +130,11 @@ class Execution:
                 runner.kill()
 
     def _runner_class(self, base: type) -> type:
-        """Return a subclass of a Fabric command runner that reports to this execution."""
+        """Subclass Fabric's local or remote command runner, so that raftfleet can control it.
+
+        The subclass captures each command's output, adds the playbook task's `environment`, and
+        lets raftfleet cancel the command.
+        """
         execution = self
         # Fabric writes the variables into a remote command line without quoting them.
         quote = shlex.quote if base is fabric.Remote else str

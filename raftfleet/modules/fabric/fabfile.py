@@ -44,7 +44,10 @@ class Fabfile(Record, frozen=True):
     tasks: Collection
 
     def call(self, name: str, arguments: Mapping[str, Any]) -> Call:
-        """Return the call of the task ``name``. Raise `TaskError` if name or arguments are wrong."""
+        """Look up the Fabric task ``name``, and bind it to ``arguments`` without running it.
+
+        Raise `TaskError` if there is no such task, or if it does not accept the arguments.
+        """
         try:
             task = self.tasks[name]
         except (KeyError, ValueError):
@@ -71,7 +74,11 @@ class Fabfile(Record, frozen=True):
         return Call(task, called_as=name, kwargs=keywords)
 
     def config(self, call: Call) -> Any:
-        """Return a call's Fabric configuration, from the same sources as the `fab` command."""
+        """Load the Fabric configuration with which to run the task in ``call``.
+
+        As with the `fab` command, this includes the project's configuration file, the settings of
+        the task's collection, and environment variables.
+        """
         config = fabric_config()
         config.set_project_location(self.path.parent)
         config.load_project()
@@ -81,7 +88,10 @@ class Fabfile(Record, frozen=True):
 
 
 def with_dependencies(calls: list[Any]) -> Iterator[Call]:
-    """Yield the calls of the given tasks in order, each between its own pre- and post-tasks."""
+    """Yield Fabric tasks in execution order, including those in `@task(pre=..., post=...)`.
+
+    Each task is preceded by its pre-tasks and followed by its post-tasks, recursively.
+    """
     for entry in calls:
         call = entry if isinstance(entry, Call) else Call(entry)
         yield from with_dependencies(call.pre)

@@ -81,7 +81,10 @@ class FabricTask(TaskModule):
 
 
 class PlannedFabricTask(TaskModule):
-    """The `fabric_task` module under `--plan`, which checks a call and adds it to the plan."""
+    """Replaces the `fabric_task` module under `--plan`, which lists tasks without running them.
+
+    It still checks that the Fabric task exists and accepts the given arguments.
+    """
 
     name, free_form, arguments = FabricTask.name, FabricTask.free_form, FabricTask.arguments
     local = True
@@ -101,7 +104,10 @@ def _look_up(arguments: Mapping[str, Any], context: ModuleContext) -> tuple[Fabf
 
 
 def _run_steps(steps: Mapping[int, _Step]) -> Iterator[tuple[int, Result]]:
-    """Run the pre-tasks, the task on each host and, if it failed on no host, the post-tasks."""
+    """Run a Fabric task on each host in turn, and yield (host's index, result).
+
+    The task's pre-tasks run first. Its post-tasks run last, and only if it failed on no host.
+    """
     local_results: list[tuple[Call, Result]] = []
     results = {}
     for index, step in steps.items():
@@ -117,7 +123,7 @@ def _run_steps(steps: Mapping[int, _Step]) -> Iterator[tuple[int, Result]]:
 
 
 class _Step:
-    """The call of a Fabric task for one host, including its pre- and post-tasks."""
+    """A Fabric task with its arguments, ready to run on one host before a deadline."""
 
     def __init__(self, fabfile: Fabfile, call: Call, context: ModuleContext) -> None:
         self.call = call

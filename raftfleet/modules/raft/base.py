@@ -62,11 +62,11 @@ class RaftModule(TaskModule):
         return control
 
     def deployable(self, context: ModuleContext) -> Control:
-        """Return the cluster's `Control` object, after checking that raftfleet deploys all nodes.
+        """Check that this task is allowed to change the nodes' files, such as binaries or settings.
 
-        Tasks call this before they change a node's files. Raise `TaskError` if another tool manages
-        a node, or if the task's `become` user differs from the Unix user that the inventory sets
-        for the nodes.
+        Return the `Control` object, through which the task acts on the cluster. Raise `TaskError`
+        if another tool deployed a node, or if the task's `become` user differs from the Unix user
+        that the inventory sets for the nodes.
         """
         control = self.control_as(context)
         for node in control.nodes:
@@ -80,17 +80,20 @@ class RaftModule(TaskModule):
         return control
 
     def without(self, part: str) -> Result:
-        """Skip the task because raftfleet's adapter for the product does not support a feature.
+        """Return a "skipped" result because raftfleet does not support a feature for this product.
 
-        ``part`` names the feature, such as `writes` or `membership`. If a drill is running, it is
-        marked as inconclusive.
+        ``part`` names the feature, such as `writes` or `membership`. A running drill gets the
+        verdict INCONCLUSIVE, because one of its tasks did not run.
         """
         return self.skipped(
             f"the adapter of {self.control.system.name} does not implement `{part}`"
         )
 
     def skipped(self, reason: str) -> Result:
-        """Skip the task for ``reason`` and mark the running drill as inconclusive."""
+        """Return a "skipped" task result with ``reason`` as its message.
+
+        A running drill gets the verdict INCONCLUSIVE, because one of its tasks did not run.
+        """
         self.control.give_up(f"{self.name}: {reason}")
         return Result(Status.SKIPPED, reason)
 

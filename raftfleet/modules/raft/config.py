@@ -64,7 +64,8 @@ class RaftConfig(RaftModule):
     ) -> Result:
         """Write a node's configuration file if it differs from the file on the host.
 
-        Only an actual write locks the cluster against other raftfleet runs.
+        The comparison comes first, so the cluster is locked against other raftfleet runs only if
+        the file has to change.
         """
         looking = OnHost(replace(context, check_mode=True))
         wanted = Attributes(mode=_MODE)

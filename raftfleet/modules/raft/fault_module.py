@@ -50,12 +50,14 @@ def _can_choose(view: RaftView, wanted: str | Sequence[str]) -> bool:
 
 
 class FaultModule(RaftModule):
-    """A task module that injects a fault, either immediately or when a condition occurs.
+    """The base class of task modules that inject a fault, such as `raft_pause`.
+
+    The fault is injected immediately, unless the task sets `while` to wait for a condition.
 
     Arguments:
         while: The condition to wait for, such as ``newly elected``.
-        who: The node to watch for the condition. The fault is still injected into ``node``. Without
-            ``who``, the target is the first node in ``node`` to meet the condition.
+        who: The node that has to meet the condition, if that is not the fault's target. By default,
+            the fault is injected into the first of the nodes in ``node`` that meets the condition.
         within: The seconds to wait for the condition (default: enough for a few elections).
 
     If the condition does not occur in time, no fault is injected and the drill is inconclusive.
@@ -84,9 +86,10 @@ class FaultModule(RaftModule):
         return Result(msg="waiting in the background while the next tasks run")
 
     def _inject_now(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Inject the fault without waiting for a `while` condition.
+        """Select the target nodes and inject the fault immediately. Return the task's result.
 
-        With `node: any`, a warning names the chosen node, so that the user can repeat the run.
+        `node: any` leaves the choice of node to raftfleet. The result then has a warning that names
+        the chosen node, so that the user can repeat the run with the same node.
         """
         view = self.look()
         led = context.check_mode or None not in view.leaders.values()
@@ -121,7 +124,10 @@ class FaultModule(RaftModule):
         raise NotImplementedError
 
     def _refuse_waiting(self, arguments: Mapping[str, Any], context: ModuleContext) -> None:
-        """Raise `TaskError` if a task without `while` uses `who`, `within` or `poll: 0`."""
+        """Raise `TaskError` if a task has options that delay its fault, but no `while` condition.
+
+        `who`, `within` and `poll: 0` only control how the task waits for that condition.
+        """
         given = [name for name in ("who", "within") if arguments[name] is not None]
         given += ["poll: 0"] if context.leave_after is not None else []
         if given:

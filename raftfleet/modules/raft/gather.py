@@ -107,7 +107,7 @@ def _counts(view: RaftView) -> Counter[str]:
 
 
 def _scattered(view: RaftView) -> str:
-    """List each Raft group's leader for a message, or return "" if one node leads all of them."""
+    """Return a text such as "n1 leads a, n2 leads b", or "" if one node leads all Raft groups."""
     if len(set(view.leaders.values())) == 1 and view.leader:
         return ""
     return ", ".join(f"{view.leaders[group] or 'no node'} leads {group}" for group in view.groups)

@@ -40,13 +40,21 @@ class HostWideModule(FaultModule):
         raise NotImplementedError
 
     def inject_across(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
-        """Inject the fault into the nodes of several clusters, and return whether it took effect."""
+        """Inject a fault whose targets can span clusters, as with `node: zone NAME`.
+
+        Subclasses call the method of ``fault`` for their kind of fault, such as `stop`, and return
+        whether it took effect.
+        """
         raise NotImplementedError
 
     def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Inject the fault into the selected nodes, in whichever clusters they are."""
+        """Inject the fault into the nodes that the task's `node` selects, and return the result.
+
+        If `node` selects a host or a zone, this includes the nodes of other clusters that run
+        there.
+        """
         wanted = arguments["node"]
         if stays_in_cluster(view, wanted):
             return self.inject_into_cluster(view, arguments, context)

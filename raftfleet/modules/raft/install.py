@@ -78,10 +78,10 @@ class RaftInstall(RaftModule):
         return True
 
     def _claim(self, node: str, directory: PurePosixPath, context: ModuleContext) -> bool:
-        """Create a directory with a marker file that identifies it as created by raftfleet.
+        """Create a node's directory, with a marker file that shows that raftfleet created it.
 
-        Return False if the marker file already exists. Raise `TaskError` if the directory has other
-        content but no marker file.
+        Return whether anything had to be created. Raise `TaskError` if the directory already holds
+        files but no marker file, because those files belong to someone else.
         """
         path, marker = word(str(directory)), word(str(directory / MARKER))
         if OnHost(context).run(f"test -e {marker}").ok:

@@ -50,7 +50,10 @@ class RaftPartition(HostWideModule):
     )
 
     def inject_across(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
-        """Partition the selected nodes' hosts from all other hosts, and return whether it worked."""
+        """Partition whole hosts from all other hosts, as for `node: zone NAME`.
+
+        This affects every cluster with a node on those hosts. Return whether it took effect.
+        """
         return fault.partition(arguments["direction"])
 
     def inject_into_cluster(

@@ -50,16 +50,19 @@ class RaftStop(HostWideModule):
     )
 
     def look(self) -> RaftView:
-        """Return the cluster state from which the nodes to stop are chosen.
+        """Return which nodes are up and which are leaders, to resolve the task's `node` argument.
 
-        If a drill is running that must preserve the quorum, the nodes are queried now. Otherwise
-        the last known state is returned, so that an unreachable host does not prevent stopping the
-        other nodes.
+        A drill that must preserve the quorum needs current data, so the nodes are queried now.
+        Otherwise the last known state is returned, so that one unreachable host does not prevent
+        stopping the other nodes.
         """
         return self.control.look() if self.control.guarded else self.control.view
 
     def inject_across(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
-        """Stop the selected nodes in all clusters, and return whether their processes exited."""
+        """Stop nodes that can belong to several clusters, as for `node: zone NAME`.
+
+        Return whether their processes exited.
+        """
         return fault.stop(arguments.get("signal", "KILL"), arguments["grace"])
 
     def inject_into_cluster(

@@ -80,10 +80,11 @@ class RaftUpgrade(RaftModule):
 
 
 def _check_ways(control: Control, ways: Sequence[str], *, back: bool) -> list[str]:
-    """Check the task files or commands that the user gave for upgrading and rolling back a node.
+    """Validate the user's procedures for upgrading and rolling back one node, and return warnings.
 
-    Return a list of warnings. Raise `TaskError` if a required file or command was not given, or if
-    a file is not a list of tasks.
+    ``procedures`` is (upgrade, rollback), each a task file or a command. ``back`` means that a
+    rollback is planned. Raise `TaskError` if a required procedure is missing, or if a file is not a
+    list of tasks.
     """
     first, (upgrade, downgrade) = control.nodes[0].variables, (*ways, "", "")[:2]
     external = is_externally_managed(first)

@@ -22,12 +22,15 @@ _LINK_LIMIT = 4096
 
 
 class Selection(Record, frozen=True):
-    """The `include` and `exclude` glob patterns that select which archive entries to extract.
+    """Selects the archive entries that an `unarchive` task extracts.
 
-    An empty ``include`` selects every entry. A pattern that matches a directory also matches its
-    contents. In a tar archive, ``exclude`` matches at any depth, so `app.ini` also excludes
-    `conf/app.ini`. In a zip file, it must match the whole path. ``skipped`` lists exact paths to
-    leave out.
+    Attributes:
+        include: Globs for the entries to extract. If it is empty, all entries are extracted.
+        exclude: Globs for the entries to leave out. In a tar archive, `app.ini` also excludes
+            `conf/app.ini`. In a zip file, a glob must match the whole path.
+        skipped: Exact paths to leave out, such as files that are newer on the host.
+
+    A glob that matches a directory also matches its contents, except for ``exclude`` in a zip file.
     """
 
     include: Sequence[str] = ()
@@ -48,7 +51,7 @@ class Selection(Record, frozen=True):
 
 
 def _leading(parts: Sequence[str]) -> list[str]:
-    """Return a path and all its parent directories."""
+    """Return every prefix of a split path: ["a", "b", "c"] gives ["a", "a/b", "a/b/c"]."""
     return ["/".join(parts[:count]) for count in range(1, len(parts) + 1)]
 
 

@@ -32,11 +32,14 @@ CONDITIONS: Final = {
 
 
 class Invocation(Record, frozen=True):
-    """The shell command that a `command`, `shell` or `script` task runs.
+    """The shell command that a `command`, `shell` or `script` task runs, and how to report it.
 
-    ``shown`` is reported as `cmd` in the task's result. ``skipped_status`` is the task's status if
-    `creates` or `removes` skips the command. If ``relative`` is true, the paths in `creates` and
-    `removes` are relative to `chdir`.
+    Attributes:
+        line: The command line that the host's shell runs.
+        shown: The command as it appears under `cmd` in the task's result.
+        strip: Whether trailing newlines are removed from stdout and stderr.
+        skipped_status: The task's status if its `creates` or `removes` argument prevents the run.
+        relative: Whether the paths in `creates` and `removes` are relative to `chdir`.
     """
 
     line: str

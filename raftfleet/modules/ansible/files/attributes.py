@@ -117,7 +117,10 @@ class Attributes(Record, frozen=True):
         return replace(self, mode=as_octal(existing.mode)) if self.mode == "preserve" else self
 
     def mode_for(self, current: RemoteFile) -> int:
-        """Return the permission bits that the requested mode gives the file ``current``."""
+        """Return the permission bits that the file ``current`` should have after the task.
+
+        A symbolic mode such as `u+x` is applied to the file's present mode.
+        """
         if self.mode is None:
             return current.mode & 0o7777
         return resolve_mode(self.mode, current.mode, directory=current.is_directory)
@@ -143,10 +146,10 @@ class Attributes(Record, frozen=True):
         return [f"{command} {word(path)}" for command in self.commands("-Rc", "chmod -Rc --")]
 
     def commands(self, options: str, chmod: str) -> list[str]:
-        """Return the chown, chgrp and chmod commands that set these attributes.
+        """Return chown, chgrp and chmod commands for these attributes, without the file paths.
 
-        The caller appends the file paths. ``options`` are passed to chown and chgrp, and ``chmod``
-        is the start of the chmod command.
+        For example, ``commands("-Rc", "chmod -Rc --")`` can return
+        ``["chown -Rc -- alice", "chmod -Rc -- u+x"]``. The caller appends the paths.
         """
         owners = (("chown", self.owner), ("chgrp", self.group))
         commands = [
@@ -164,7 +167,10 @@ def _chmod_mode(mode: str | int) -> str:
 
 
 def _exactly(mode: int) -> str:
-    """Format a mode with five digits, so that chmod(1) also clears a directory's setgid bit."""
+    """Format a mode for chmod(1) with five octal digits, such as "00755".
+
+    With fewer digits, chmod would leave a directory's setgid bit set.
+    """
     return f"{mode:05o}"
 
 

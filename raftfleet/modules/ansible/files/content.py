@@ -71,10 +71,10 @@ def is_encrypted_file(path: Path) -> bool:
 
 
 def decrypted(source: Path, *, decrypt: bool) -> Path | bytes:
-    """Return the plaintext of a file that ansible-vault has encrypted, or else its path.
+    """Return a source file in the form in which to copy it: decrypted bytes, or its own path.
 
-    If ``decrypt`` is false, the path is always returned. Raises `TaskError` if the file cannot be
-    read or decrypted.
+    The result is bytes only if the file is encrypted with ansible-vault and ``decrypt`` is true.
+    Raise `TaskError` if the file cannot be read or decrypted.
     """
     try:
         if not (decrypt and is_encrypted_file(source)):
@@ -87,13 +87,14 @@ def decrypted(source: Path, *, decrypt: bool) -> Path | bytes:
 
 
 class Plaintext(bytes):
-    """The content of a file that was encrypted with ansible-vault, which `--diff` does not show."""
+    """Bytes that were decrypted with ansible-vault. This type makes `--diff` hide them."""
 
 
 def small(content: Content, size: int) -> bytes | None:
-    """Return a file's content if it can be sent to the host on a command's stdin, or else None.
+    """Return the bytes of a small file (up to 64 KiB), so that they can be piped to a host command.
 
-    Content cannot be sent this way if it exceeds 64 KiB or is a file that is already on the host.
+    Return None for a larger file, which has to be uploaded, and for a source file that is already
+    on the host.
     """
     if size > _SMALL or isinstance(content, HostFile):
         return None
@@ -101,7 +102,10 @@ def small(content: Content, size: int) -> bytes | None:
 
 
 def difference(host: OnHost, current: RemoteFile | None, content: Content) -> tuple[str, str]:
-    """Return the old and the new text of a file for `--diff`."""
+    """Return (old text, new text) for `--diff`, when ``content`` replaces the file ``current``.
+
+    If the file is too large or comes from ansible-vault, a short note replaces the texts.
+    """
     if isinstance(content, Plaintext):
         return "", "(not shown: the source is encrypted with ansible-vault)\n"
     size = digest(content)[1]

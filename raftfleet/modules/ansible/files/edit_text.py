@@ -63,7 +63,11 @@ def compiled(expression: str, name: str, flags: re.RegexFlag = re.NOFLAG) -> re.
 
 
 def read_text(host: OnHost, path: str, *, encoding: str = "utf-8") -> Original | Result:
-    """Fetch a text file from the host. Return a failed result if the path is a directory."""
+    """Download a text file from the host for editing, and return its text and metadata.
+
+    A missing file has empty text. If the path is a directory, return a failed task `Result`
+    instead.
+    """
     path = host.path(path)
     metadata = stat_path(host, path, follow=True)
     if metadata is None:

@@ -124,7 +124,10 @@ def stat_script(*, follow: bool, checksum: str | None) -> str:
 
 
 def parse_stat_output(path: str, output: bytes) -> RemoteFile:
-    """Return a file's metadata, parsed from the output of the shell code from `stat_script`."""
+    """Parse a file's stat(1) line, symlink target and checksum into a `RemoteFile`.
+
+    ``output`` is printed on the host by the shell code that the function `stat_script` returns.
+    """
     stat_line, _, rest = output.decode("utf-8", "surrogateescape").partition("\n")
     target, _, checksum = rest.partition("\0")
     checksum = checksum.partition(" ")[0].strip()

@@ -41,9 +41,10 @@ def _given(arguments: Mapping[str, Any]) -> dict[str, str]:
 
 
 def reject_recursive_context(host: OnHost, arguments: Mapping[str, Any]) -> None:
-    """Raise `TaskError` if a task sets an SELinux context and the host has SELinux enabled.
+    """Reject `setype` and the other SELinux arguments in a task that writes many files.
 
-    Tasks that write many files call this, because they cannot set the context of each file.
+    Such a task cannot set the SELinux context of each file, so `TaskError` is raised. On a host
+    without SELinux, the arguments have no effect and are accepted.
     """
     if (wanted := _given(arguments)) and host.run(_ENABLED).ok:
         raise TaskError(

@@ -119,7 +119,11 @@ def _require(checksum: str | None, sha1: str) -> None:
 
 
 def _can_write_unchecked(host: OnHost, path: str, safeguards: BackupAndValidate) -> bool:
-    """Return whether a file can be written without first inspecting it with a separate command."""
+    """Return whether one shell command can both inspect and write a file, to save a round trip.
+
+    The file has to be inspected first in check mode, with `validate`, if the path ends with a
+    slash, or if writing requires the cluster lock.
+    """
     inspect_first = (
         host.context.check_mode or host.fenced is not None or safeguards.validate is not None
     )
@@ -305,9 +309,11 @@ def _attribute_commands(wanted: Attributes, mode: int, before: RemoteFile | None
 def _ownership_command(
     tool: str, name: str, number: str, wanted: str | None, old_id: int | None
 ) -> str:
-    """Return a chown or chgrp command that gives a new file the owner or group ``wanted``.
+    """Return shell code that runs ``tool`` (chown or chgrp) on a new file if necessary.
 
-    If ``wanted`` is None, the command tries to set ``old_id`` instead, and ignores a failure.
+    ``name`` and ``number`` are the shell variables that hold the file's present owner or group, by
+    name and by ID. ``wanted`` is the owner or group that the task requests. If it is None, the code
+    tries to keep ``old_id``, the ID of the replaced file's owner or group, and ignores a failure.
     """
     if wanted is not None:
         quoted = quote_name(wanted)
@@ -319,11 +325,11 @@ def _ownership_command(
 
 
 def install_file(host: OnHost, content: Content, target: str, mode: int) -> None:
-    """Write a file of any size on the host, with the permission bits ``mode``.
+    """Write ``content`` to the path ``target`` on the host, with the permission bits ``mode``.
 
-    If ``host.fenced`` is set, the write requires the lock that keeps other raftfleet runs from
-    changing the cluster. The file is then uploaded under a temporary name, and renamed to
-    ``target`` only if this run still holds the lock.
+    A run locks a cluster to keep other runs from changing it. If the commands of ``host`` require
+    that lock, the file is uploaded under a temporary name. It is renamed to ``target`` only if this
+    run still holds the lock.
     """
     if isinstance(content, HostFile):
         part = word(f"{target}.part")

@@ -212,11 +212,12 @@ class Packages:
             self.failures.append(f"{name} {error}")
 
     def mark_upgrade(self, name: str, *, upgrade: bool) -> bool | None:
-        """Check whether a package is installed, and mark it for an upgrade if ``upgrade`` is set.
+        """Add the upgrade of an installed package to the dnf transaction, if ``upgrade`` is set.
 
-        Return True if the installed package needs no further action. Return None if the package is
-        not installed. Return False if the caller has to request an installation anyway, because
-        ``name`` is a glob or an allowed downgrade.
+        Returns:
+            True: The package is installed, and the caller has nothing more to do.
+            False: The caller still has to install ``name``, which is a glob or a downgrade.
+            None: The package is not installed.
         """
         subject = dnf.subject.Subject(name)
         if dnf.util.is_glob_pattern(name):
