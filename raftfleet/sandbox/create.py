@@ -51,7 +51,7 @@ def up(
     if owner.ROOTLESS:
         return _up_rootless(name, hosts, disk_mb, progress)
     require_machine()
-    _remove_residue(name)
+    _remove_stale_sandbox(name)
     sandbox, lock = _reserve(name, hosts, disk_mb, init)
     try:
         return _create_resources(sandbox, lock, progress)
@@ -100,7 +100,7 @@ def running(
         down(name)
 
 
-def _remove_residue(name: str) -> None:
+def _remove_stale_sandbox(name: str) -> None:
     """Remove an earlier sandbox of this name that is incomplete or whose hosts have all died.
 
     Raise SandboxError if a sandbox of this name is still running.

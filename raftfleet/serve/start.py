@@ -212,7 +212,7 @@ class _Server:
         self._listener = listener
         self._clock = SystemClock()
         self._monitor = _Monitor(files, options.run)
-        self._read_state()
+        self._open_drill_metrics()
         self._self_metrics = SelfMetrics(self._clock, lambda: self._daemon.timetable.due)
         self._self_metrics.watch = self._monitor.watch
         self._daemon = Daemon(
@@ -225,7 +225,7 @@ class _Server:
         )
         self._pages = Pages(
             sources=(
-                self._past_figures,
+                self._past_drill_metrics,
                 self._daemon.metric_values,
                 self._self_metrics.metric_values,
             ),
@@ -269,13 +269,13 @@ class _Server:
         self._self_metrics.watch, self._http.tls = monitor.watch, web.tls
         self._pages.users, self._pages.targets = web.users, monitor.targets
         self._pages.groups = tuple(files.session.inventory.groups)
-        self._read_state()
+        self._open_drill_metrics()
         previous.stop()
         return files.settings.schedules, monitor.watch
 
     # --- metrics of past drills ------------------------------------------------------------
 
-    def _read_state(self) -> None:
+    def _open_drill_metrics(self) -> None:
         """Prepare the metrics of past drills, which a file preserves across restarts of `serve`.
 
         Each scheduled drill also gets counters with the value 0, so that `/metrics` lists it before
@@ -285,7 +285,7 @@ class _Server:
         self._state = MetricsState(state_path(PROJECT, cluster.display_name))
         self._zeros = zeros(cluster.display_name, cluster.system.groups, self._files.drills())
 
-    def _past_figures(self) -> MetricValues:
+    def _past_drill_metrics(self) -> MetricValues:
         """Return the metrics of past drills, with zeros for scheduled drills that never ran.
 
         If the file that stores these metrics is damaged, return no metrics instead of zeros.

@@ -217,7 +217,7 @@ def _package_commands(
         statuses = {"installed", "unpacked", "half-configured"} | (
             {"config-files"} if arguments["purge"] else set()
         )
-        installed = [name for name, status in _status(host, names) if status in statuses]
+        installed = [name for name, status in _dpkg_statuses(host, names) if status in statuses]
         verb = "purge" if arguments["purge"] else "remove"
         options = ["--auto-remove"] * arguments["autoremove"]
         return [_apt_get(arguments, [verb, *options, *installed])] if installed else []
@@ -230,10 +230,10 @@ def _package_commands(
     ]
     if state != "latest":
         plain = [name for name in names if "=" not in name]
-        installed = [name for name, status in _status(host, plain) if status == "installed"]
+        installed = [name for name, status in _dpkg_statuses(host, plain) if status == "installed"]
         names = [name for name in names if name.partition(":")[0] not in installed]
     if arguments["only_upgrade"]:
-        names = [name for name, status in _status(host, names) if status == "installed"]
+        names = [name for name, status in _dpkg_statuses(host, names) if status == "installed"]
     options = [
         *(["--fix-broken"] * (state == "fixed")),
         *(["--auto-remove"] * arguments["autoremove"]),
@@ -256,7 +256,7 @@ def _wanted_version(host: OnHost, name: str, *, latest: bool) -> str:
     return outcome.out.strip()
 
 
-def _status(host: OnHost, names: Sequence[str]) -> list[tuple[str, str]]:
+def _dpkg_statuses(host: OnHost, names: Sequence[str]) -> list[tuple[str, str]]:
     """Return a pair such as ("curl", "installed") for each package that dpkg knows by these names.
 
     A name can be a glob. A `=VERSION` suffix is ignored.

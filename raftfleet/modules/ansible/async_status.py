@@ -49,7 +49,7 @@ class AsyncStatus(TaskModule):
             return Result(values={"ansible_job_id": job, "erased": removed})
         try:
             if record := ansible_job_status(host, job):
-                return _reported(record, values)
+                return _ansible_job_result(record, values)
             finished = job_result(host, job)
         except LookupError:
             msg = f"there is no job {job} for {context.become or 'this user'} on the host"
@@ -75,7 +75,7 @@ class AsyncStatus(TaskModule):
         return Result(Status.FAILED, message, values | {"changed": True})
 
 
-def _reported(record: Mapping[str, Any], values: dict[str, Any]) -> Result:
+def _ansible_job_result(record: Mapping[str, Any], values: dict[str, Any]) -> Result:
     """Return the task result for an async job that the installed Ansible started.
 
     ``record`` is the job's parsed status file. Its fields are merged into the result fields in

@@ -57,7 +57,7 @@ class Fetch(TaskModule):
         """Fetch the file unless the controller already has an identical copy."""
         host = OnHost(context)
         source = host.path(arguments["src"])
-        target = _target(arguments, source, context)
+        target = _local_path(arguments, source, context)
         remote = stat_path(host, source, follow=True, checksum="sha1")
         if remote is None or not remote.is_file:
             reason = f"{source} does not exist" if remote is None else f"{source} is not a file"
@@ -77,7 +77,7 @@ class Fetch(TaskModule):
         return Result(Status.CHANGED, values=values)
 
 
-def _target(arguments: Mapping[str, Any], source: str, context: ModuleContext) -> Path:
+def _local_path(arguments: Mapping[str, Any], source: str, context: ModuleContext) -> Path:
     """Return the path on the controller at which to save the host's file ``source``.
 
     Raise `TaskError` if that path would be outside the task's `dest` directory.

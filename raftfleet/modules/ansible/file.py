@@ -90,13 +90,13 @@ class File(TaskModule):
             return Result(Status.FAILED, message, {"path": path, "state": "absent"})
         values: dict[str, Any]
         shown = given if given.rstrip("/") in {path, given[:-1]} else path
-        changed, after = _make(host, path, state, current, arguments)
+        changed, after = _create_path(host, path, state, current, arguments)
         if after is None:  # check mode, and the path would be created
             values = {"path": shown, "state": state}
             if state in {"hard", "link"}:
                 values |= {"dest": path, "src": arguments["src"]}
             return _result(context, current, values, changed=changed)
-        attributes_changed, after = _attributes(
+        attributes_changed, after = _set_attributes(
             host, after, arguments, touched=state == "touch" and not current
         )
         if state != "touch":
@@ -109,7 +109,7 @@ class File(TaskModule):
         return _result(context, current, values, changed=changed or attributes_changed)
 
 
-def _make(
+def _create_path(
     host: OnHost, path: str, state: str, current: RemoteFile | None, arguments: Mapping[str, Any]
 ) -> tuple[bool, RemoteFile | None]:
     """Create the directory, link or empty file that a `file` task's ``state`` requests.
@@ -145,7 +145,7 @@ def _directory(
     return True, make_directories(host, path, Attributes.of(arguments))
 
 
-def _attributes(
+def _set_attributes(
     host: OnHost, current: RemoteFile, arguments: Mapping[str, Any], *, touched: bool
 ) -> tuple[bool, RemoteFile]:
     """Set a file's mode and ownership. Return (whether they changed, the file's metadata).

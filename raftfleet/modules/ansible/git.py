@@ -130,7 +130,7 @@ class _Repository(Record, frozen=True):
         else:
             url_changed = self._source != self.git("ls-remote", "--get-url", arguments["remote"])
             values["remote_url_changed"] = url_changed
-            edited = self._edited()
+            edited = self._modified_files()
             if edited:
                 values["msg"] = f"Local modifications exist in the destination: {self.dest}"
             if edited and not arguments["force"]:
@@ -202,7 +202,7 @@ class _Repository(Record, frozen=True):
         outcome = self._run(("rev-parse", "--verify", "--quiet", f"{name}^{{commit}}"))
         return outcome.out.strip() or None
 
-    def _edited(self) -> str:
+    def _modified_files(self) -> str:
         """Return the locally modified tracked files as a comma-separated list."""
         if self.arguments["bare"]:
             return ""

@@ -81,7 +81,7 @@ class Pip(TaskModule):
         }
         if context.check_mode and (created or not host.run(f"{preamble}:").ok):
             return Result(Status.CHANGED, values=values)  # an earlier task might create it
-        words = _words(arguments, names)
+        words = _pip_arguments(arguments, names)
         if not words:
             return Result(Status.CHANGED if created else Status.OK, values=values)
         installed = host.ask(
@@ -183,7 +183,7 @@ def _would_change(host: OnHost, line: str, names: list[str], versions: Mapping[s
     )
 
 
-def _words(arguments: Mapping[str, Any], names: list[str]) -> str:
+def _pip_arguments(arguments: Mapping[str, Any], names: list[str]) -> str:
     """Return pip's command line arguments as one string, such as "install -U flask".
 
     Return "" if the task names neither a package nor a requirements file.

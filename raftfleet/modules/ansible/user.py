@@ -167,7 +167,7 @@ class User(TaskModule):
         if context.check_mode and before is None and arguments["state"] == "present":
             # Its groups might not exist yet, because an earlier task would create them.
             return Result(Status.CHANGED, values=values)
-        lines = list(_lines(arguments, account, host))
+        lines = list(_account_commands(arguments, account, host))
         if lines and not context.check_mode:
             for line, stdin in lines:
                 host.ask(line, f"change the user {name}", stdin=stdin)
@@ -179,7 +179,7 @@ class User(TaskModule):
         elif account is not None:
             values |= _result_values(arguments, account, new=before is None)
             if arguments["generate_ssh_key"]:
-                generated, key = _key(host, arguments, account)
+                generated, key = _ensure_ssh_key(host, arguments, account)
                 changed, values = changed or generated, values | key
         return Result(Status.CHANGED if changed else Status.OK, values=values)
 
@@ -215,7 +215,7 @@ def _account(host: OnHost, name: str) -> _Account | None:
     )
 
 
-def _lines(
+def _account_commands(
     arguments: Mapping[str, Any], account: _Account | None, host: OnHost
 ) -> Iterator[tuple[str, bytes]]:
     """Yield a pair (shell command, stdin) for each change that the user account needs."""
@@ -260,7 +260,7 @@ def _needs_password(arguments: Mapping[str, Any], account: _Account | None) -> b
     return not same and arguments["update_password"] == "always"  # noqa: S105 - not a password
 
 
-def _expiry(arguments: Mapping[str, Any], account: _Account | None = None) -> list[str]:
+def _expiry_option(arguments: Mapping[str, Any], account: _Account | None = None) -> list[str]:
     """Return the useradd or usermod option for the task's `expires`, such as ["-e", "2030-01-31"].
 
     Return [] if the account's expiry date needs no change.
@@ -293,7 +293,7 @@ def _useradd_command(arguments: Mapping[str, Any], host: OnHost) -> str:
     for key in ("umask", "uid_min", "uid_max"):
         if arguments[key] is not None and (key != "umask" or arguments["create_home"]):
             words += ["-K", f"{key.upper()}={arguments[key]}"]
-    words += [*_expiry(arguments), *(["-r"] * arguments["system"])]
+    words += [*_expiry_option(arguments), *(["-r"] * arguments["system"])]
     parents = (
         f'mkdir -p -- "$(dirname -- {quote(home)})" && '
         if home and arguments["create_home"]
@@ -327,10 +327,10 @@ def _usermod_options(arguments: Mapping[str, Any], account: _Account, host: OnHo
         arguments, account
     ):
         words.append("-L" if lock else "-U")
-    return [*words, *_expiry(arguments, account)]
+    return [*words, *_expiry_option(arguments, account)]
 
 
-def _key(
+def _ensure_ssh_key(
     host: OnHost, arguments: Mapping[str, Any], account: _Account
 ) -> tuple[bool, dict[str, Any]]:
     """Generate the user's SSH key if it is missing or the task sets `force`.

@@ -108,7 +108,7 @@ class WaitFor(TaskModule):
             pause_for(context, arguments["timeout"])
             observation = _Observation(holds=True, description="the time has passed")
         else:
-            observation = _wait(host, _observer(host, arguments), arguments["timeout"])
+            observation = _wait(host, _poll_function(host, arguments), arguments["timeout"])
         values = {
             "elapsed": round(context.clock.monotonic() - began),
             "state": arguments["state"],
@@ -179,7 +179,7 @@ def _wait(host: OnHost, observe: Callable[[float], _Observation], timeout: float
         context.progress(f"waiting, {end.left:.0f} s left: {observation.description}")
 
 
-def _observer(host: OnHost, arguments: Mapping[str, Any]) -> Callable[[float], _Observation]:
+def _poll_function(host: OnHost, arguments: Mapping[str, Any]) -> Callable[[float], _Observation]:
     """Return a function ``poll(seconds)`` that waits that long for a `wait_for` task's condition.
 
     Its result has whether the condition was met, and a text for the timeout message, such as
@@ -406,11 +406,11 @@ def _watch_connections(arguments: Mapping[str, Any], *, max_interval: float) -> 
     (see proc(5)). Raise `TaskError` for invalid arguments.
     """
     states = "|".join(_state(str(name)) for name in arguments["active_connection_states"])
-    local_addresses = _addresses([arguments["host"]])
+    local_addresses = _address_pattern([arguments["host"]])
     line = f"^ *[0-9]+: ({local_addresses}):{arguments['port']:04X} [0-9A-F]+:[0-9A-F]+ ({states}) "
     listed = f"grep -hsE '{line}' /proc/net/tcp /proc/net/tcp6"
     if arguments["exclude_hosts"]:
-        excluded = _addresses(map(str, arguments["exclude_hosts"]))
+        excluded = _address_pattern(map(str, arguments["exclude_hosts"]))
         listed += f" | grep -vE '^ *[0-9]+: [0-9A-F]+:[0-9A-F]+ ({excluded}):'"
     return Watch(f'[ -z "$({listed})" ]', max_interval)
 
@@ -424,7 +424,7 @@ def _state(name: str) -> str:
     return _STATES[name]
 
 
-def _addresses(names: Iterable[str]) -> str:
+def _address_pattern(names: Iterable[str]) -> str:
     """Return a regular expression that matches any of these IP addresses in /proc/net/tcp or tcp6.
 
     Those files show addresses in hexadecimal: 127.0.0.1 appears as 0100007F.

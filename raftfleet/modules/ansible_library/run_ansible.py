@@ -106,7 +106,7 @@ class AnsibleRun:
             is_async = any(context.leave_after or context.poll for context in contexts)
             write_json(directory / "play.json", [_play(self._module, background=is_async)])
             pending = set(range(len(calls)))
-            for line in self._lines(directory, contexts, keys):
+            for line in self._result_lines(directory, contexts, keys):
                 host, status, values = json.loads(line)
                 number = names.index(host)
                 pending.remove(number)
@@ -141,7 +141,7 @@ class AnsibleRun:
             "ANSIBLE_NO_TARGET_SYSLOG": str(any(context.secret for context in contexts)),
         }
 
-    def _lines(
+    def _result_lines(
         self, directory: Path, contexts: Sequence[ModuleContext], keys: Sequence[VaultPassword]
     ) -> Iterator[str]:
         """Run `ansible-playbook` in ``directory``, and yield each task result as a JSON line.

@@ -64,12 +64,12 @@ class FabricTask(TaskModule):
     ) -> Iterator[tuple[int, Result]]:
         """Call the Fabric task for each host in turn, and yield each host's index and result."""
         order = {host.name: number for number, host in enumerate(calls[0][1].hosts)}
-        steps: dict[int, _Step] = {}
+        steps: dict[int, _HostCall] = {}
         for index, (given, context) in sorted(
             enumerate(calls), key=lambda call: order.get(call[1][1].host.name, 0)
         ):
             try:
-                step = _Step(*_look_up(given, context), context)
+                step = _HostCall(*_look_up(given, context), context)
             except TaskError as error:
                 yield index, Result(Status.FAILED, str(error))
                 continue
@@ -77,7 +77,7 @@ class FabricTask(TaskModule):
                 yield index, Result(Status.SKIPPED, "Fabric tasks do not run in check mode")
             else:
                 steps[index] = step
-        yield from _run_steps(steps)
+        yield from _run_on_hosts(steps)
 
 
 class PlannedFabricTask(TaskModule):
@@ -103,7 +103,7 @@ def _look_up(arguments: Mapping[str, Any], context: ModuleContext) -> tuple[Fabf
     return fabfile, fabfile.call(arguments["name"], arguments["arguments"] or {})
 
 
-def _run_steps(steps: Mapping[int, _Step]) -> Iterator[tuple[int, Result]]:
+def _run_on_hosts(steps: Mapping[int, _HostCall]) -> Iterator[tuple[int, Result]]:
     """Run a Fabric task on each host in turn, and yield (host's index, result).
 
     The task's pre-tasks run first. Its post-tasks run last, and only if it failed on no host.
@@ -122,7 +122,7 @@ def _run_steps(steps: Mapping[int, _Step]) -> Iterator[tuple[int, Result]]:
             yield index, results[index] if failure is None else failure
 
 
-class _Step:
+class _HostCall:
     """A Fabric task with its arguments, ready to run on one host before a deadline."""
 
     def __init__(self, fabfile: Fabfile, call: Call, context: ModuleContext) -> None:

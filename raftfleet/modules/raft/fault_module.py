@@ -71,7 +71,7 @@ class FaultModule(RaftModule):
         control, condition = self.control_as(context), arguments["while"]
         self.check(arguments)
         if condition is None:
-            self._refuse_waiting(arguments, context)
+            self._reject_wait_options(arguments, context)
         if condition is None or context.check_mode:
             return self._inject_now(arguments, context)
         if why := why_undetectable(control.system, condition):
@@ -123,7 +123,7 @@ class FaultModule(RaftModule):
         """
         raise NotImplementedError
 
-    def _refuse_waiting(self, arguments: Mapping[str, Any], context: ModuleContext) -> None:
+    def _reject_wait_options(self, arguments: Mapping[str, Any], context: ModuleContext) -> None:
         """Raise `TaskError` if a task has options that delay its fault, but no `while` condition.
 
         `who`, `within` and `poll: 0` only control how the task waits for that condition.

@@ -60,7 +60,7 @@ class RaftGather(RaftModule):
         self.control_as(context)
         tries = 0 if context.check_mode else arguments["tries"]
         choose: Callable[..., str] = min
-        while (scattered := _scattered(self.control.look())) and len(restarted) < tries:
+        while (scattered := _describe_split_leadership(self.control.look())) and len(restarted) < tries:
             counts = _counts(self.control.view)
             if not counts:
                 break
@@ -106,7 +106,7 @@ def _counts(view: RaftView) -> Counter[str]:
     return Counter(leader for leader in view.leaders.values() if leader)
 
 
-def _scattered(view: RaftView) -> str:
+def _describe_split_leadership(view: RaftView) -> str:
     """Return a text such as "n1 leads a, n2 leads b", or "" if one node leads all Raft groups."""
     if len(set(view.leaders.values())) == 1 and view.leader:
         return ""

@@ -44,7 +44,7 @@ class RaftInstall(RaftModule):
         deploy = needed(control.system.deploy, "deploy", control.system)
         changed = False
         for directory in deploy.directories(node):
-            changed |= self._claim(node.name, directory, context)
+            changed |= self._create_marked_directory(node.name, directory, context)
         files = {}
         for artifact in deploy.artifacts(node):
             path = node.home / artifact.target
@@ -77,7 +77,7 @@ class RaftInstall(RaftModule):
         install_file(host, artifact.source, str(path), artifact.mode)
         return True
 
-    def _claim(self, node: str, directory: PurePosixPath, context: ModuleContext) -> bool:
+    def _create_marked_directory(self, node: str, directory: PurePosixPath, context: ModuleContext) -> bool:
         """Create a node's directory, with a marker file that shows that raftfleet created it.
 
         Return whether anything had to be created. Raise `TaskError` if the directory already holds

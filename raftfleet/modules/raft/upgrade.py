@@ -62,7 +62,7 @@ class RaftUpgrade(RaftModule):
         control, state = self.control_as(context), arguments["state"]
         nodes = self.within_limit(select(control.view, arguments["node"]))
         if state == "planned":
-            warnings = _check_ways(control, arguments["ways"], back=arguments["back"])
+            warnings = _check_procedures(control, arguments["ways"], back=arguments["back"])
             accepted = {name: arguments[name] for name in ("one_way", "same_version")}
             control.upgrades.foresee(nodes, **accepted)
             return Result(values={"nodes": nodes, "warnings": warnings})
@@ -79,14 +79,14 @@ class RaftUpgrade(RaftModule):
         return Result(Status.CHANGED, values=values, acted_on=tuple(nodes))
 
 
-def _check_ways(control: Control, ways: Sequence[str], *, back: bool) -> list[str]:
+def _check_procedures(control: Control, procedures: Sequence[str], *, back: bool) -> list[str]:
     """Validate the user's procedures for upgrading and rolling back one node, and return warnings.
 
     ``procedures`` is (upgrade, rollback), each a task file or a command. ``back`` means that a
     rollback is planned. Raise `TaskError` if a required procedure is missing, or if a file is not a
     list of tasks.
     """
-    first, (upgrade, downgrade) = control.nodes[0].variables, (*ways, "", "")[:2]
+    first, (upgrade, downgrade) = control.nodes[0].variables, (*procedures, "", "")[:2]
     external = is_externally_managed(first)
     if external and "raft_role" not in first and not upgrade:
         raise TaskError(
@@ -98,7 +98,7 @@ def _check_ways(control: Control, ways: Sequence[str], *, back: bool) -> list[st
     )
     if external and back and not downgrade:
         raise TaskError(no_rollback)
-    for path in (Path(way) for way in ways if way.endswith(_TASKS)):
+    for path in (Path(procedure) for procedure in procedures if procedure.endswith(_TASKS)):
         tasks = load_yaml(path)
         if not isinstance(tasks, list) or any("hosts" in task for task in tasks):
             raise TaskError(

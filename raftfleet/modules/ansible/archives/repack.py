@@ -42,15 +42,15 @@ class Selection(Record, frozen=True):
         if name in self.skipped:
             return False
         parts = name.removeprefix("./").rstrip("/").split("/")
-        if self.include and not _any_matches(self.include, _leading(parts)):
+        if self.include and not _any_matches(self.include, _path_prefixes(parts)):
             return False
         if zipped:
             return not any(fnmatch.fnmatchcase(name, pattern) for pattern in self.exclude)
-        inner = [path for at in range(len(parts)) for path in _leading(parts[at:])]
+        inner = [path for at in range(len(parts)) for path in _path_prefixes(parts[at:])]
         return not _any_matches(self.exclude, inner)
 
 
-def _leading(parts: Sequence[str]) -> list[str]:
+def _path_prefixes(parts: Sequence[str]) -> list[str]:
     """Return every prefix of a split path: ["a", "b", "c"] gives ["a", "a/b", "a/b/c"]."""
     return ["/".join(parts[:count]) for count in range(1, len(parts) + 1)]
 

@@ -138,7 +138,7 @@ class Attributes(Record, frozen=True):
         if not current.is_link and (
             wanted != current.mode & 0o7777 or (lines and self.mode is not None)
         ):
-            lines.append(f"chmod {_exactly(wanted)} -- {word(current.path)}")
+            lines.append(f"chmod {_five_digit_mode(wanted)} -- {word(current.path)}")
         return lines
 
     def recursive(self, path: str) -> list[str]:
@@ -163,10 +163,10 @@ class Attributes(Record, frozen=True):
 def _chmod_mode(mode: str | int) -> str:
     if isinstance(mode, str) and not mode.isdecimal():
         return mode
-    return _exactly(mode if isinstance(mode, int) else int(mode, 8))
+    return _five_digit_mode(mode if isinstance(mode, int) else int(mode, 8))
 
 
-def _exactly(mode: int) -> str:
+def _five_digit_mode(mode: int) -> str:
     """Format a mode for chmod(1) with five octal digits, such as "00755".
 
     With fewer digits, chmod would leave a directory's setgid bit set.
