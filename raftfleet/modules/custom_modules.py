@@ -201,7 +201,9 @@ class GuardedModule:
         except Exception as error:
             frame = traceback.extract_tb(error.__traceback__)[-1]
             where = f"{_short(Path(frame.filename))}:{frame.lineno}"
-            raise TaskError(f"{type(error).__name__}: {error} ({where})") from error
+            raise TaskError(
+                f"the module {self.name} raised {type(error).__name__}: {error} ({where})"
+            ) from error
         if not isinstance(result, Result):
             raise TaskError(
                 f"the module {self.name} returned {result!r} instead of a Result",

@@ -135,7 +135,9 @@ def _finish(process: subprocess.Popen[str], stdin: str) -> str:
     except subprocess.TimeoutExpired:
         raise SandboxError(f"the command {name!s} did not exit within {_TIMEOUT:g} s") from None
     if process.returncode != 0:
-        raise SandboxError(f"{name!s}: {err.strip() or f'exit status {process.returncode}'}")
+        raise SandboxError(
+            f"the command {name!s} failed: {err.strip() or f'exit status {process.returncode}'}"
+        )
     return out
 
 

@@ -177,9 +177,9 @@ class _Reader:
         """Parse a schedule's `cron:` or `every:` key. Exactly one of them must be set."""
         if ("cron" in self.given) == ("every" in self.given):
             raise SourceError(
-                "a schedule needs either cron: or every:",
+                "a schedule needs either `cron` or `every`",
                 self._mark,
-                hint="cron: '15 3 * * 1-5', or every: 6h",
+                hint="set exactly one of them, such as `cron: '15 3 * * 1-5'` or `every: 6h`",
             )
         if "every" in self.given:
             return Every(self.duration("every", _SHORTEST_EVERY, _SHORTEST_EVERY))
@@ -190,9 +190,9 @@ class _Reader:
             return Cron(str(given), zone)
         except ValueError as error:
             raise SourceError(
-                f"cron: {str(given)!r}: {error}",
+                f"invalid `cron` expression {str(given)!r}: {error}",
                 self.mark_of("cron"),
-                hint="minute, hour, day of month, month, day of week: '15 3 * * 1-5'",
+                hint="the fields are minute, hour, day of month, month and day of week, as in '15 3 * * 1-5'",
             ) from None
 
     def zone(self, default: ZoneInfo) -> ZoneInfo:

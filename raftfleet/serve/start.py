@@ -144,8 +144,8 @@ def _read_web_config(options: ServeOptions) -> WebConfig:
 
 def _read_settings(path: Path | None) -> Settings:
     if path is not None and not path.is_file():
-        hint = f"--config expects a settings file in the format of {_DEFAULT_CONFIG}"
-        raise UsageError(f"there is no file {path}", hint=hint)
+        hint = f"`--config` expects a settings file in the format of {_DEFAULT_CONFIG}"
+        raise UsageError(f"the settings file {path} does not exist", hint=hint)
     if path is None and not _DEFAULT_CONFIG.is_file():
         return Settings()
     return read_settings(path or _DEFAULT_CONFIG)

@@ -153,14 +153,16 @@ def _tls(config: MarkedDict, directory: Path) -> tuple[ssl.SSLContext, bool]:
     for key in ("cert_file", "key_file"):
         if not isinstance(given.get(key), str):
             raise SourceError(
-                f"tls_server_config needs {key}", mark, hint=f"add a key such as {key}: server.pem"
+                f"`tls_server_config` needs `{key}`",
+                mark,
+                hint=f"add a key such as `{key}: server.pem`",
             )
     version = _word(given, "min_version", _VERSIONS, "TLS12")
     clients = _word(given, "client_auth_type", _CLIENTS, "")
     requires_client_certificate = clients == "RequireAndVerifyClientCert"
     if requires_client_certificate != bool(given.get("client_ca_file")):
         raise SourceError(
-            "client_auth_type: RequireAndVerifyClientCert and client_ca_file must be set together",
+            "`client_auth_type: RequireAndVerifyClientCert` and `client_ca_file` must be set together",
             given.key_mark("client_ca_file" if "client_ca_file" in given else "client_auth_type"),
         )
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -181,11 +183,13 @@ def _chain(context: ssl.SSLContext, given: MarkedDict, directory: Path) -> None:
     for name, file in (("cert_file", certificate), ("key_file", key)):
         if not os.access(file, os.R_OK):
             reason = "cannot be read" if file.exists() else "does not exist"
-            raise SourceError(f"{name}: {file} {reason}", given.value_mark(name))
+            raise SourceError(
+                f"cannot load `{name}` for TLS: {file} {reason}", given.value_mark(name)
+            )
 
     def no_password() -> str:
         raise UsageError(
-            f"key_file: {key} is encrypted",
+            f"the TLS `key_file` {key} is encrypted",
             hint="use an unencrypted key, because serve cannot prompt for a passphrase",
         )
 
@@ -226,7 +230,7 @@ def _users(config: MarkedDict) -> dict[str, bytes]:
         return {}
     if not isinstance(given, MarkedDict):
         raise SourceError(
-            "basic_auth_users must map names to bcrypt hashes",
+            "`basic_auth_users` must map user names to bcrypt hashes",
             config.value_mark("basic_auth_users"),
         )
     hashes = {}

@@ -257,7 +257,7 @@ def test_a_dry_run_shows_writes_past_the_entry_budget(
     [
         (
             "[{raft_stop: {node: follower}}, {raft_write: {count: 501}}]",
-            "exceed the entry budget, of which 500",
+            "exceed `write_budget`, which allows only 500",
         ),
         ("[{raft_stop: {node: [n1, n2]}}]", "would cost the quorum"),
     ],
@@ -310,7 +310,9 @@ def test_a_dry_run_shows_that_a_node_outside_of_the_limit_would_be_changed(
 ) -> None:
     planned(hosts, capsys, "d-rolling", "-l", "n2", code=2)
     assert run(["drill", "d-rolling", "--plan", "-i", str(hosts), "-l", "n2,n3"]) == 2
-    assert re.search(r"would fail: raft_stop: n1 .*--limit excludes", capsys.readouterr().out)
+    assert re.search(
+        r"would fail: raft_stop: .* n1, which `--limit` excludes", capsys.readouterr().out
+    )
 
 
 @pytest.mark.parametrize(

@@ -72,7 +72,7 @@ def test_the_shipped_serve_yml_schedules_nothing() -> None:
         ("drills:\n  - b-rejoin", "2:5", "a schedule must be a mapping", "name, drill"),
         ("drills:\n  - {every: 1h}", "2:5", "a schedule needs a drill", "drill: a-remove"),
         ("drills: [{drill: a, evry: 1h}]", "1:21", "'evry' is not a key", "did you mean every?"),
-        ("drills: [{drill: a}]", "1:10", "needs either cron: or every:", "every: 6h"),
+        ("drills: [{drill: a}]", "1:10", "needs either `cron` or `every`", "every: 6h"),
         ("drills: [{drill: a, cron: '* * * * *', every: 1h}]", "1:10", "either", "cron"),
         ("drills: [{drill: a, cron: '99 * * * *'}]", "1:27", "Bad minute", "minute, hour"),
         ("drills: [{drill: a, cron: '0 0 31 2 *'}]", "1:27", "Bad day-of-month", "minute, hour"),

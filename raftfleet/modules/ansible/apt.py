@@ -139,7 +139,9 @@ class Apt(TaskModule):
             not (upgrade or any(arguments[action] for action in actions))
             and arguments["package"] is None
         ):
-            raise TaskError("apt needs package, deb, upgrade, update_cache, autoremove or clean")
+            raise TaskError(
+                "apt needs `package`, `deb`, `upgrade`, `update_cache`, `autoremove` or `clean`"
+            )
         host = OnHost(context)
         updated, updated_at = _update_cache(host, arguments)
         values: dict[str, Any] = {"cache_updated": updated, "cache_update_time": updated_at}

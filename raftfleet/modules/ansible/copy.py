@@ -94,7 +94,7 @@ class Copy(TaskModule):
         BackupAndValidate.of(arguments)
         if exactly_one(arguments, "src", "content") == "content":
             if arguments["remote_src"]:
-                raise TaskError("content and remote_src cannot be used together")
+                raise TaskError("`content` and `remote_src` cannot be used together")
             preserve = (
                 arguments["mode"] == "preserve"
             )  # there is no source mode, and the content could be secret

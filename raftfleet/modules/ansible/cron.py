@@ -107,7 +107,9 @@ def _check(arguments: Mapping[str, Any]) -> None:
             hint="set cron_file to a plain file name to use a file in /etc/cron.d",
         )
     if arguments["special_time"] and any(arguments[field] != "*" for field in _TIMES):
-        raise TaskError("special_time cannot be combined with minute, hour, day, month and weekday")
+        raise TaskError(
+            "`special_time` cannot be combined with `minute`, `hour`, `day`, `month` or `weekday`"
+        )
     if arguments["env"] and re.search(r"[\s=]", arguments["name"]):
         raise TaskError(
             f"{arguments['name']!r} is not a valid variable name",
@@ -116,16 +118,16 @@ def _check(arguments: Mapping[str, Any]) -> None:
     anchor = arguments["insertafter"] or arguments["insertbefore"]
     if anchor and not arguments["env"]:
         raise TaskError(
-            "insertafter and insertbefore apply only to variables and require env: true"
+            "`insertafter` and `insertbefore` apply only to environment variables and require `env: true`"
         )
     if arguments["state"] == "absent":
         return
     if arguments["job"] is None:
         raise TaskError("job is missing", hint="set `job` to the command that cron should run")
     if "\n" in arguments["job"].strip("\r\n"):
-        raise TaskError("job must be a single line", hint="move the commands into a script")
+        raise TaskError("`job` must be a single line", hint="move the commands into a script")
     if arguments["cron_file"] is not None and arguments["user"] is None and not arguments["env"]:
-        raise TaskError("cron_file needs user, the account that runs the job")
+        raise TaskError("`cron_file` needs `user`, the account that runs the job")
 
 
 def _crontab(user: str | None) -> str:

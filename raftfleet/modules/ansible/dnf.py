@@ -130,7 +130,7 @@ class Dnf(TaskModule):
         state = request["state"] or ("absent" if request["autoremove"] else "present")
         request["state"] = {"installed": "present", "removed": "absent"}.get(state, state)
         if request["autoremove"] and request["state"] != "absent":
-            raise TaskError("autoremove must be used alone or with state: absent")
+            raise TaskError("`autoremove` must be used alone or with `state: absent`")
         if request["nobest"] is not None:
             request["best"] = not request["nobest"]
         names = {"dnf4": "dnf-3 dnf", "yum4": "dnf-3 dnf", "dnf5": "dnf5"}

@@ -81,7 +81,7 @@ class File(TaskModule):
         given = host.path(arguments["path"])
         path, current, state = _target_path(host, given, arguments)
         if arguments["recurse"] and state != "directory":
-            raise TaskError("recurse needs state: directory")
+            raise TaskError("`recurse` needs `state: directory`")
         if state == "absent":
             changed = remove(host, path, current)
             return _result(context, current, {"path": given, "state": "absent"}, changed=changed)
@@ -222,7 +222,7 @@ def _target_path(
             current = None
     if arguments["src"] and state not in {"link", "hard"}:
         raise TaskError(
-            "src needs state: link or state: hard",
+            "`src` needs `state: link` or `state: hard`",
             hint="`src` is the target of a link. To copy a file, use the `copy` module",
         )
     if state == "hard" and arguments["src"]:
@@ -238,7 +238,7 @@ def _target_path(
         if not arguments["follow"]:
             raise TaskError(
                 f"{path} already exists as a link",
-                hint="follow: true changes the target of the link",
+                hint="set `follow: true` to apply the task to the path that the link points to",
             )
         path = _resolve_links(host, path)
         current = stat_path(host, path)
@@ -325,7 +325,7 @@ def _requested_time(arguments: Mapping[str, Any], name: str, default: str) -> st
         return time.strftime(FORMAT, time.strptime(given, form))
     except ValueError:
         raise TaskError(
-            f"{name} {given!r} must be now, preserve or a time in the format {form}"
+            f"`{name}` must be `now`, `preserve` or a time in the format {form}, not {given!r}"
         ) from None
 
 

@@ -71,7 +71,7 @@ class Getent(TaskModule):
         if status != 0:
             reason = _MESSAGES.get(status or 0) or failure_reason(outcome)
             query = database if key is None else f"{database} {key}"
-            raise TaskError(f"getent {query}: {reason}")
+            raise TaskError(f"`getent {query}` failed: {reason}")
         split = arguments["split"] or (":" if database in _WITH_COLONS else None)
         return Result(gathered={f"getent_{database}": _entries(outcome.out, split)})
 

@@ -66,7 +66,7 @@ class Group(TaskModule):
         name, gid = arguments["name"], arguments["gid"]
         if arguments["non_unique"] and gid is None:
             raise TaskError(
-                "non_unique is given without gid",
+                "`non_unique` is given without `gid`",
                 hint="set `gid` to the group ID that should be shared",
             )
         host = OnHost(context)

@@ -115,7 +115,9 @@ def _expression(text: str | None) -> re.Pattern[str] | None:
     try:
         return None if text is None else re.compile(text)
     except re.error as error:
-        raise TaskError(f"files_matching {text!r} is not valid: {error}") from error
+        raise TaskError(
+            f"`files_matching` {text!r} is not a valid regular expression: {error}"
+        ) from error
 
 
 def _mapping(file: Path) -> Mapping[str, Any]:

@@ -117,16 +117,16 @@ def _edit(arguments: Mapping[str, Any]) -> _LineEdit:
     if arguments["state"] == "present":
         if line is None:
             raise TaskError(
-                "state: present needs line",
+                "`state: present` needs `line`",
                 hint="set `line` to the text that the file should contain",
             )
         if arguments["backrefs"] and regexp is None:
             raise TaskError(
-                "backrefs needs regexp",
+                "`backrefs` needs `regexp`",
                 hint="set `regexp` to the pattern whose groups `line` refers to",
             )
     elif line is None and regexp is None and search_string is None:
-        raise TaskError("state: absent needs line, regexp or search_string")
+        raise TaskError("`state: absent` needs `line`, `regexp` or `search_string`")
     where = "insertbefore" if arguments["insertbefore"] is not None else "insertafter"
     anchor = arguments[where] or "EOF"
     return _LineEdit(
@@ -243,7 +243,7 @@ class _LineEdit(Record, frozen=True, kw_only=True):
             return self._ended(match.expand(self.line))
         except (re.error, IndexError) as error:
             raise TaskError(
-                f"cannot expand the backreferences in line {self.line!r}: {error}"
+                f"cannot expand the backreferences in `line` {self.line!r}: {error}"
             ) from error
 
     @staticmethod

@@ -115,7 +115,10 @@ def _requirements(arguments: Mapping[str, Any]) -> list[str]:
     if arguments["version"] is None:
         return names
     if len(names) != 1:
-        raise TaskError("version needs exactly one name", hint="write name: [a==1, b==2]")
+        raise TaskError(
+            "`version` needs exactly one package in `name`",
+            hint="to pin several packages, write `name: [a==1, b==2]`",
+        )
     if arguments["state"] == "latest":
         raise TaskError("version is incompatible with state=latest")
     version = arguments["version"].strip()

@@ -104,5 +104,5 @@ def _substituted(pattern: re.Pattern[str], replacement: str, text: str) -> tuple
         return pattern.subn(replacement, text)
     except (re.error, IndexError) as error:
         raise TaskError(
-            f"cannot expand the backreferences in replace {replacement!r}: {error}"
+            f"cannot expand the backreferences in `replace` {replacement!r}: {error}"
         ) from error

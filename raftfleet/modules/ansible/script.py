@@ -86,7 +86,7 @@ def _split(text: str) -> tuple[str, str]:
         ) from error
     if not name:
         raise TaskError(
-            "cmd does not name a script",
+            "`cmd` does not name a script",
             hint="start `cmd` with the path of a script on the controller",
         )
     return name, stream.read()

@@ -119,11 +119,11 @@ def _check(arguments: Mapping[str, Any]) -> None:
     changes = [name for name in _CHANGES if arguments[name] is not None]
     if changes and arguments["name"] is None:
         raise TaskError(
-            f"{changes[0]} needs the name of a unit",
+            f"the argument `{changes[0]}` needs the name of a unit",
             hint="set `name` to the systemd unit",
         )
     if not any(arguments[name] for name in ("name", "daemon_reload", "daemon_reexec")):
-        raise TaskError("one of name, daemon_reload and daemon_reexec is required")
+        raise TaskError("one of `name`, `daemon_reload` and `daemon_reexec` is required")
 
 
 def _manage(manager: Manager, verb: str) -> None:
@@ -132,7 +132,7 @@ def _manage(manager: Manager, verb: str) -> None:
         return
     if "not been booted with systemd" in error or "not found" in error:
         raise _no_systemd(manager)
-    raise TaskError(f"systemctl {verb}: {error}")
+    raise TaskError(f"`systemctl {verb}` failed: {error}")
 
 
 def _no_systemd(manager: Manager) -> TaskError:

@@ -49,7 +49,7 @@ class Tempfile(TaskModule):
         """Create the file or directory."""
         prefix, suffix = arguments["prefix"], arguments["suffix"]
         if "/" in prefix + suffix:
-            raise TaskError("prefix and suffix must not contain '/'")
+            raise TaskError("`prefix` and `suffix` must not contain '/'")
         if context.check_mode:
             return Result(Status.CHANGED, values={"state": arguments["state"]})
         host = OnHost(context)

@@ -154,13 +154,13 @@ def _statuses(given: list[Any]) -> list[int]:
     try:
         return [int(code) for code in given]
     except (TypeError, ValueError):
-        raise TaskError(f"status_code needs numbers, not {given!r}") from None
+        raise TaskError(f"`status_code` must list numbers, not {given!r}") from None
 
 
 def _method(given: str) -> str:
     method = given.upper()
     if not method.isascii() or not method.isalpha():
-        raise TaskError(f"method must be one word such as GET or POST, not {given!r}")
+        raise TaskError(f"`method` must be one word such as GET or POST, not {given!r}")
     return method
 
 

@@ -146,17 +146,17 @@ def _expected(arguments: Mapping[str, Any], observation: _Observation) -> str:
 def _check(arguments: Mapping[str, Any]) -> None:
     port, path, state = arguments["port"], arguments["path"], arguments["state"]
     if port is not None and path is not None:
-        raise TaskError("port and path cannot be used together")
+        raise TaskError("`port` and `path` cannot be used together")
     if path is not None and state == "stopped":
-        raise TaskError("state: stopped needs port", hint="for a path, use state: absent")
+        raise TaskError("`state: stopped` needs `port`", hint="for a path, use `state: absent`")
     if state == "drained" and port is None:
         raise TaskError(
-            "state: drained needs port",
+            "`state: drained` needs `port`",
             hint="set `port` to the TCP port whose connections should close",
         )
     if port is not None and arguments["search_regex"] is not None and state not in _PRESENT:
         raise TaskError(
-            "search_regex with port needs state: started",
+            "`search_regex` with `port` needs `state: started`",
             hint="a pattern can only be read from an open port",
         )
     if port is not None and not 0 < port < 65536:
@@ -262,7 +262,7 @@ class Watch(Record, frozen=True):
         line = f"set -- {quote(seen)}\ncheck() {{ {self.check}; }}\n{loop}{self.then}"
         outcome = host.run(line, repeatable=False)
         if not outcome.ok and getattr(outcome, "status", None) != _NOT_YET:
-            raise TaskError(f"cannot check the condition: {failure_reason(outcome)}")
+            raise TaskError(f"cannot poll the port or path on the host: {failure_reason(outcome)}")
         return outcome
 
 
@@ -334,7 +334,9 @@ def _compile_search_regex(expression: str) -> re.Pattern[str]:
     try:
         return re.compile(expression, re.MULTILINE)
     except re.error as error:
-        raise TaskError(f"search_regex {expression!r} is not valid: {error}") from error
+        raise TaskError(
+            f"`search_regex` {expression!r} is not a valid regular expression: {error}"
+        ) from error
 
 
 def _read_from_port(
@@ -435,7 +437,7 @@ def _address_pattern(names: Iterable[str]) -> str:
             address = ipaddress.ip_address("127.0.0.1" if name == "localhost" else name)
         except ValueError:
             raise TaskError(
-                f"state: drained needs IP addresses, not {name!r}",
+                f"`state: drained` needs IP addresses, not {name!r}",
                 hint="replace host names in `host` and `exclude_hosts` with their addresses",
             ) from None
         if address.is_unspecified:

@@ -74,8 +74,8 @@ class RaftModule(TaskModule):
                 raise TaskError(
                     f"{self.name}: {node.name} is externally managed ({supervisor}), so raftfleet does not "
                     "change its files",
-                    hint=f"drills work without deploying. To let raftfleet deploy the node, remove "
-                    f"{supervisor.variable} from the inventory",
+                    hint=f"you can still run drills on this node. To let raftfleet deploy the node, remove "
+                    f"`{supervisor.variable}` from the inventory",
                 )
         return control
 
@@ -102,7 +102,7 @@ class RaftModule(TaskModule):
         wanted, limit = list(nodes), self.control.limit
         if limit is not None and (excluded := [node for node in wanted if node not in limit]):
             raise TaskError(
-                f"{self.name}: {', '.join(excluded)} would be changed, but --limit excludes it",
-                hint=f"choose a node from {', '.join(limit)}, or omit --limit",
+                f"{self.name}: this task targets {', '.join(excluded)}, which `--limit` excludes",
+                hint=f"choose a node from {', '.join(limit)}, or omit `--limit`",
             )
         return wanted

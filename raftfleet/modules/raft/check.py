@@ -64,5 +64,7 @@ def _host_problems(control: Control, node: Node, *, running: bool) -> Sequence[P
     command = replace(deploy.host_check(node), become=become, resumable=True)
     outcome = control.transport(node.name).run(command, timeout=_TIMEOUT)
     if isinstance(outcome, Lost):
-        raise UnreachableError(f"{node.name}: {outcome.reason}")
+        raise UnreachableError(
+            f"{node.name}: the connection was lost while checking the host ({outcome.reason})"
+        )
     return deploy.judge_host(node, outcome.out, running=running)

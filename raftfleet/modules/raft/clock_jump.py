@@ -48,7 +48,7 @@ class RaftClockJump(FaultModule):
         ahead = arguments["ahead"]
         if not _MIN_OFFSET <= abs(ahead) <= _MAX_OFFSET:
             raise TaskError(
-                f"{self.name}: ahead is {ahead}, which is out of range",
+                f"{self.name}: `ahead` is {ahead}, which is out of range",
                 hint=f"use {_MIN_OFFSET} to {_MAX_OFFSET} seconds, or -{_MIN_OFFSET} to -{_MAX_OFFSET} to set the clock back",
             )
 

@@ -54,12 +54,12 @@ class RaftCpuLoad(FaultModule):
         percent, cores = arguments["percent"], arguments["cores"]
         if not 1 <= percent <= _MAX_PERCENT:
             raise TaskError(
-                f"{self.name}: percent is {percent}, which is out of range",
+                f"{self.name}: `percent` is {percent}, which is out of range",
                 hint=f"use a value from 1 to {_MAX_PERCENT}",
             )
         if cores is not None and cores < 1:
             raise TaskError(
-                f"{self.name}: cores is {cores}, which is out of range",
+                f"{self.name}: `cores` is {cores}, which is out of range",
                 hint="use 1 or more, or omit it to load all cores",
             )
 

@@ -52,8 +52,8 @@ class RaftDisk(FaultModule):
         """Raise `TaskError` if ``delay`` is out of range."""
         if not 0 < arguments["delay"] <= _LONGEST:
             raise TaskError(
-                f"{self.name}: delay is {arguments['delay']:g}, which is out of range",
-                hint=f"use more than 0 and at most {_LONGEST:g} seconds, or effect: hang to block syncs",
+                f"{self.name}: `delay` is {arguments['delay']:g}, which is out of range",
+                hint=f"use more than 0 and at most {_LONGEST:g} seconds, or `effect: hang` to block syncs",
             )
 
     def inject_fault(

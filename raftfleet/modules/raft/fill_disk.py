@@ -50,7 +50,7 @@ class RaftFillDisk(FaultModule):
         """Raise `TaskError` if ``free_mb`` is negative."""
         if arguments["free_mb"] < 0:
             raise TaskError(
-                f"{self.name}: free_mb is {arguments['free_mb']:g}, which is out of range",
+                f"{self.name}: `free_mb` is {arguments['free_mb']:g}, which is out of range",
                 hint="use 0 or more",
             )
 

@@ -60,7 +60,9 @@ class RaftGather(RaftModule):
         self.control_as(context)
         tries = 0 if context.check_mode else arguments["tries"]
         choose: Callable[..., str] = min
-        while (scattered := _describe_split_leadership(self.control.look())) and len(restarted) < tries:
+        while (scattered := _describe_split_leadership(self.control.look())) and len(
+            restarted
+        ) < tries:
             counts = _counts(self.control.view)
             if not counts:
                 break

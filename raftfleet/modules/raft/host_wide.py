@@ -92,8 +92,8 @@ class HostWideModule(FaultModule):
                 )
         if not (self.control.heals or context.check_mode):
             raise TaskError(
-                f"{self.name}: a host, a zone or another cluster can be selected only in a drill that undoes its faults",
-                hint="add `drill:` to the play, without `leaves: down`",
+                f"{self.name}: `node` can select a host, a zone or another cluster only in a drill that undoes its faults",
+                hint="add `drill:` to the play. Do not set `leaves: down` in it, which leaves nodes stopped after the drill",
             )
         if self.control.limit is not None:
             nodes = ", ".join(dict.fromkeys(placement.node for placement in placements))

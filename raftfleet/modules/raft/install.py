@@ -77,7 +77,9 @@ class RaftInstall(RaftModule):
         install_file(host, artifact.source, str(path), artifact.mode)
         return True
 
-    def _create_marked_directory(self, node: str, directory: PurePosixPath, context: ModuleContext) -> bool:
+    def _create_marked_directory(
+        self, node: str, directory: PurePosixPath, context: ModuleContext
+    ) -> bool:
         """Create a node's directory, with a marker file that shows that raftfleet created it.
 
         Return whether anything had to be created. Raise `TaskError` if the directory already holds

@@ -46,9 +46,9 @@ class RaftKillProcess(FaultModule):
         if process is None or process in supervised:
             return
         if process == main_process:
-            hint = f"to kill only {main_process}, use raft_kill and set raft_process: {main_process} in the inventory"
+            hint = f"to kill only {main_process}, use `raft_kill` and set `raft_process: {main_process}` in the inventory"
             raise TaskError(
-                f"{self.name}: {main_process} is the main process, so no supervisor would restart it within the node, and this task kills only its child processes",
+                f"{self.name}: {main_process} is the main process of the node, but this task kills only the child processes that it supervises",
                 hint=hint,
             )
         if close := nearest(process, supervised):

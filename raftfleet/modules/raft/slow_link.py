@@ -55,7 +55,7 @@ class RaftSlowLink(FaultModule):
         delay, jitter, loss = (arguments[name] for name in ("delay", "jitter", "loss"))
         if not (0 <= jitter < delay <= 2 and 0 <= loss <= 50):
             raise TaskError(
-                f"{self.name}: a value is out of range: delay {delay:g}, jitter {jitter:g}, loss {loss:g}",
+                f"{self.name}: `delay` ({delay:g}), `jitter` ({jitter:g}) or `loss` ({loss:g}) is out of range",
                 hint="use a delay of up to 2 seconds, a jitter below the delay, and up to 50 percent loss",
             )
 
@@ -69,7 +69,7 @@ class RaftSlowLink(FaultModule):
         others = [name for name in chosen if name not in nodes]
         if not others:
             raise TaskError(
-                f"{self.name}: no other node is left whose traffic to {', '.join(nodes)} could be delayed",
+                f"{self.name}: cannot delay the traffic to {', '.join(nodes)}, because no other node is left as its sender",
                 hint="select fewer nodes in `node`, or different nodes in `others`",
             )
         fault = SlowLink(nodes, others, delay, jitter, loss)

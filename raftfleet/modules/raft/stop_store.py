@@ -48,8 +48,8 @@ class RaftStopStore(RaftModule):
             )
         if control.limit is not None:
             raise TaskError(
-                f"{self.name}: the DCS would be changed, but --limit excludes it",
-                hint="omit --limit",
+                f"{self.name}: this task stops members of the DCS (Patroni's configuration store), which `--limit` excludes",
+                hint="omit `--limit`",
             )
         if context.check_mode:
             return Result(Status.CHANGED, values={"stopped": []})

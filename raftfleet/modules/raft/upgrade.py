@@ -90,8 +90,8 @@ def _check_procedures(control: Control, procedures: Sequence[str], *, back: bool
     external = is_externally_managed(first)
     if external and "raft_role" not in first and not upgrade:
         raise TaskError(
-            "the nodes are externally managed, and no upgrade procedure is given",
-            hint="pass a task file or a command that upgrades one node: -e upgrade=upgrade-one-node.yml",
+            "raftfleet did not deploy these nodes and cannot upgrade them by itself, and no upgrade procedure is given",
+            hint="pass a task file or a command that upgrades one node: `-e upgrade=upgrade-one-node.yml`",
         )
     no_rollback = (
         "no rollback procedure is given: pass the tasks for one node with -e downgrade=FILE"

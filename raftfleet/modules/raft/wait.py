@@ -103,7 +103,7 @@ class RaftWait(RaftModule):
         results: list[Result] = control.triggers.results()
         if not results:
             raise TaskError(
-                f"{self.name}: no fault is waiting in the background",
+                f"{self.name}: `for: fault` has nothing to wait for, because no fault is waiting in the background",
                 hint="`for: fault` waits for an earlier task. To use it, "
                 "start a fault task with `while`, `async: SECONDS` and `poll: 0` first",
             )

@@ -53,12 +53,12 @@ class RaftWrite(RaftModule):
         if writes is None:
             return self.without("writes")
         if count < 1:
-            raise TaskError(f"count must be at least 1, not {count}")
+            raise TaskError(f"`count` must be at least 1, not {count}")
         view = control.view
         wanted = view.up if arguments["node"] is None else select(view, arguments["node"])
         if not wanted:
             raise TaskError(
-                "there is no node to write through",
+                "there is no running node to send the writes to",
                 hint="start a node first, or set `node` to a node that is up",
             )
         if context.check_mode:
@@ -68,11 +68,11 @@ class RaftWrite(RaftModule):
             room = traffic.budget.room
             if room is not None and count > room:
                 raise TaskError(
-                    f"{count} writes while {', '.join(view.down)} is down would exceed the entry "
-                    f"budget, of which {room} are left",
-                    hint="the budget (write_budget) is the number of Raft log entries that a node can miss "
+                    f"{count} writes while {', '.join(view.down)} is down would exceed `write_budget`, "
+                    f"which allows only {room} more",
+                    hint="`write_budget` is the number of Raft log entries that a node can miss "
                     "without needing a snapshot. To continue, start the node first, or set "
-                    "exceed_budget: true to allow log compaction",
+                    "`exceed_budget: true` to allow log compaction",
                 )
         context.progress(f"writing {count} times through {', '.join(wanted)}")
         kind = arguments["kind"] or min(writes.kinds)

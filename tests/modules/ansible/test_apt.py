@@ -107,5 +107,5 @@ def test_apt_errors_are_reported(apt: Callable[..., Any]) -> None:
     apt(update_cache=True)
     with pytest.raises(TaskError, match="No package matching 'never-heard-of' is available"):
         apt(name="never-heard-of")
-    with pytest.raises(TaskError, match="needs package"):
+    with pytest.raises(TaskError, match="needs `package`"):
         apt()

@@ -98,7 +98,7 @@ class TestTimes:
 
     def test_an_invalid_time_is_rejected(self, bench: Bench, there: Path) -> None:
         given = {"path": f"{there}/f", "state": "touch", "access_time": "soon"}
-        assert "must be now, preserve" in bench.failure("file", **given)
+        assert "must be `now`, `preserve`" in bench.failure("file", **given)
 
 
 class TestTemplates:

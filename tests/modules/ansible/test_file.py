@@ -62,7 +62,7 @@ class TestDirectory:
         predicted = bench.checking().run("file", **arguments, mode="u=rwX,go=rX")
         assert predicted.status is Status.OK
         assert bench.changes("file", **arguments, owner="daemon") == [True, False]
-        assert "recurse needs" in bench.failure(
+        assert "`recurse` needs" in bench.failure(
             "file", path=f"{there}/a/b/f", recurse=True, state="file"
         )
 

@@ -128,10 +128,10 @@ def test_file_names_are_not_mistaken_for_records(bench: Bench, tmp_path: Path) -
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ({"size": "10x"}, "size '10x'"),
-        ({"age": "soon"}, "age 'soon'"),
-        ({"patterns": "(", "use_regex": True}, "is not valid"),
-        ({"contains": "("}, "is not valid"),
+        ({"size": "10x"}, "`size` must be a whole number"),
+        ({"age": "soon"}, "`age` must be a whole number"),
+        ({"patterns": "(", "use_regex": True}, "is not a valid regular expression"),
+        ({"contains": "("}, "is not a valid regular expression"),
         ({"limit": 0}, "above 0"),
     ],
 )

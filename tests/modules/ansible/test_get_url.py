@@ -63,7 +63,7 @@ def test_a_list_of_sums_in_the_other_form(bench: Bench, web: HttpClient, there: 
     wanted = {"url": f"{web.url}/bsd.bin", "dest": str(there), "checksum": f"sha1:{web.url}/sums"}
     assert bench.changes("get_url", **wanted)[0]
     unlisted = {**wanted, "url": f"{web.url}/unlisted.bin"}
-    assert "no digest of 'unlisted.bin'" in bench.failure("get_url", **unlisted)
+    assert "no entry for 'unlisted.bin'" in bench.failure("get_url", **unlisted)
 
 
 def test_a_wrong_checksum_keeps_the_old_file(bench: Bench, web: HttpClient, there: Path) -> None:
@@ -109,8 +109,8 @@ def test_check_mode_asks_for_the_headers_only(bench: Bench, web: HttpClient, the
         ({"url": "{}/cut"}, "95 bytes are missing"),
         ({"dest": "{there}/no/f"}, "{there}/no does not exist"),
         ({"dest": "{there}/no/"}, "is not a directory"),
-        ({"checksum": "zzz"}, "needs ALGORITHM:DIGEST"),
-        ({"checksum": "crc32:aa"}, "needs ALGORITHM:DIGEST"),
+        ({"checksum": "zzz"}, "must have the form ALGORITHM:DIGEST"),
+        ({"checksum": "crc32:aa"}, "must have the form ALGORITHM:DIGEST"),
         ({"checksum": "md5:xyz"}, "not a hexadecimal digest"),
         ({"checksum": "md5:{}/status/404"}, "cannot be downloaded: status 404"),
     ],

@@ -185,10 +185,10 @@ class TestFile:
     @pytest.mark.parametrize(
         ("arguments", "message"),
         [
-            ({}, "needs line"),
-            ({"line": "x", "backrefs": True}, "needs regexp"),
-            ({"line": "x", "regexp": "("}, "is not valid"),
-            ({"state": "absent"}, "line, regexp or search_string"),
+            ({}, "needs `line`"),
+            ({"line": "x", "backrefs": True}, "needs `regexp`"),
+            ({"line": "x", "regexp": "("}, "is not a valid regular expression"),
+            ({"state": "absent"}, "`line`, `regexp` or `search_string`"),
             ({"line": "x", "regexp": "a", "search_string": "b"}, "cannot be used together"),
             ({"line": "x", "insertafter": "a", "insertbefore": "b"}, "cannot be used together"),
             ({"line": r"\2", "regexp": "(port)", "backrefs": True}, "cannot expand"),

@@ -45,7 +45,7 @@ def test_jobs_are_found_by_name_and_everything_else_stays(bench: Bench, tmp_path
     gone = [{**here, "name": name, "state": "absent"} for name in ("tidy up", "boot", "boot")]
     assert statuses(bench, "cron", *gone) == [CHANGED, CHANGED, OK]
     assert "Ansible" not in file.read_text()
-    with pytest.raises(TaskError, match="cron_file needs user"):
+    with pytest.raises(TaskError, match="`cron_file` needs `user`"):
         bench.run("cron", name="a", job="b", cron_file=str(file))
 
 

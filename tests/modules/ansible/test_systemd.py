@@ -266,8 +266,8 @@ start) touch /run/old ;; stop) rm -f /run/old ;; status) [ -e /run/old ] ;; esac
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
-        ({}, "one of name, daemon_reload and daemon_reexec is required"),
-        ({"state": "started"}, "state needs the name of a unit"),
+        ({}, "one of `name`, `daemon_reload` and `daemon_reexec` is required"),
+        ({"state": "started"}, "`state` needs the name of a unit"),
         ({"name": "web*", "state": "started"}, "single unit"),
     ],
 )

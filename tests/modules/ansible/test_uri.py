@@ -316,11 +316,14 @@ class TestThroughSsh:
         ({"url": "nonsense"}, "not a valid HTTP URL"),
         ({"url": "ftp://x/"}, "not a valid HTTP URL"),
         ({"url": "http://x:port/"}, "not a valid HTTP URL"),
-        ({"url": "http://x/", "method": "A B"}, "method must be one word"),
-        ({"url": "http://x/", "status_code": ["ok"]}, "status_code needs numbers"),
+        ({"url": "http://x/", "method": "A B"}, "`method` must be one word"),
+        ({"url": "http://x/", "status_code": ["ok"]}, "`status_code` must list numbers"),
         ({"url": "http://x/", "body": "a", "src": "b"}, "cannot be used together"),
         ({"url": "http://x/", "body": [1], "body_format": "form-urlencoded"}, "list of pairs"),
-        ({"url": "http://x/", "body": "a", "body_format": "form-multipart"}, "needs a mapping"),
+        (
+            {"url": "http://x/", "body": "a", "body_format": "form-multipart"},
+            "must be a non-empty mapping",
+        ),
         ({"url": "http://x/", "src": "nope"}, "nope does not exist"),
     ],
 )

@@ -202,8 +202,8 @@ class TestWaiting:
             ({"port": 1, "path": "/x"}, "cannot be used together"),
             ({"port": 1, "search_regex": "x", "state": "absent"}, "state: started"),
             ({"port": 70000}, "not a valid port"),
-            ({"path": "/x", "search_regex": "("}, "is not valid"),
-            ({"state": "drained"}, "needs port"),
+            ({"path": "/x", "search_regex": "("}, "is not a valid regular expression"),
+            ({"state": "drained"}, "needs `port`"),
             ({"port": 1, "state": "drained", "host": "example"}, "needs IP addresses"),
             (
                 {"port": 1, "state": "drained", "active_connection_states": ["OPEN"]},

@@ -212,14 +212,14 @@ def test_no_node_outside_of_the_limit_is_changed(
     name: str, node: str | list[str], spared: str, check: bool
 ) -> None:
     control = Scene(down=("n3",), limit=("n2",))
-    with pytest.raises(TaskError, match=f": {spared} would be changed, but --limit"):
+    with pytest.raises(TaskError, match=f"targets {spared}, which `--limit` excludes"):
         run(control, name, check=check, node=node)
     assert control.did == []
 
 
 def test_gathering_leads_restarts_no_node_outside_of_the_limit() -> None:
     control = Scene(limit=("n3",))
-    with pytest.raises(TaskError, match="n2 would be changed, but --limit"):
+    with pytest.raises(TaskError, match="targets n2, which `--limit` excludes"):
         run(control, "raft_gather")
     assert control.did == []
 
@@ -342,7 +342,7 @@ def test_write_is_failed_when_nothing_was_acknowledged() -> None:
 
 def test_write_respects_the_entry_budget_by_default() -> None:
     control = Scene(down=("n2",))
-    with pytest.raises(TaskError, match="of which 100 are left"):
+    with pytest.raises(TaskError, match="allows only 100 more"):
         run(control, "raft_write", count=101)
     assert control.did == []
     run(control, "raft_write", count=101, exceed_budget=True)

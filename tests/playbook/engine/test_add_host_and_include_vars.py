@@ -33,7 +33,7 @@ class TestIncludeVars:
             ("nowhere.yml", "the file nowhere.yml does not exist"),
             ("{file: list.yml}", "must be a mapping of variables"),
             ("{dir: list.yml}", "is not a directory"),
-            ("{dir: d, files_matching: '('}", "is not valid"),
+            ("{dir: d, files_matching: '('}", "is not a valid regular expression"),
             ("{dir: d}", "x.txt does not end in any of .json, .yaml, .yml"),
         ],
     )

@@ -46,7 +46,7 @@ class BackupAndValidate(Record, frozen=True):
         if validate is not None and _PLACE not in validate:
             raise TaskError(
                 f"validate must contain {_PLACE}: {validate!r}",
-                hint="%s stands for the path of the new file: validate: visudo -cf %s",
+                hint="%s stands for the path of the new file, as in `validate: visudo -cf %s`",
             )
         return cls(bool(arguments.get("backup")), validate)
 
@@ -86,7 +86,7 @@ def _split(command: str) -> list[str]:
         return shlex.split(command)
     except ValueError as error:
         raise TaskError(
-            f"validate cannot be split into words: {error}",
+            f"`validate` cannot be split into words: {error}",
             hint="check the `validate` command for unbalanced quotes",
         ) from error
 

@@ -82,7 +82,7 @@ def remote_tree(host: OnHost, top: RemoteFile) -> Tree:
     listing = find_files(host, path, EVERYTHING)
     if listing.skipped:
         skipped_path, reason = next(iter(listing.skipped.items()))
-        raise TaskError(f"cannot copy {path}: {skipped_path}: {reason}")
+        raise TaskError(f"cannot copy {path}, because {skipped_path} cannot be read: {reason}")
     prefix = f"{path.rstrip('/')}/"
     entries = {entry.path.removeprefix(prefix): entry for entry in sorted(listing.files, key=_path)}
     regular = [entry for entry in entries.values() if entry.is_file]

@@ -59,7 +59,9 @@ def compiled(expression: str, name: str, flags: re.RegexFlag = re.NOFLAG) -> re.
     try:
         return re.compile(expression, flags)
     except re.error as error:
-        raise TaskError(f"{name} {expression!r} is not valid: {error}") from error
+        raise TaskError(
+            f"{name} {expression!r} is not a valid regular expression: {error}"
+        ) from error
 
 
 def read_text(host: OnHost, path: str, *, encoding: str = "utf-8") -> Original | Result:

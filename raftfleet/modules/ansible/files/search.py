@@ -74,7 +74,7 @@ def find_files(host: OnHost, path: str, criteria: Filter) -> FoundFiles:
     if outcome.truncated:
         raise TaskError(
             f"there are too many files below {path} to list",
-            hint="limit the search with patterns, depth or hidden",
+            hint="narrow the search with the arguments `patterns`, `depth` or `hidden`",
         )
     if mark.encode() not in outcome.stdout:
         raise TaskError(f"cannot search {path}: {failure_reason(outcome)}")
@@ -159,7 +159,7 @@ class Filter(Record, frozen=True, kw_only=True):
         globs = [] if regex else [str(pattern) for pattern in arguments["patterns"]]
         limit, depth = arguments["limit"], arguments["depth"]
         if limit is not None and limit <= 0:
-            raise TaskError("limit must be a number above 0")
+            raise TaskError("`limit` must be a number above 0")
         return cls(
             patterns=_patterns(arguments["patterns"], "patterns", regex=regex),
             excludes=_patterns(arguments["excludes"], "excludes", regex=regex),
@@ -243,7 +243,9 @@ def _amount(name: str, text: str | None, units: Mapping[str, int]) -> int | None
     match = re.fullmatch(r"(-?\d+)([a-z]?)", text.lower())
     if match is None or match[2] not in units:
         known = ", ".join(filter(None, units))
-        raise TaskError(f"{name} {text!r} is not a number followed by one of {known}")
+        raise TaskError(
+            f"`{name}` must be a whole number with an optional unit ({known}), not {text!r}"
+        )
     return int(match[1]) * units[match[2]]
 
 

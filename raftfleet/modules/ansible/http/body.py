@@ -77,7 +77,9 @@ def _form(body: Any, _find: Callable[[str, str], Path]) -> tuple[str, bytes]:
     if not isinstance(pairs, list) or not all(
         isinstance(pair, (list, tuple)) and len(pair) == 2 for pair in pairs
     ):
-        raise TaskError("body_format: form-urlencoded needs a mapping, or a list of pairs")
+        raise TaskError(
+            "with `body_format: form-urlencoded`, `body` must be a mapping or a list of pairs"
+        )
     flat: list[tuple[str, str]] = []
     for name, value in pairs:
         values = value if isinstance(value, list) else [value]
@@ -95,13 +97,15 @@ def _multipart(body: Any, find: Callable[[str, str], Path]) -> tuple[str, bytes]
     from urllib3.filepost import encode_multipart_formdata  # noqa: PLC0415
 
     if not isinstance(body, dict) or not body:
-        raise TaskError("body_format: form-multipart needs a mapping")
+        raise TaskError("with `body_format: form-multipart`, `body` must be a non-empty mapping")
     fields = []
     for name, value in body.items():
         part = value if isinstance(value, dict) else {"content": value}
         content, filename = part.get("content"), part.get("filename")
         if content is None and filename is None:
-            raise TaskError(f"the part {name!r} of the body needs filename or content")
+            raise TaskError(
+                f"the multipart form field {name!r} in `body` needs `filename` or `content`"
+            )
         data = find("files", str(filename)).read_bytes() if content is None else str(content)
         base_name = PurePosixPath(str(filename)).name if filename is not None else None
         form_field = RequestField(name=str(name), data=data, filename=base_name)

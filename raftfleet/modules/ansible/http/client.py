@@ -82,7 +82,8 @@ class HttpClient(Record):
         for name in ("use_gssapi", "use_netrc"):
             if arguments[name]:
                 raise TaskError(
-                    f"{name} is not supported", hint="use url_username and url_password"
+                    f"the authentication option `{name}` is not supported",
+                    hint="use `url_username` and `url_password`",
                 )
         all_headers = {
             str(name): str(value) for name, value in {**arguments["headers"], **headers}.items()

@@ -59,7 +59,7 @@ def wanted_checksum(client: HttpClient, arguments: Mapping[str, Any]) -> tuple[s
     algorithm = algorithm.strip().lower()
     if not colon or algorithm not in SUMS:
         raise TaskError(
-            f"checksum needs ALGORITHM:DIGEST, not {given!r}",
+            f"`checksum` must have the form ALGORITHM:DIGEST, not {given!r}",
             hint=f"supported algorithms: {', '.join(SUMS)}",
         )
     if "://" in digest:
@@ -93,7 +93,7 @@ def _digest_from_file(client: HttpClient, url: str, name: str) -> str:
         if match and match["name"].rpartition("/")[2] == name:
             return match["sum"]
     raise TaskError(
-        f"{bare_url(url)} has no digest of {name!r}",
+        f"the checksum file {bare_url(url)} has no entry for {name!r}",
         hint="the checksum file must list the name of the downloaded file. Otherwise set "
         "`checksum` to ALGORITHM:DIGEST",
     )
