@@ -151,8 +151,9 @@ class Deadline(Record, frozen=True):
 class HostClock(Record, frozen=True):
     """Converts a host's monotonic timestamps to the controller's clock (Cristian's algorithm).
 
-    The controller asked the host for its time at ``sent``, and got the response ``theirs`` at
-    ``received``. A converted timestamp is therefore accurate to half of that round trip.
+    It is based on one request for the host's time. ``sent`` and ``received`` are the controller's
+    times before and after that request, and ``theirs`` is the time that the host reported. A
+    converted timestamp is accurate to half of that round trip.
     """
 
     sent: float

@@ -170,11 +170,11 @@ class _FileHandler(_Handler):
 
 
 class _Capture(logging.Handler):
-    """Routes raftfleet's log records and uncaught thread exceptions to the debug log's handlers.
+    """The handler of the `raftfleet` logger while `debug.log` or `--debug` output is being written.
 
-    This sets the `raftfleet` logger to DEBUG while the debug log is active. An application that
-    imports raftfleet must not start receiving DEBUG records as a result. This class therefore
-    forwards to the application's handlers only the levels that the application configured.
+    It passes all records and uncaught thread exceptions to those outputs, which requires the
+    logger's level to be DEBUG. If raftfleet is used as a library, the application's own handlers
+    still receive only the levels that it configured.
     """
 
     def __init__(self) -> None:

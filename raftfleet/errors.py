@@ -161,7 +161,7 @@ def _lines(source: str) -> tuple[str, ...]:
 
 
 def _blank(character: str) -> str:
-    """Return whitespace that has the same width in a terminal as the character."""
+    """Return whitespace as wide as ``character`` in a terminal, to align a caret below a line."""
     if character == "\t":
         return character
     if unicodedata.combining(character):

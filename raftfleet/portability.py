@@ -122,10 +122,10 @@ def pid_namespace() -> str:
 
 
 def process_start(pid: int) -> str:
-    """Return a value that stays the same while a process runs, or "" if the process has exited.
+    """Return a process's start time as text, to tell it apart from a later process with its PID.
 
-    With /proc the value is the start time, which reveals the reuse of a process ID. Without /proc
-    it is a constant, so a process whose ID was reused still counts as running.
+    Returns "" if the process has exited. Without /proc, as on macOS, every live process returns
+    "running", so a reused PID is not detected.
     """
     if Path("/proc/self/stat").exists():
         with suppress(OSError):
@@ -186,9 +186,10 @@ def cpu_count() -> int:
 
 
 def pin_thread_to_one_cpu() -> None:
-    """Pin the calling thread to one CPU, which is the same for all threads of this process.
+    """Pin the calling thread to one CPU, which is the same for all threads that call this.
 
-    Does nothing on macOS and in containers that forbid it.
+    Python threads run one at a time anyway, and waking each other costs less on one CPU. Does
+    nothing on macOS and in containers that forbid it.
     """
     with suppress(AttributeError, OSError):
         allowed = sorted(os.sched_getaffinity(0))

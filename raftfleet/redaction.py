@@ -1,8 +1,9 @@
-"""Recognise secrets by name or syntax, and make text safe for a log or a terminal.
+"""Masks secrets and escapes control characters in text for logs, journals and the terminal.
 
-`--diff` masks the secrets among one task's variables. The debug log masks every secret that this
-process has seen, which callers report with `register_secrets`. Passwords and values decrypted
-from ansible-vault are reported with `conceal`, and are masked in journals and errors too.
+Secrets are recognised by a variable's name, such as `db_password`, or by syntax, such as
+`password=...`. Values passed to `register_secrets` are masked in the debug log. Values passed to
+`conceal` (login passwords and decrypted ansible-vault values) are masked in journals and errors
+too. The output of `--diff` masks the secrets among the variables of its task.
 """
 
 from __future__ import annotations
@@ -103,14 +104,14 @@ def _is_secret_in_log(name: str) -> bool:
 
 
 def secrets_in(value: Any, *, secret: bool, for_log: bool = False) -> Iterator[str]:
-    """Yield the secrets in nested data: values under a key such as `password`, as strings.
+    """Yield the strings to mask in nested data, such as the values under a `password` key.
 
     If ``secret`` is true, all values count as secrets. Very short values are omitted, because
     masking them would corrupt unrelated text.
 
-    ``for_log`` selects the rules for the debug log. They treat a longer list of key names as
-    secret. They also skip mappings other than plain dicts, because reading a lazily computed
-    mapping can send a request to the cluster.
+    Set ``for_log`` when collecting secrets for the debug log. More key names then count as secret.
+    Only plain dicts are then searched, because reading another kind of mapping can send a request
+    to the cluster.
     """
     if isinstance(value, dict if for_log else Mapping):
         is_secret = _is_secret_in_log if for_log else is_secret_name
@@ -129,7 +130,7 @@ def secrets_in(value: Any, *, secret: bool, for_log: bool = False) -> Iterator[s
 
 
 def mask_by_syntax(text: str) -> str:
-    """Mask private keys and the values of assignments such as `password=...`, for a diff."""
+    """Mask private keys and assignments such as `password=...` in text that `--diff` will show."""
     return _ASSIGNMENT.sub(_mask_assignment, _KEY.sub(rf"\g<1>{HIDDEN}\n\g<2>", text))
 
 

@@ -84,9 +84,10 @@ def _why_unsupported(control: Control, kind: str) -> str:
 
 
 def describe_settings(control: Control) -> str:
-    """Return the cluster's node count and product settings as one line, without secrets.
+    """Return one line with the cluster's size and its product's variables, such as `mydb_port`.
 
-    Call `exploration_limits` first. That function loads the settings from the hosts.
+    Secrets are left out. Call `exploration_limits` first, because it loads these variables from the
+    hosts.
     """
     variables = control.cluster.settings.nodes[0].variables
     names = [name for name in sorted(variables) if name.startswith(f"{control.system.name}_")]

@@ -44,11 +44,11 @@ def expected_states(sequence: Sequence[Step], nodes: int) -> dict[str, float]:
 
 
 class _Cluster:
-    """A model of a cluster that tracks its leader, its active faults and each node's history.
+    """A simplified model of a cluster, which predicts what a fault sequence will do to its nodes.
 
-    Every election is won by the node at index ``successor`` in the list of available nodes. If
-    ``is_quick`` is true, a failed leader is replaced immediately. Otherwise it is replaced when a
-    later step of the fault sequence waits or needs a leader.
+    Real elections are unpredictable, so two arguments fix their outcome. ``successor`` picks the
+    winner, as an index into the available nodes. ``is_quick`` means that a failed leader is
+    replaced before the next step, and not only when a step waits or needs a leader.
     """
 
     def __init__(self, size: int, successor: int, *, is_quick: bool) -> None:
@@ -145,10 +145,10 @@ class _Cluster:
         self._past_leaders.add(node)
 
     def _record_states(self, node: str, happens: str) -> None:
-        """Add descriptions of an event, such as "the old leader goes down", to the states reached.
+        """Note which situations are tested when something ``happens`` to a node, such as "goes down".
 
-        ``happens`` is the event, such as "goes down". One description is added for each fact about
-        ``node``, for example that it was leader before or needs a snapshot.
+        One event can test several situations, such as both "the old leader goes down" and "a
+        follower that needs a snapshot goes down".
         """
         if node == self._leader:
             self._states.add(f"{self._leader_history} {happens}")

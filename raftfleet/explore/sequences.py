@@ -199,7 +199,8 @@ def random_sequence(
 def _rolling(limits: Limits, before: Sequence[Step]) -> Iterator[Step]:
     """Yield the steps of a rolling restart of all healthy nodes except the initial leader.
 
-    This ensures that the next leader is a node that has been restarted.
+    A later failover then elects a restarted node, which tests whether that node recovered its data
+    correctly.
     """
     kind = next(fault for fault in limits.faults if fault in DOWN)
     faulty = active_faults(before)
@@ -276,10 +277,10 @@ def _simpler_kinds(sequence: Sequence[Step], limits: Limits) -> Iterator[Sequenc
 
 
 def parts(sequence: Sequence[Step], _: Limits) -> Iterator[Sequence[Step]]:
-    """Yield shorter versions of a fault sequence, each with a half or a quarter cut from one end.
+    """Yield copies of a fault sequence without its first or last half, or first or last quarter.
 
-    When the beginning is cut, faults that it left active are kept, because the remaining steps
-    depend on them.
+    If the removed first steps injected a fault and did not undo it, that fault is kept, because the
+    remaining steps depend on it.
     """
     for cut in (len(sequence) // 2, len(sequence) // 4):
         if cut > 1:

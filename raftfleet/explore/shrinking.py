@@ -54,7 +54,7 @@ class Counterexample(Record, frozen=True):
 
 
 class _PersistentViolationError(Exception):
-    """Raised to stop shrinking a fault sequence, because the check fails even without any fault."""
+    """Stops the shortening of a failing fault sequence, because the cluster fails without faults too."""
 
 
 class Shrinker:
@@ -97,11 +97,11 @@ class Shrinker:
             self._on_found(self.shortest)
 
     def _begin(self) -> None:
-        """Choose which violated check to reproduce, and the fault sequence to start shrinking from.
+        """Choose one failed check to reproduce, and find a fault sequence that makes it fail again.
 
-        A check is chosen only if it passes in a run without faults. The failing sequence may not
-        fail again by itself, because the sequence that ran before it may have contributed. In that
-        case the two sequences are tried together.
+        Checks that also fail in a run without faults are not chosen. Parts of the failing sequence
+        are tried first, then all of it. If none fails again, the preceding run may have contributed
+        to the failure, so both runs' sequences are tried as one.
         """
         *before, first = (trial.sequence for trial in self._trials.tried[-2:])
         self.persistent_checks = self._trials.run(()).violated
@@ -134,9 +134,10 @@ class Shrinker:
         return self.shortest
 
     def _fails_within(self, sequence: tuple[Step, ...], tries: int = 1) -> bool:
-        """Return whether a fault sequence violates the check in any of up to ``tries`` runs.
+        """Run a fault sequence up to ``tries`` times, and return whether it reproduced the failure.
 
-        An earlier run of the sequence counts as a try if it directly followed a run without faults.
+        To save time, earlier runs of the same sequence count as tries. They count only if a
+        fault-free run preceded them, because another sequence could have caused their failure.
         """
         in_turn = pairwise(self._trials.tried)
         runs = [run for before, run in in_turn if run.sequence == sequence and not before.sequence]
@@ -159,7 +160,7 @@ class Shrinker:
             self._on_found(self.shortest)
 
     def _save(self, sequence: tuple[Step, ...]) -> Counterexample:
-        """Write the playbook of a failing sequence, and return the sequence with its run counts."""
+        """Write a playbook that reproduces a failing fault sequence, and return its `Counterexample`."""
         check, plan, runs = self._check, self._trials.plan, self._trials.of(sequence)
         failed = [trial for trial in runs if check in trial.violated]
         last = failed[-1]
@@ -182,10 +183,11 @@ class Shrinker:
 
 
 def _evidence(sequence: Sequence[Step], failed: Sequence[Trial]) -> dict[str, int]:
-    """Return the `evidence:` section for the playbook that reproduces a failure.
+    """Return how many writes, faults and failovers a rerun of a failing sequence must observe.
 
-    The section sets minimum counts, below which a run is inconclusive. It requires 10 acknowledged
-    writes, all faults of the sequence, and as many of its failovers as every failing run had.
+    The result becomes the `evidence:` section of the generated playbook. A rerun that observes
+    fewer is inconclusive instead of passing. The number of failovers is capped at the fewest that
+    any run in ``failed`` had.
     """
     waited_for = sum(step.what == "failover" for step in sequence)
     counts = {

@@ -108,9 +108,10 @@ class Runs:
         self._snapshot_after = snapshot_after
 
     def __call__(self, playbook: Path) -> tuple[SeriesRun, frozenset[str]]:
-        """Run a playbook, and return the run with its verdict, and the cluster states it reached.
+        """Run a playbook as a drill, and return a pair: the run's result and the states it reached.
 
-        If the cluster is not healthy enough for the drill, the playbook is run once more. Raises
+        A state is a short text with each node's role, such as "down, follows, leads". If the
+        cluster is not healthy enough for the drill, the playbook is run once more. Raises
         `TaskError` if the cluster is still unhealthy.
         """
         results: list[RunResult] = []
@@ -120,7 +121,7 @@ class Runs:
             return results[-1]
 
         def latest() -> SeriesRun:
-            """Return the latest run with its full check results, which the series omits."""
+            """Return the most recent run, with the results of all its checks attached."""
             return replace(self.series.runs[-1], judgement=results[-1].judgement)
 
         for _ in range(_ATTEMPTS):
@@ -148,10 +149,10 @@ def _nodes_missing(run: SeriesRun) -> str:
 
 
 class Trials:
-    """Runs fault sequences until ``time_is_up`` returns true, and stores each result.
+    """Runs fault sequences for `raftfleet explore`, and appends each result to `tried.jsonl`.
 
-    After each run, ``on_tried`` is called with the run's number, its result, and the number of
-    cluster states that no earlier run reached.
+    No new run starts once ``time_is_up()`` returns true. After each run, ``on_tried`` is called
+    with the run's number, its result, and the number of cluster states that no earlier run reached.
     """
 
     def __init__(
@@ -179,12 +180,12 @@ class Trials:
 
     @property
     def is_new(self) -> bool:
-        """Whether the latest result comes from a real run, rather than from `tried.jsonl`."""
+        """Whether the last fault sequence was really run, and not replayed by `explore --continue`."""
         return len(self.tried) > len(self._known)
 
     @property
     def next_known(self) -> Trial | None:
-        """The next result that `--continue` reuses from `tried.jsonl`, or None at its end."""
+        """The next stored result that a resumed search replays, or None if all have been replayed."""
         return self._known[len(self.tried)] if len(self.tried) < len(self._known) else None
 
     def run(self, sequence: tuple[Step, ...]) -> Trial:

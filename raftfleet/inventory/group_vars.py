@@ -84,9 +84,9 @@ class VarsFolder:
         return list(_inside(path)) if path.is_dir() else [path]
 
     def _entries(self, kind: str) -> dict[str, str]:
-        """Return the file names in `group_vars` or `host_vars`, as a table for looking them up.
+        """List the directory ``kind`` (`group_vars` or `host_vars`) as {name to look up: real name}.
 
-        A file with an upper-case extension, such as `all.YML`, is also listed under `all.yml`.
+        The two names differ only for an upper-case extension: `all.yml` also finds `all.YML`.
         """
         if kind not in self._listed:
             folder = self.root / kind

@@ -100,7 +100,10 @@ class Tree(Record):
             children.append(child)
 
     def note_source(self, source: Path) -> None:
-        """Record ``source`` as the inventory file of the hosts added since the last call."""
+        """Record ``source`` as the defining inventory file of every host that has none yet.
+
+        Call this after parsing each file.
+        """
         self.sources = dict.fromkeys(self.hosts, source) | self.sources
 
     def join(self, host: str, groups: Sequence[str], variables: Mapping[str, Any]) -> None:

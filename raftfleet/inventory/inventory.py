@@ -24,15 +24,14 @@ __all__ = ["Inventory"]
 
 @dataclass(frozen=True, slots=True)
 class Inventory:
-    """All hosts and inventory groups, in the order of the inventory files.
+    """A loaded Ansible inventory: its hosts and groups, in the order of the inventory files.
 
     ``groups`` starts with `all` and `ungrouped`. ``warnings`` holds one-line messages for the user.
-    The other fields are callbacks:
 
-    * ``implicit`` creates a host for a name that is not in the inventory.
-    * ``reload`` returns a copy of the inventory with a playbook's `group_vars` and `host_vars`.
-    * ``joined`` returns a copy of the inventory in which a host was added to groups.
-    * ``adjusted`` returns a copy of the inventory with some fields of `InventorySources` replaced.
+    The other fields are functions that the loader supplies to implement this class's methods.
+    ``implicit`` creates Ansible's implicit localhost. ``reload`` adds a playbook's `group_vars` and
+    `host_vars`. ``joined`` adds a host to groups. ``adjusted`` rebuilds the inventory with other
+    group aliases or with some group variables hidden.
     """
 
     hosts: Mapping[str, Host]
@@ -78,30 +77,31 @@ class Inventory:
         return self.reload(playbook_dir)
 
     def without_group_variables(self, hosts: Iterable[str], groups: Iterable[str]) -> Inventory:
-        """Return a copy in which ``hosts`` do not inherit the variables of ``groups``.
+        """Return a copy of the inventory in which ``hosts`` do not inherit variables from ``groups``.
 
+        This keeps the settings of one cluster out of another cluster that runs on the same hosts.
         The hosts stay members of the groups, and still inherit their `ansible_*` variables.
         """
         return self.adjusted(hidden=dict.fromkeys(hosts, frozenset(groups)))
 
     def with_aliases(self, groups: Iterable[str], hosts: Sequence[str]) -> Inventory:
-        """Return a copy in which each name in ``groups`` selects exactly ``hosts``.
+        """Return a copy of the inventory in which each group name in ``groups`` selects ``hosts``.
 
-        The groups need not exist. The variables of all hosts stay the same.
+        For example, this makes `hosts: raft` run on the cluster chosen with `--cluster`. The groups
+        need not exist, and no host's variables change.
         """
         return self.adjusted(aliases=dict.fromkeys(groups, tuple(hosts)))
 
     def with_host(
         self, name: str, groups: Sequence[str], parents: Sequence[str], variables: Mapping[str, Any]
     ) -> Inventory:
-        """Return a new inventory in which the host ``name`` is a member of ``groups``.
+        """Return an inventory with the host ``name`` added to ``groups``, as `add_host` does.
 
-        This implements `add_host` and `group_by`. The host also receives ``variables``. Missing
-        hosts and groups are created. Each group in ``parents`` becomes a parent of every group in
-        ``groups``.
+        `group_by` uses this too. The host receives ``variables``, and each group in ``parents``
+        becomes a parent of all ``groups``. Missing hosts and groups are created.
 
-        The call also modifies data that the old inventory uses. To keep a loaded inventory intact,
-        copy it with `Inventory.beside` first. Make each further call on the most recently returned
-        inventory.
+        The result shares data with this inventory, and the call modifies that data. Use only the
+        result afterwards. If the original is still needed, call this on a copy from
+        `Inventory.beside`.
         """
         return self.joined(self, name, groups, parents, variables)

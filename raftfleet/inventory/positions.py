@@ -65,7 +65,11 @@ class _Walk(Record):
 
     @classmethod
     def to(cls, source: str, index: int, text: str) -> _Walk:
-        """Return a cursor at the string's first character, after any anchor, quote or block header."""
+        """Create a cursor at the first character of the YAML string that is written at ``index``.
+
+        ``source`` is the file's content, and ``text`` is the parsed string. An anchor, opening
+        quote or block header (`|`, `>`) before the string is skipped.
+        """
         if match := _PROPERTIES.match(source, index):
             index = match.end()
         if header := _HEADER.match(source, index):
@@ -81,7 +85,7 @@ class _Walk(Record):
         return cls(source, index, text)
 
     def find(self, offset: int) -> int | None:
-        """Return the index in the source that corresponds to ``offset`` in the string, or None."""
+        """Return where character ``offset`` of a parsed YAML string is in its file, or None if unknown."""
         at = 0
         while at < offset:
             step = self._step(at)
@@ -116,7 +120,7 @@ class _Walk(Record):
         return 1
 
     def _line_end(self) -> re.Match[str] | None:
-        """Return the regex match of a line break at the cursor, or None if there is no line break.
+        """Match a line break at the current position in the YAML file. Return None if there is none.
 
         Outside block scalars the match includes spaces before the break, because YAML drops them.
         """

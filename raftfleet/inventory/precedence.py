@@ -40,12 +40,14 @@ _PRIORITY = "ansible_group_priority"
 
 
 class InventorySources(Record, frozen=True):
-    """The parsed inventory files and the `group_vars` and `host_vars` that make up an inventory.
+    """The parsed inventory files and variables directories from which an `Inventory` is built.
 
-    ``inventory_folders`` are the directories of the `-i` sources, in command-line order.
-    ``playbook_folders`` holds the playbook's directory, or is empty. ``hidden`` maps a host to the
-    inventory groups from which it inherits only `ansible_*` variables. ``aliases`` maps a group name
-    to the hosts that it selects, whatever the inventory files define.
+    ``inventory_folders`` and ``playbook_folders`` hold the `group_vars` and `host_vars` next to the
+    `-i` sources (in command-line order) and next to the playbook.
+
+    Two fields support inventories with several clusters. ``hidden`` maps a host to the groups of
+    other clusters, from which it inherits only `ansible_*` variables. ``aliases`` overrides the
+    hosts of a group, so that `hosts: raft` can select the cluster chosen with `--cluster`.
     """
 
     tree: Tree
@@ -65,7 +67,7 @@ class InventorySources(Record, frozen=True):
         return self.adjusted(playbook_folders=folders)
 
     def adjusted(self, **changes: Any) -> Inventory:
-        """Build the inventory with some fields of these sources replaced."""
+        """Build an inventory from a copy of this `InventorySources`, with the given fields replaced."""
         # Copy the tree, because tasks can add hosts to it during a run.
         return structs.replace(self, tree=self.tree.copy(), **changes).inventory()
 

@@ -40,7 +40,11 @@ def read_input(path: Path, name: str) -> bytes:
 
 
 def _first_byte(pipe: int, name: str) -> bytes:
-    """Wait until a non-blocking pipe has a writer. Return its first byte, if already written."""
+    """Wait for a process to open a named pipe for writing, or raise `UsageError` on timeout.
+
+    Detecting the writer can consume one byte of its data. Returns that byte, or b"" if none was
+    read.
+    """
     try:
         if first := os.read(pipe, 1):
             return first

@@ -83,10 +83,10 @@ class VaultPassword:
 
 
 class EncryptedValue(MarkedStr):
-    """A `!vault` value that could not be decrypted. Evaluating it raises an error.
+    """A placeholder for a `!vault` value that could not be decrypted.
 
-    Its text is a template, so that it is evaluated wherever templates are. ``problem`` is the
-    reason why decryption failed.
+    The error ``problem`` is raised only if the value is used. To achieve that, the placeholder
+    looks like a Jinja template, so every use passes through template evaluation.
     """
 
     __slots__ = ("ciphertext", "problem")
@@ -97,7 +97,8 @@ class EncryptedValue(MarkedStr):
 class Vault:
     """A set of ansible-vault passwords, which decrypts files and values.
 
-    ``skipped`` maps each variables file that was ignored for lack of a password to its name.
+    An encrypted variables file is ignored if no password was given for it. ``skipped`` maps the
+    absolute path of each such file to the path that messages show.
     """
 
     def __init__(self) -> None:
@@ -113,9 +114,11 @@ class Vault:
     def add(
         self, passwords: Iterable[VaultPassword], warn: Callable[[str], None], *, match: bool
     ) -> None:
-        """Use these passwords from now on. ``warn`` receives a warning for each skipped file.
+        """Add passwords with which to decrypt ansible-vault data.
 
-        If ``match`` is true, only passwords with the label of the encrypted data are tried.
+        ``warn`` is called with a message whenever an encrypted file is ignored for lack of a
+        password. If ``match`` is true, a password is tried only on data with the same vault ID, as
+        with Ansible's `vault_id_match`.
         """
         self.passwords = tuple(dict.fromkeys([*passwords, *self.passwords]))
         self._warn, self._match_labels = warn, match
@@ -209,7 +212,11 @@ VAULT: Final = Vault()
 
 @contextmanager
 def quoting_nothing_of(text: str) -> Iterator[None]:
-    """Remove the details from a syntax error in a decrypted file, because they can quote secrets."""
+    """Keep decrypted secrets out of syntax errors that are raised inside the `with` block.
+
+    If ``text`` came from an ansible-vault file, a `SourceError` is replaced by an error that gives
+    only the position. Otherwise errors pass unchanged.
+    """
     try:
         yield
     except SourceError as error:

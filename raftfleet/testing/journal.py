@@ -148,14 +148,15 @@ class Story:
         return self.let(1.0)
 
     def found(self, node: str) -> None:
-        """Add a journal event that reports whether the simulated node's process is running."""
+        """Record that raftfleet checked whether a node's process is running, and what it found."""
         shown = self.lives[node] if node in self.up else None
         self.record(NodeFound(node=node, incarnation=shown))
 
     def drill(self, *expects: str, **declared: Any) -> Self:
         """Record the start of a drill, and advance the fake clock by 1 s.
 
-        ``expects`` selects the checks that the drill evaluates.
+        ``expects`` names the checks that the drill must pass, such as ``writes-survive``. Keyword
+        arguments become fields of the `DrillStarted` event.
         """
         started = DrillStarted(drill="told", expects=expects)
         self.record(replace(started, **declared))
@@ -186,7 +187,10 @@ class Story:
         return self
 
     def tick(self) -> None:
-        """Record how many status polls each node missed in the past second, and its CPU usage."""
+        """Record the statistics that raftfleet samples every second: status polls and CPU usage.
+
+        A node that is down or unresponsive misses all of its polls.
+        """
         unresponsive = {name for name in self.nodes if name not in self.up or name in self.silent}
         polls = dict.fromkeys(self.nodes, 50)
         misses = {name: 50 if name in unresponsive else 0 for name in self.nodes}
@@ -236,7 +240,10 @@ class Story:
     def resist(
         self, node: str, signal: str = "INT", *, waited: float = 5.0, sigign: str = ""
     ) -> Self:
-        """Record that a node is signalled and is still running after ``waited`` seconds."""
+        """Record that a node receives a signal and is still running ``waited`` seconds later.
+
+        ``sigign`` is the process's mask of ignored signals, as in /proc/PID/status.
+        """
         self.signal(node, signal)
         self.let(waited)
         self.record(
@@ -290,7 +297,11 @@ class Story:
         return self
 
     def spawn(self, node: str, *, lines: Iterable[str] = (), empty: bool | None = None) -> Self:
-        """Record that a node's process has started, without recording that it is ready."""
+        """Record that a node's process has started, without recording that it is ready.
+
+        ``lines`` selects the startup messages that it logs, such as ``recovering``. ``empty`` is
+        whether its data directory was empty, or None if that was not checked.
+        """
         self.record(NodeStartIntent(node=node))
         before = self.lives.get(node, Incarnation(99, 0, 0))
         self.lives[node] = Incarnation(before.pid + 1, before.start_time + 1, before.counter + 1)
@@ -337,8 +348,9 @@ class Story:
     ) -> Self:
         """Add ``count`` copies of a message to a node's simulated log.
 
-        ``first`` and ``last`` are the times of the first and last copy, in seconds from the current
-        time of the fake clock.
+        ``first`` and ``last`` are the times of the first and last copy, in seconds from now.
+        ``rule`` names the adapter's log pattern that the message matches, and ``peer`` is the node
+        that the message is about.
         """
         spell = LineBurst(self.now + first, self.now + last, count)
         self._tallies.append(
@@ -500,7 +512,10 @@ class Story:
         return self
 
     def share(self, via: str) -> Story:
-        """Record a successful compare-and-swap, lock acquisition and lock release through node ``via``."""
+        """Record that a client compares and swaps a key, then acquires and releases a lock.
+
+        All three requests go through the node ``via`` and succeed.
+        """
         sent = self.now
         self.let(0.01)
         used = SharedKeyUsed(

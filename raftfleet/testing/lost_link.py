@@ -122,10 +122,10 @@ class _Rewriter:
             self._lists.pop(event.node, None)
 
     def _lost_at(self) -> list[float]:
-        """Return the times at which raftfleet would notice that a host is unreachable.
+        """Return the times at which the rewritten journal reports a disconnected host as unreachable.
 
-        It notices when the connection times out, and whenever a drill ends during the
-        disconnection.
+        raftfleet notices a simulated disconnection when its connection times out, and also at the
+        end of each drill that finishes while the host is disconnected.
         """
         first = min(self._cut.lo + _HOST_TIMEOUT, self._cut.hi)
         return sorted({min([first, *self._ends]), *self._ends})
@@ -176,7 +176,7 @@ class _Rewriter:
             yield event
 
     def _unseen_writes(self) -> Iterator[ev.Event]:
-        """Yield a timed-out version of each write that was sent through an unreachable host.
+        """Yield a timeout event for each write that the simulated disconnection would interrupt.
 
         The replicas still contain those writes, as if only the acknowledgement was lost.
         """

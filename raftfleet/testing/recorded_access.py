@@ -79,5 +79,5 @@ class RecordedAccess:
         return self.said(question)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return the scripted response to each query immediately, instead of polling a host."""
+        """Return the response that the test scripted for each query, in the same order."""
         return [self.ask(query, timeout=timeout) for query in questions]

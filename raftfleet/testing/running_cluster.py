@@ -57,10 +57,10 @@ class RunningCluster:
 
 @contextlib.contextmanager
 def recorded(system: System, accesses: Iterable[Access]) -> Iterator[RunningCluster]:
-    """Provide a fake cluster for adapter tests, which replays recorded API responses.
+    """Provide a cluster for adapter tests that replays API responses, so that no node has to run.
 
-    ``accesses`` has one fake connection per node. The responses must come from a healthy, idle
-    cluster.
+    ``accesses`` has one `RecordedAccess` per node, filled with responses that you captured from a
+    healthy, idle cluster.
     """
     yield RunningCluster(system, {at.node.name: at for at in accesses})
 

@@ -1,4 +1,7 @@
-"""The election timing, log messages and log rules of the fictional product in test journals."""
+"""Describes the fictional Raft product that appears in synthetic test journals.
+
+It defines the product's election timing, its log messages, and which messages count as problems.
+"""
 
 from __future__ import annotations
 

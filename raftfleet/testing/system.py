@@ -199,7 +199,7 @@ class ToyPeers:
         self._system = system
 
     def ids(self, at: Access, *, timeout: float) -> Sequence[str]:
-        """Return the ids that the node's status shows as voters."""
+        """Return the sorted IDs of the cluster's members, which are the voters in the node's status."""
         view = self._system.status(at, timeout=timeout)
         return sorted(
             {
@@ -352,7 +352,7 @@ class ToyDeploy:
         return Command("exec ./toy_node", cwd=node.home)
 
     def as_started(self, node: Node, environment: Mapping[str, str]) -> Node:
-        """Return the node unchanged, because a fake test node ignores its environment."""
+        """Return ``node`` unchanged, because no environment variable affects a fake node's settings."""
         del environment
         return node
 

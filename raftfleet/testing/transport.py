@@ -158,9 +158,9 @@ class FakeTransport:
         self._refusal = error
 
     def lines(self, name: str = "run") -> list[str]:
-        """Return the command lines that were run on the fake host.
+        """Return the command lines that were passed to this fake transport's `run` method.
 
-        Pass ``name="open"`` for the commands that were started as streams instead.
+        Pass ``name="open"`` for those passed to its `open` method instead.
         """
         return [call.line for call in self.calls if call.name == name]
 
@@ -213,7 +213,7 @@ class FakeTransport:
         return outcome
 
     def answer(self, command: Command, stdin: bytes) -> Outcome:
-        """Return the result that the test scripted for a command, without logging the call."""
+        """Return the result that the test scripted for a command, without adding to ``self.calls``."""
         return self._answer(command, stdin)[0]
 
     def _answer(self, command: Command, stdin: bytes) -> tuple[Outcome, float]:
@@ -328,7 +328,7 @@ class FakeTransport:
             stream.close()
 
     def forget(self, stream: FakeStream) -> None:
-        """Stop tracking a stream that was closed."""
+        """Remove a closed command stream from this fake host's list of running commands."""
         if stream in self._streams:
             self._streams.remove(stream)
 

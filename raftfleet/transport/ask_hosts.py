@@ -129,7 +129,11 @@ class _ParallelQuery(Generic[T]):
             yield host, result
 
     def abandon_unresponsive(self, timeout: float) -> Iterator[tuple[str, UnreachableError]]:
-        """Give up on hosts that are much slower to connect than the others. Yield (host, error)."""
+        """Stop waiting for hosts that take too long to connect, and yield (host, error) for each.
+
+        The limit is ``timeout`` seconds or three times the slowest successful connection, whichever
+        is longer. There is no limit until one host has connected.
+        """
         with self._changed:
             if self._slowest is None:
                 return

@@ -231,9 +231,10 @@ class Keyring:
         methods: list[str],
         tried: list[str],
     ) -> list[str]:
-        """Try SSH keys while the server accepts that method, and return the methods still open.
+        """Try to log in with each SSH key in turn, for as long as the server offers `publickey`.
 
-        The result is empty after a successful login. Each key's label is appended to ``tried``.
+        Returns [] after a successful login, and otherwise the authentication methods that can be
+        tried next, such as `password`. A description of each key tried is appended to ``tried``.
         """
         while "publickey" in methods and (candidate := next(keys, None)):
             tried.append(candidate.label)

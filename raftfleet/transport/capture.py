@@ -135,7 +135,7 @@ class StartMarkerFilter:
         self.group: int | None = None
 
     def feed(self, data: bytes) -> None:
-        """Pass a chunk of output to the sink, except for text from before the command started."""
+        """Receive a chunk of output, and pass on only what the host printed after the command started."""
         if self.group is not None:
             self._sink.feed(data)
             return

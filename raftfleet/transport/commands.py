@@ -48,7 +48,11 @@ class CommandTransport(abc.ABC):
     def __init__(
         self, host: str, sudo_password: Password = _NO_PASSWORD, *, place: str = "", user: str = ""
     ) -> None:
-        """Create the transport. ``place`` is the host's address, and ``user`` the login user."""
+        """Create the transport for the inventory host ``host``.
+
+        ``place`` (the host's address) and ``user`` (the login user) identify the account, so that a
+        rejected sudo password is not sent to it again.
+        """
         self._host = host
         self._sudo_password = sudo_password
         self._sudo = SudoDialogue(host, place or host, user, sudo_password)
@@ -81,7 +85,11 @@ class CommandTransport(abc.ABC):
         return self._perform(command, BytesFeed(stdin), out, timeout, capture=out)
 
     def _prepared(self, command: Command, timeout: float) -> Command:
-        """Return a command with its user decided, its sudo password attached and secrets hidden."""
+        """Return a copy of a command that is ready to send to the host.
+
+        If `become` is `ROOT_IF_PASSWORD`, it becomes root only if sudo needs a password and one was
+        given. A command that uses sudo gets the password. Secrets move from its arguments to stdin.
+        """
         if command.become == ROOT_IF_PASSWORD:
             as_root = self._sudo_password and self._asks_password(timeout)
             command = replace(command, become="root" if as_root else None)
@@ -90,7 +98,7 @@ class CommandTransport(abc.ABC):
         return shell.without_secrets_in_arguments(command)
 
     def _asks_password(self, timeout: float) -> bool:
-        """Return whether sudo needs the login user's password, without sending that password."""
+        """Return whether sudo on the host requires a password, by running `sudo -l` without one."""
         if self._sudo_needs_password is None:
             listing = self.run(_LIST_SUDO_RULES, timeout=timeout)
             if not isinstance(listing, Exited):
@@ -104,7 +112,7 @@ class CommandTransport(abc.ABC):
         return self._sudo_needs_password
 
     def _start(self, command: Command, feed: Feed | None, out: Sink, deadline: Deadline) -> Running:
-        """Start a command as `_begin` does, and answer sudo's password prompt if there is one."""
+        """Start a command on the host, and answer any sudo password prompt before sending its stdin."""
         if command.sudo is None:
             return self._begin(command, feed, out, deadline)
         running = self._begin(command, None, out, deadline)

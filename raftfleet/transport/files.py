@@ -63,12 +63,13 @@ class _TransferJob(Record):
     def do(
         self, line: str, feed: Feed, out: Sink, action: Callable[[], str], label: str = ""
     ) -> int:
-        """Run one shell command of a file transfer on the host, and return its exit status.
+        """Run the shell command ``line`` on the host as one step of an upload or download.
 
-        The status is 0, or `shell.PART_GONE` if an upload cannot resume because its partial file
-        has disappeared. Any other outcome raises an error. ``action()`` describes the command for
-        that error, for example "fetch /var/log/syslog". ``label`` is an optional description for
-        the debug log.
+        Returns 0 on success, or `shell.PART_GONE` if the partly uploaded file has disappeared from
+        the host. Raises an error for any other result.
+
+        ``action()`` returns the step's description for errors and the debug log, such as "fetch
+        /var/log/syslog". ``label`` replaces that description in the debug log.
         """
         command = Command(line, become=self.become, label=label or action())
         outcome = self.perform(command, feed, out, self.deadline.left)

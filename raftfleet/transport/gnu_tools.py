@@ -35,7 +35,10 @@ _directories: list[Path] = []
 
 
 def bin_directory() -> Path:
-    """Return a temporary directory of wrappers for GNU options, to be put first on PATH."""
+    """Return a directory of scripts that make macOS tools such as `stat` accept GNU options.
+
+    The directory is temporary. Put it first on PATH.
+    """
     with _lock:
         # macOS deletes old temporary files even while `serve` is still running.
         if not _directories or not all((_directories[-1] / tool).exists() for tool in _WRAPPED):
@@ -72,7 +75,7 @@ def _stat(arguments: list[str]) -> int:
 
 
 def _stat_fields(path: str, *, follow: bool) -> dict[str, object]:
-    """Return a file's metadata by the format letters of GNU stat."""
+    """Return a file's metadata, keyed by the letters of `stat --format`: "s" is its size (`%s`)."""
     file = os.stat(path, follow_symlinks=follow)  # noqa: PTH116 - Path would drop a trailing slash
     fields: dict[str, object] = {
         "%": "%",
@@ -104,7 +107,10 @@ def _stat_fields(path: str, *, follow: bool) -> dict[str, object]:
 
 
 def _change(native: str, arguments: list[str]) -> int:
-    """Emulate ``chmod``, ``chown`` or ``chgrp`` with ``-c`` (print changes) or a late ``--``."""
+    """Run BSD ``chmod``, ``chown`` or ``chgrp`` (the binary ``native``) with GNU-style arguments.
+
+    This emulates ``-c``, which prints the changed files, and ``--`` after the mode or owner.
+    """
     at = arguments.index("--")
     letters = "".join(word[1:] for word in arguments[:at] if word.startswith("-"))
     value, *paths = [word for word in arguments[:at] if word[:1] != "-"] + arguments[at + 1 :]

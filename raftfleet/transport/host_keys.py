@@ -95,7 +95,8 @@ class KnownHosts:
     def remember(self, name: str, key: paramiko.PKey) -> list[KnownHostsEntry]:
         """Add a host's key to known_hosts, unless a key is already recorded for that host.
 
-        Returns the host's existing entries, so an empty list means that the host was new.
+        Returns the keys that were already recorded, against which the caller must verify ``key``.
+        The list is empty for a new host.
         """
         if self.path is None:
             return []
@@ -202,9 +203,9 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
         self._transport: FixedTransport | None = None
 
     def prefer(self, make: Callable[..., FixedTransport]) -> Callable[..., FixedTransport]:
-        """Wrap a paramiko transport factory so that it first requests known host key types.
+        """Wrap a paramiko transport factory so that it prefers host key types found in known_hosts.
 
-        A type is known if known_hosts has a key of that type for this host.
+        A host usually has several keys, and could otherwise present one that cannot be verified.
         """
         known = [*self._look_up(), *self._without_port()]
         types = {entry.key.kind for entry in known if not entry.marker}
@@ -306,9 +307,9 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
     def _problem(
         self, certificate: HostCertificate | None, known: list[KnownHostsEntry]
     ) -> str | None:
-        """Return why the host's certificate is not accepted, or None if it is accepted.
+        """Return None if the host presented a valid certificate from a trusted CA.
 
-        Returns "" if the host presented a plain key instead of a certificate.
+        Otherwise return the reason for rejecting the certificate, or "" if the host presented none.
         """
         if certificate is None:
             return ""

@@ -233,7 +233,10 @@ def add_defaults(
 
 
 def _has_default(name: str, defaults: Mapping[str, object]) -> bool:
-    """Return whether a variable is a password for which an option such as `-K` gave a value."""
+    """Return whether ``name`` is a password variable and ``defaults`` supplies that password.
+
+    For example, `-K` supplies a default for `ansible_become_password` and its aliases.
+    """
     return any(
         name in names and not defaults.keys().isdisjoint(names)
         for names in (SSH_PASSWORD_VARIABLES, SUDO_PASSWORD_VARIABLES)

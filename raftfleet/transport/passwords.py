@@ -94,7 +94,11 @@ class _History:
         self.first_use_on: dict[str, threading.Lock] = {}
 
     def check(self, place: str) -> None:
-        """Raise `PasswordWithheldError` if sending the password again could lock the account."""
+        """Raise `PasswordWithheldError` if this password must not be sent to the host ``place``.
+
+        To avoid an account lockout, a password is withheld from a host that recently rejected it.
+        It is withheld from all hosts if two recently rejected it and none has accepted it.
+        """
         now = time.monotonic()
         recent = [name for name, at in dict(self.rejected).items() if now - at < _PAUSE]
         if place in recent:
@@ -107,7 +111,10 @@ class _History:
 
 
 class Attempt:
-    """Receives the result of sending a password to one host."""
+    """One attempt to authenticate with a password. The caller fills in the result.
+
+    ``sent`` is whether the password was sent. ``accepted`` stays None if the host did not respond.
+    """
 
     def __init__(self) -> None:
         self.sent = False
@@ -121,7 +128,10 @@ _histories: dict[tuple[str, str, Password], _History] = {}
 def password_attempt(
     service: str, user: str, password: Password, place: str, deadline: Deadline
 ) -> Iterator[Attempt]:
-    """Admit one attempt to authenticate to sshd or sudo (``service``) on the host ``place``.
+    """Guard a `with` block that sends a password, so that a wrong one cannot lock the account.
+
+    ``service`` is the recipient (sshd or sudo), and ``place`` is the host's address. The block
+    records the result in the yielded `Attempt`.
 
     Hosts can share an account, as with LDAP. Attempts therefore run one at a time until any host
     has accepted the password. Raises `PasswordWithheldError` if this host has rejected the password
@@ -148,7 +158,11 @@ def password_attempt(
 
 
 def _turn(history: _History, place: str, deadline: Deadline) -> threading.Lock | None:
-    """Wait until an attempt on a host can begin, and return the lock that it holds, if any."""
+    """Wait until no other thread is trying out this password, so that failed logins stay few.
+
+    Once any host has accepted the password, only attempts on the same host ``place`` are awaited.
+    Returns a lock that the caller must release, or None if ``place`` has already accepted it.
+    """
 
     def needed() -> threading.Lock | None:
         if place in history.accepted:

@@ -128,7 +128,10 @@ def _run(transport: Transport, line: str) -> Outcome:
 
 
 def _age(outcome: Outcome) -> Iterator[float]:
-    """Yield the login shell's startup time, accurate to about 10 ms, if the host reported it."""
+    """Yield the seconds that the login shell took to start, parsed from a probe command's output.
+
+    The value is accurate to about 10 ms. Nothing is yielded if the output does not contain it.
+    """
     words = outcome.out.split()
     if len(words) == 2:
         yield max(0.0, float(words[0]) - int(words[1]) * _TICK)

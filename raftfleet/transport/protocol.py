@@ -38,7 +38,10 @@ class SudoPrompt(Protocol):
     prompt_option: str
 
     def answer(self, running: Any, deadline: Deadline) -> None:
-        """Wait until the command ``running`` starts, and send the password if sudo asks for it."""
+        """Send the password if sudo prompts for it, and return once sudo has started the command.
+
+        ``running`` is the sudo process, as a `Running` object.
+        """
         ...
 
 
@@ -142,9 +145,10 @@ class Lost(Outcome):
 
 @dataclass(frozen=True, slots=True)
 class Transfer:
-    """The result of a file transfer: whether it copied data, and the size and SHA-256.
+    """The result of an upload or download. ``changed`` is whether any data was copied.
 
-    ``size`` and ``digest`` describe the whole file for an upload, and the received bytes otherwise.
+    For an upload, ``size`` and ``digest`` (SHA-256) describe the whole file. For a download, they
+    describe only the bytes received.
     """
 
     changed: bool

@@ -146,15 +146,17 @@ class ResumableRunner:
 
 
 def _is_final(outcome: Lost) -> bool:
-    """Return whether the host reported that a command's result is gone, so retrying is useless."""
+    """Return whether reconnecting cannot recover a command's result, as after a host reboot."""
     return outcome.reason in _REASONS.values()
 
 
 def _recorded(command: Command, token: str, size: int, since: float, forget: str) -> Command:
     """Wrap a command in a script that stores its output and exit status on the host.
 
-    If a command with the same ``token`` was already started, the script waits for that result
-    instead of running the command again.
+    ``token`` identifies the command. If it was already started, the script waits for the stored
+    result instead of running it again. ``size`` is the length of its stdin. ``since`` is the
+    seconds since the first attempt (0 for that attempt), to detect a reboot in between. ``forget``
+    is the token of an earlier command whose stored result can be deleted.
     """
     variables = {
         "token": token,
@@ -176,7 +178,11 @@ def _timed(outcome: Outcome, began: float, timeout: float) -> Outcome:
 
 
 def _read_result(outcome: Outcome, token: str) -> Outcome:
-    """Return ``outcome`` unchanged, or `Lost` if the wrapper script could not supply a result."""
+    """Return `Lost` if the host reports that it cannot recover a resumable command's result.
+
+    The host reports that with exit status 125 and a line on stderr that contains ``token``. Any
+    other outcome is returned unchanged.
+    """
     if isinstance(outcome, Exited) and outcome.status == 125:
         word, _, reason = outcome.err.strip().rpartition(" ")
         if word == f"rf-{token}":

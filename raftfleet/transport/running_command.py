@@ -61,10 +61,9 @@ class BytesFeed:
 
 
 class PrefixedFeed:
-    """A source for a command's stdin that supplies ``environment_line`` and then ``feed``'s data.
+    """A command's stdin: first one line with its environment variables, then the data from ``feed``.
 
-    A wrapper script on the host consumes that first line to set the command's environment
-    variables.
+    The shell code that starts the command on the host reads that line and exports the variables.
     """
 
     def __init__(self, environment_line: bytes, feed: Feed) -> None:

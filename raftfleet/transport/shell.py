@@ -93,7 +93,7 @@ def without_secrets_in_arguments(command: Command) -> Command:
 
 
 def script(command: Command) -> str:
-    """Return a standalone script that runs a command with its environment and working directory."""
+    """Return a shell script that sets a command's environment and working directory, then runs it."""
     _check(command)
     entering = [_change_directory(command.cwd)] if command.cwd is not None else []
     return "\n".join([*_exports(command), *entering, command.line, ""])
@@ -146,7 +146,10 @@ def _path(path: PurePosixPath) -> str:
 
 
 def mark(token: str) -> bytes:
-    """Return the text that a host prints to separate login shell output from command output."""
+    """Return the marker that a host prints between its login banner and a command's output.
+
+    ``token`` is unique to the command, so that other output is not mistaken for the marker.
+    """
     return f"rf-{token} ".encode()
 
 

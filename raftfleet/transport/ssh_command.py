@@ -52,14 +52,14 @@ class _Wakeup(threading.Event):
     """A threading event that signals activity on an SSH channel, and that paramiko cannot clear."""
 
     def clear(self) -> None:
-        """Ignore paramiko's request to clear the event.
+        """Do nothing, so that paramiko cannot clear this threading event while output is unread.
 
-        stdout and stderr share the event. paramiko clears it when either buffer becomes empty, even
+        stdout and stderr share one event. paramiko clears it when either buffer becomes empty, even
         if the other buffer still holds data.
         """
 
     def reset(self) -> None:
-        """Clear the event. Check the SSH channel afterwards, or a wake-up can be missed."""
+        """Clear this threading event. Check for output afterwards, or its signal could be lost."""
         super().clear()
 
 
@@ -149,10 +149,11 @@ class SshCommand:
             return True
 
     def _wait_for_activity(self, deadline: Deadline) -> None:
-        """Wait until the SSH channel can be read or written, or until the deadline.
+        """Wait until the command's SSH channel can be read or written, or until the deadline.
 
-        A command with ``may_leave_children`` is marked as finished here once it has exited and no
-        output has arrived for a second. Its background children may still hold the channel open.
+        Background children can keep the channel open after the command has exited. If
+        `Command.may_leave_children` is set, one second without output after the exit therefore
+        marks the command as finished.
         """
         timeout = SILENCE if self._may_leave else math.inf
         woken = self._wakeup.wait(min(deadline.left, timeout))

@@ -110,7 +110,10 @@ class SshConnection:
         return str(error) if error and str(error) else "the host closed the connection"
 
     def hand_over(self) -> paramiko.SSHClient:
-        """Return the connection's paramiko client, for a caller that manages its own channels."""
+        """Return the underlying paramiko client, so that Fabric can use this connection directly.
+
+        This switches off raftfleet's own handling of closed channels, which Fabric does not expect.
+        """
         # Other code expects paramiko to acknowledge by itself that the server closed a channel.
         stock = paramiko.Transport._channel_handler_table  # type: ignore[attr-defined]  # noqa: SLF001
         self._transport._channel_handler_table = stock  # type: ignore[attr-defined]  # noqa: SLF001
@@ -158,7 +161,10 @@ class SshConnection:
                 pause = min(pause * 2, 0.2)
 
     def release(self, channel: paramiko.Channel, *, spare: bool = False) -> None:
-        """Close a session's channel and free its slot for another session."""
+        """Close an SSH session, so that another command can run within the connection's session limit.
+
+        ``spare`` must have the value that was passed to `session` when the session was opened.
+        """
         try:
             self.shut(channel)
         finally:

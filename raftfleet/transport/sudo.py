@@ -82,7 +82,10 @@ class SudoDialogue:
 
 
 def needs_password_for_all(listing: str) -> bool:
-    """Return whether the output of `sudo -l` permits all commands, but only with a password."""
+    """Return whether a user needs a password to run arbitrary commands as root with sudo.
+
+    ``listing`` is the output of `sudo -l`. The result is False if no rule permits all commands.
+    """
     needs = False
     for line in listing.splitlines():
         run_as, _, commands = line.strip().partition(") ")

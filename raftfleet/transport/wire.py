@@ -71,7 +71,10 @@ class Wire:
                 self._earliest = min(self._limits.values(), default=math.inf)
 
     def mark_unanswered(self, sent: float) -> None:
-        """Record that the request sent at monotonic time ``sent`` received no reply."""
+        """Note that an SSH request timed out, to measure how long the host has been unresponsive.
+
+        ``sent`` is the monotonic time at which the request was sent.
+        """
         self._silent_since = max(sent, self.last_received)
 
     @property

@@ -56,10 +56,10 @@ class Registers:
 
     @classmethod
     def names(cls, prefix: str, replaced: int) -> list[str]:
-        """Return the names of all keys that a writer with this prefix may have overwritten.
+        """Return the names of all keys that a writer may have used: ``prefix`` plus 1, 2, 3 and so on.
 
-        The writer starts with a fixed number of keys, and adds one after each write with an unknown
-        outcome. ``replaced`` is the number of such writes.
+        A writer overwrites a fixed number of keys. When a write's outcome is unknown, it replaces
+        that key with the next number. ``replaced`` is how often that happened.
         """
         return [f"{prefix}{number}" for number in range(1, cls.COUNT + replaced + 1)]
 
@@ -138,7 +138,10 @@ class WrittenKeys:
         self._vias: dict[str, int] = {}
 
     def note(self, kind: str, ended: WriteEnded) -> None:
-        """Record the outcome of a finished write."""
+        """Remember a finished write, so that its key can be verified and deleted later.
+
+        ``kind`` is "register" (overwrites a key) or "create" (new key).
+        """
         with self._lock:
             if ended.outcome == "ok":
                 self._acknowledged.setdefault(ended.key, []).append(ended.value)
@@ -147,7 +150,7 @@ class WrittenKeys:
                 self._kinds[ended.key] = kind
 
     def add(self, keys: Iterable[str], kind: str) -> None:
-        """Track keys of the lock and compare-and-swap clients, so that they are deleted too."""
+        """Remember keys that other test clients created, such as locks, so that clean-up deletes them."""
         with self._lock:
             self._kinds.update(dict.fromkeys(keys, kind))
 
@@ -189,10 +192,11 @@ class WrittenKeys:
         )
 
     def newer(self, key: str, value: str | None) -> int:
-        """Return how many acknowledged writes to ``key`` a node with this ``value`` has lost.
+        """Count the acknowledged writes to ``key`` that are newer than the ``value`` read from a node.
 
-        ``value`` is None if the node does not have the key. If the value comes from a write with an
-        unknown outcome, nothing is lost, because no write to that key followed it.
+        These are the writes that the node has lost. ``value`` is None if the node does not have the
+        key. The count is 0 for a value that was never acknowledged, because a key is not written
+        again after a write with an unknown outcome.
         """
         with self._lock:
             values = self._acknowledged.get(key, [])

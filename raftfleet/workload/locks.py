@@ -43,7 +43,10 @@ class LockRequests:
         return holder if self._ask("take", via, lock, holder) == "ok" else 0
 
     def renew(self, via: str, lock: str, holder: int) -> bool:
-        """Renew a lock's lease. Return False only if the node reports that the lock was lost."""
+        """Renew a lock's lease, and return whether the client should assume that it still holds it.
+
+        A timeout or an error returns True. Only a response that the lock was lost returns False.
+        """
         return self._ask("renew", via, lock, holder) != "differs"
 
     def release(self, via: str, lock: str, holder: int) -> None:
@@ -115,7 +118,10 @@ class Lock:
 
 
 class LastingLease:
-    """A lease that is held for the whole drill and renewed through the nodes round-robin."""
+    """A client that tries to hold one lease for the whole drill, to test that it survives faults.
+
+    The client renews the lease through the nodes round-robin.
+    """
 
     def __init__(self, requests: LockRequests, name: str) -> None:
         self._requests = requests
@@ -128,8 +134,8 @@ class LastingLease:
     def act(self, via: str, at: Access, turn: int) -> None:
         """Acquire the test lease if it is not held, and otherwise renew it.
 
-        All clients call this with the same ``turn`` number. Only the first of these calls has an
-        effect.
+        ``turn`` numbers the workload's rounds. Every client thread calls this once per round, but
+        only the first call of a round sends a request.
         """
         del at
         with self._lock:

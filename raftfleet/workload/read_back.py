@@ -129,10 +129,11 @@ class ReadBack:
     def _values(
         self, access: Access, registers: Sequence[str], creates: Sequence[str]
     ) -> tuple[dict[str, str | None], Collection[str], str]:
-        """Read the drill's keys from one node.
+        """Read a drill's overwritten keys (``registers``) and write-once keys from one node.
 
-        Returns the values that could be read, the key names that the node listed (if it can list
-        keys), and the first error or "".
+        Returns (values, listed, error). ``values`` maps each key that could be read to its value,
+        or to None if it is absent. ``listed`` holds the node's keys with the drill's prefix, if the
+        product can list keys. ``error`` is the first error message, or "".
         """
         deadline = Deadline.after(
             self._settings.seconds_for(len(registers) + len(creates)), self._clock
@@ -176,9 +177,9 @@ class ReadBack:
         return values, problems[0] if problems else late
 
     def _timeout(self, deadline: Deadline) -> float:
-        """Return the timeout of one read request, given the ``deadline`` for reading all keys.
+        """Return the timeout of one read request: the time left until ``deadline``, but at most 20 s.
 
-        Unless the user set `read_back_timeout`, the result is capped to detect a hung node early.
+        The 20 s limit detects a hung node early. It does not apply if `read_back_timeout` is set.
         """
         return deadline.left if self._settings.timeout else min(deadline.left, REQUEST_TIMEOUT)
 

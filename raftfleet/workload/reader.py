@@ -72,9 +72,10 @@ class Reader:
             raise self.defect
 
     def acknowledged(self, key: str) -> None:
-        """Note that a write to ``key`` was acknowledged, and start a read of a recently written key.
+        """Handle an acknowledged write to ``key`` by reading a recent key, to test for stale reads.
 
-        The read goes to the node that was read least recently. It is skipped if all nodes are busy.
+        The read runs in the background, through the node that has waited longest for a read. It is
+        skipped if all nodes are busy.
         """
         with self._lock:
             self._keys.append(key)

@@ -35,12 +35,17 @@ _LAST = 4096
 
 
 class ResidualKeys(Record, frozen=True):
-    """The workload keys that an earlier run wrote and may not have deleted.
+    """The test keys that an earlier run wrote to the cluster and may not have deleted.
 
-    All keys begin with ``prefix``. ``registers`` lists the keys that were overwritten repeatedly.
-    The write-once keys begin with one of ``prefixes``, and are listed in ``created`` for systems
-    that cannot search by prefix. ``unclear`` is true if the run's `keep_data` setting is unknown.
-    Such keys are not deleted by default.
+    Attributes:
+        run: The run that wrote the keys.
+        prefix: The prefix that all of the keys share.
+        registers: The names of the keys that were overwritten repeatedly.
+        prefixes: The prefixes of the keys that were written once.
+        unclear: Whether the user may have wanted to keep the keys, because the run's `keep_data`
+            setting is unknown. Such keys are not deleted by default.
+        created: The names of the keys that were written once, for products that cannot search
+            by prefix.
     """
 
     run: str
@@ -95,10 +100,10 @@ def _may_have_residue(raw: bytes) -> bool:
 
 
 def _residue_of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[ResidualKeys]:
-    """Yield the workload keys of one run that may still exist.
+    """Yield the test keys that a run may have left in the cluster, according to its journal.
 
-    Keys that the user may have wanted to keep are yielded separately, marked ``unclear``. ``later``
-    holds the key prefixes that later runs have deleted.
+    Keys with a prefix in ``later`` are omitted, because a later run deleted them. Keys whose drill
+    did not record its `keep_data` setting come in a separate result, with ``unclear`` set.
     """
     writes = journal.of(ev.WriteEnded)
     unknown = Counter(write.writer for write in writes if write.outcome == "unknown")
@@ -136,9 +141,10 @@ def _residue_of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[
 
 
 def _left_behind(journal: Journal) -> Iterator[tuple[ev.WriterStarted, bool | None]]:
-    """Yield each writer in a journal that left keys behind, with the drill's `keep_data` setting.
+    """Yield (start event, keep) for each writing client of a run whose keys may still exist.
 
-    The setting is None if it was not recorded, and False if the run had begun to delete the keys.
+    ``keep`` is whether the keys were meant to stay (the drill's `keep_data` setting), or None if
+    that is unknown. It is always False if the run tried to delete them.
     """
     ended = bool(journal.of(ev.RunEnded))
     left = {event.prefix: event.left.count for event in journal.of(ev.WritesRemoved)}

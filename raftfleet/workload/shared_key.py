@@ -33,9 +33,9 @@ Each such write doubles the number of orders that the linearizability check has 
 class SharedKey:
     """Performs random reads, writes and compare-and-swaps on one key, to test linearizability.
 
-    Writes with an unknown outcome make a key's history hard to check, so the clients switch to a
-    new key after several such writes. If the system has no linearizable reads, they switch after
-    the first.
+    Each write with an unknown outcome makes the key's history harder to check, so the clients move
+    to a new key after several such writes. If the product has no linearizable reads, they move to a
+    new key after every such write.
     """
 
     def __init__(
@@ -59,10 +59,11 @@ class SharedKey:
 
     @staticmethod
     def names(used: Iterable[str]) -> dict[str, list[str]]:
-        """Return the keys that an interrupted run may have created to test linearizability.
+        """Return the keys that an interrupted run's linearizability test may have created, by prefix.
 
-        ``used`` lists the keys in that run's journal. The result maps each key prefix to those keys
-        plus the next key in sequence, whose write may not have reached the journal.
+        ``used`` lists the keys that the run's journal mentions. The keys are numbered. The result
+        also includes the next number, because the run may have written that key without recording
+        it.
         """
         last: dict[str, int] = {}
         for key in used:

@@ -53,8 +53,8 @@ class Rates(Record, frozen=True):
     ``total`` is the number of writes per second through all nodes together. ``creates`` is how many
     of these create new keys; the rest overwrite existing keys.
 
-    ``entries`` is the maximum number of Raft log entries to append while a node is down. None means
-    half of the entries that the log retains.
+    ``entries`` limits the Raft log entries that are written while a node is down, so that the node
+    can catch up without a snapshot. None means half of the entries that the log retains.
     """
 
     total: float = 10.0
@@ -77,8 +77,9 @@ class Traffic:
     """Runs a drill's writers, readers and lock clients, and deletes their keys afterwards.
 
     Every key begins with ``prefix``. Setting the event ``stop`` interrupts long-running calls.
-    ``vias`` names the nodes that receive client requests: all but witnesses, and learners that
-    reject clients.
+
+    The attribute ``vias`` names the nodes that receive client requests. It excludes witnesses. It
+    also excludes learners if the product's learners do not serve clients.
     """
 
     def __init__(
@@ -246,11 +247,10 @@ class Traffic:
         before: Mapping[str, int] = MappingProxyType({}),
         node: str | None = None,
     ) -> str | None:
-        """Wait until each live node has acknowledged the number of writes given in ``each``.
+        """Wait until ``each`` writes have been acknowledged through every live node, or through ``node``.
 
-        If ``node`` is given, only that node is checked. ``before`` holds each node's count of
-        earlier writes, which are subtracted. Returns None on success. On timeout, returns a message
-        that names the nodes with too few writes.
+        ``before`` maps a node to its number of earlier writes, which do not count. Returns None on
+        success. On timeout, returns a message that names the nodes with too few writes.
         """
         deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
         what = f"{each} writes through {node or 'every node'}"

@@ -29,9 +29,9 @@ _REPORT_AFTER = 1.0
 
 
 class Missed(Record, frozen=True):
-    """A series of scheduled writes that were skipped, with the reason.
+    """Consecutive scheduled writes that the workload skipped, and the ``reason`` why.
 
-    ``intended`` and ``until`` are the start and end of the affected time span.
+    ``intended`` and ``until`` are the start and end of the period in which they were due.
     """
 
     intended: float
@@ -56,10 +56,10 @@ class Schedule:
         self._reason = ""
 
     def take(self, now: float, *, free: int | None = None) -> tuple[list[float], list[Missed]]:
-        """Return two lists: the scheduled times of the writes to send now, and the skipped writes.
+        """Return the writes that are due by ``now``, as (due times of writes to send, skipped writes).
 
-        A write is skipped if too many are in flight. ``free`` optionally limits how many writes the
-        caller can send now.
+        A write is skipped if too many are in flight, or if sending it would exceed ``free``, the
+        number of writes that the caller can start now.
         """
         sent: list[float] = []
         missed: list[Missed] = []
@@ -86,7 +86,7 @@ class Schedule:
         return self._in_flight
 
     def end(self) -> list[Missed]:
-        """End the schedule, and return the skipped writes that have not been reported yet."""
+        """Return the skipped writes that `take` has not returned yet. Call this when writing stops."""
         return self._report_missed()
 
     def _report_missed(self) -> list[Missed]:

@@ -55,7 +55,7 @@ class MeasuredAccess:
 
     @property
     def over_loopback(self) -> bool:
-        """Whether requests reach the node from its own host."""
+        """Whether the node sees requests as coming from its own host (the loopback interface)."""
         return self.inner.over_loopback
 
     def request(
@@ -68,23 +68,23 @@ class MeasuredAccess:
         body: bytes = b"",
         headers: Mapping[str, str] | None = None,
     ) -> Answer:
-        """Store an HTTP request's timeout and content, then send it over the wrapped connection."""
+        """Send an HTTP request to the node, and keep its timeout and content for the test to check."""
         self.timeouts.append(timeout)
         self.sent.append(path.encode() + body)
         return self.inner.request(port, method, path, timeout=timeout, body=body, headers=headers)
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Store a query's timeout and content, then send it over the wrapped connection."""
+        """Send a query to the node, and keep its timeout and content for the test to check."""
         self.timeouts.append(timeout)
         self.sent.append(repr(question).encode())
         return self.inner.ask(question, timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Send each query once and return the responses, instead of polling on the node's host."""
+        """Send each query to the node once, and return the responses in the same order."""
         return [self.ask(query, timeout=timeout) for query in questions]
 
     def carried(self, key: str) -> bool:
-        """Return whether any request contained this key, whether plain, URL-encoded or in base64."""
+        """Return whether a database key appears in any request sent: plain, URL-encoded or in base64."""
         forms = (key.encode(), quote(key, safe="").encode(), base64.b64encode(key.encode()))
         return any(form in content for content in self.sent for form in forms)
 

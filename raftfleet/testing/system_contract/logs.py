@@ -1,4 +1,4 @@
-"""Contract tests for log parsing, shutdown markers and the masking of secrets."""
+"""Tests that an adapter parses a node's log, recognises shutdown messages and masks secrets."""
 
 from __future__ import annotations
 

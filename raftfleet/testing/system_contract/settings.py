@@ -46,9 +46,9 @@ class SettingsContract(ContractBase):
                     _check_deterministic(f"Deploy.{name}", getattr(deploy, name), node)
 
     def test_a_misspelt_variable_is_refused(self, cluster: RunningCluster) -> None:
-        """Check that the adapter rejects a misspelt inventory variable with the product's prefix.
+        """Check that the adapter rejects an unknown inventory variable, such as `mydb_no_such_variable`.
 
-        Only the adapter has the list of valid variables, so nothing else would detect the typo.
+        Only the adapter knows its product's variables, so nothing else would detect such a typo.
         """
         system = cluster.system
         if type(system).check is System.check:

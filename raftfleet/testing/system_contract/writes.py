@@ -65,7 +65,11 @@ class Entries:
         return [kind for kind in kinds if kind == "register" or system.store]
 
     def write(self, kind: str, name: str, value: str = "1", via: str = "") -> str:
-        """Write a test key through a node, following redirects, and return the key's full name."""
+        """Write the test key ``name`` through the node ``via``, and return the key with its prefix.
+
+        ``kind`` is "register" (overwrite a key) or "create" (new key). Redirects are followed. The
+        test fails unless the write is acknowledged.
+        """
         key = self.prefix + name
         self.made[key] = kind
         result = self.client.write(
@@ -87,8 +91,8 @@ class Entries:
     def stored(self, at: Access, key: str) -> str | None:
         """Return a key's value in a node's local data, or None if the key is absent.
 
-        Keys that were written with the kind ``create`` have no readable value. If such a key
-        exists, its name is returned as the value.
+        For a write-once key (kind ``create``), only its existence is checked, and the key's name is
+        returned in place of a value.
         """
         try:
             if self.made[key] == "register":
@@ -225,7 +229,7 @@ class WriteContract(ContractBase):
 
 
 def _highest(cluster: RunningCluster) -> dict[str, int]:
-    """Return, for each node, the sum of the applied indexes of its Raft groups."""
+    """Return each node's applied index, summed over its Raft groups, as a measure of its progress."""
     return {
         name: sum(status.last_applied or 0 for status in view.values())
         for name, view in statuses(cluster).items()
