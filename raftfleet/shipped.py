@@ -22,6 +22,6 @@ def shipped(*parts: str) -> Path:
             return path
     looked = " and ".join(str(place.joinpath(*parts)) for place in places)
     raise UsageError(
-        f"{'/'.join(parts)} does not ship with this raftfleet (looked for {looked})",
+        f"{'/'.join(parts)} is missing from this raftfleet installation (looked for {looked})",
         hint="reinstall raftfleet: its wheel includes the playbooks, roles and config",
     )

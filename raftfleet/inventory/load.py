@@ -104,7 +104,7 @@ def _add_file(tree: Tree, path: Path) -> None:
         raise SourceError(
             "dynamic inventory scripts are not supported",
             start,
-            hint=f"save its output: ansible-inventory -i {path} --list --yaml > hosts.yml",
+            hint=f"generate a static inventory with `ansible-inventory -i {path} --list --yaml > hosts.yml`",
         )
     if path.suffix.lower() == ".toml":
         raise SourceError(
@@ -135,6 +135,8 @@ def _add_names(tree: Tree, names: str) -> None:
         try:
             hosts = expand(pattern)
         except ValueError as error:
-            raise UsageError(f"in the inventory {names!r}: {error}") from error
+            raise UsageError(
+                f"invalid host list {names!r} given as the inventory: {error}"
+            ) from error
         for host in (name for name in hosts if name not in tree.hosts):
             tree.add_host("ungrouped", host, {}, port)

@@ -127,7 +127,7 @@ def _subscript(part: str) -> tuple[str, int | slice | None]:
     if _OLD_SUBSCRIPT.fullmatch(part):
         name, _, subscript = part.rpartition("[")
         raise UsageError(
-            f"{part!r} is neither a valid subscript nor a glob",
+            f"the host pattern {part!r} is neither a valid subscript nor a glob",
             hint=f"write {name}[{subscript.replace('-', ':')} for a range of the hosts in {name}, "
             f"or ~{part}$ to match names with a regular expression",
         )

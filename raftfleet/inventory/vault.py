@@ -223,7 +223,7 @@ def quoting_nothing_of(text: str) -> Iterator[None]:
         if not isinstance(text, DecryptedText):
             raise
         raise SourceError(
-            "the decrypted content is invalid at this position",
+            "the decrypted content is invalid at this position. Details are hidden, because they could reveal a secret",
             error.mark and replace(error.mark, source=None),
             hint="correct it with `ansible-vault edit`",
         ) from None

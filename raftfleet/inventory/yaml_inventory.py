@@ -43,7 +43,7 @@ def add_yaml(tree: Tree, document: Any, mark: Mark) -> None:
         raise SourceError(
             "inventory plugins are not supported",
             document.key_mark("plugin"),
-            hint=f"save its output: ansible-inventory -i {mark.file} --list --yaml > hosts.yml",
+            hint=f"generate a static inventory with `ansible-inventory -i {mark.file} --list --yaml > hosts.yml`",
         )
     if "_meta" in document:
         raise SourceError(

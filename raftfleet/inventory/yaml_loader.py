@@ -297,7 +297,8 @@ class _Reader:
     def _alias(self, event: Any) -> Any:
         if event.anchor in self._open:
             raise SourceError(
-                "this alias refers to a value that contains it", self._mark(event.start_mark)
+                f"the YAML alias `*{event.anchor}` is circular: it refers to a value that contains it",
+                self._mark(event.start_mark),
             )
         if event.anchor not in self._anchors:
             raise yaml.composer.ComposerError(None, None, "found undefined alias", event.start_mark)

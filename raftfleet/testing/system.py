@@ -129,7 +129,7 @@ class FakeSystem(System):
         try:
             return msgspec.json.decode(answer.body, type=dict[str, GroupStatus])
         except (msgspec.MsgspecError, RecursionError) as error:
-            raise AccessError(f"invalid response: {error}") from None
+            raise AccessError(f"invalid response to `GET /status`: {error}") from None
 
     def redact(self, text: bytes) -> bytes:
         """Mask the fake test node's password in a log or configuration file."""

@@ -225,7 +225,7 @@ class FakeTransport:
             if rule.matches(command.line):
                 return rule.answer(command, stdin), rule.lasting
         raise AssertionError(
-            f"{self.name}: no answer was set with on() for this command: {command.line}"
+            f"{self.name}: the test scripted no result with `FakeTransport.on` for this command: {command.line}"
         )
 
     def open(self, command: Command, *, timeout: float) -> FakeStream:
@@ -298,7 +298,9 @@ class FakeTransport:
     def _transferring(self, path: PurePosixPath, timeout: float) -> None:
         self._reach(timeout)
         if reason := self._break():
-            raise UnreachableError(f"{self.name}: connection lost, {path} is not there: {reason}")
+            raise UnreachableError(
+                f"{self.name}: connection lost while transferring {path}: {reason}"
+            )
 
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:  # noqa: ARG002
         """Simulate SSH port forwarding, and return the address to connect to for a host and port.
@@ -371,10 +373,12 @@ class FakeStream:
     def send(self, data: bytes, *, timeout: float) -> None:
         """Send input to the command, and append the scripted response to its output."""
         if self._final is not None or self._command is None:
-            raise BrokenPipeError(errno.EPIPE, "the command does not read its input")
+            raise BrokenPipeError(
+                errno.EPIPE, "cannot send input: the command has ended or its stdin is closed"
+            )
         if self._transport.frozen:
             self._transport.wait(timeout)
-            raise TimeoutError("the command does not read its input")
+            raise TimeoutError("timed out sending input to the command: the host is unresponsive")
         self._left += self._transport.answer(self._command, data).stdout.splitlines()
 
     @property

@@ -102,7 +102,9 @@ class CommandTransport(abc.ABC):
         if self._sudo_needs_password is None:
             listing = self.run(_LIST_SUDO_RULES, timeout=timeout)
             if not isinstance(listing, Exited):
-                raise UnreachableError(f"{self._host} does not answer: `sudo -l` did not finish")
+                raise UnreachableError(
+                    f"{self._host} does not answer: `sudo -l`, which checks whether sudo needs a password, did not finish"
+                )
             # sudo lists the rules without a password only if one of them has NOPASSWD.
             self._sudo_needs_password = (
                 needs_password_for_all(listing.out)

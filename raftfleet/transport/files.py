@@ -99,7 +99,7 @@ class _TransferJob(Record):
                 if last_error is None:
                     raise
                 last_error = UnreachableError(
-                    f"{last_error.message}; then {error.message}", hint=error.hint
+                    f"{last_error.message}; the retry failed too: {error.message}", hint=error.hint
                 )
             else:
                 if done is not None:

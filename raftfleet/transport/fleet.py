@@ -70,7 +70,10 @@ class Fleet:
         make: Callable[[str, SshOptions | LocalOptions], Transport] = make_transport,
     ) -> None:
         if forks < 1:
-            raise UsageError(f"forks must be at least 1, but is {forks}", hint="use 1 or more")
+            raise UsageError(
+                f"`forks` (the number of hosts to work on in parallel) must be at least 1, but is {forks}",
+                hint="use 1 or more",
+            )
         self._options = dict(options)
         self._forks = forks
         self._make = make

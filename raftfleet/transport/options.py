@@ -187,7 +187,7 @@ def options_from_variables(
     if kind not in {"ssh", "smart"}:
         raise UsageError(
             f"{host_name}: ansible_connection: {kind} is not supported",
-            hint="use ssh, or local to run on the controller",
+            hint="set `ansible_connection` to `ssh`, or to `local` to run on the controller",
         )
     read.refuse_unsupported()
     before, common, last = (read.arguments(name) for name in _ARGUMENTS)
@@ -321,8 +321,8 @@ class _Variables(Record, frozen=True):
                 raise UsageError(
                     f"{self.host_name}: {name}: passphrases and inline private keys are "
                     "not supported",
-                    hint="set ansible_ssh_private_key_file, or use an SSH agent. Load a key that has "
-                    "a passphrase with ssh-add FILE",
+                    hint="set `ansible_ssh_private_key_file`, or use an SSH agent. Load a key that has "
+                    "a passphrase with `ssh-add FILE`",
                 )
         known = {*CONNECTION_VARIABLES, *_IGNORED}
         for name in self.variables:
@@ -335,7 +335,7 @@ class _Variables(Record, frozen=True):
             suggestion = nearest(name, known)
             raise UsageError(
                 f"{self.host_name}: {name} is not supported",
-                hint=f"did you mean {suggestion}?" if suggestion else None,
+                hint=f"did you mean `{suggestion}`?" if suggestion else None,
             )
 
 

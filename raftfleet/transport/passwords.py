@@ -102,11 +102,13 @@ class _History:
         now = time.monotonic()
         recent = [name for name, at in dict(self.rejected).items() if now - at < _PAUSE]
         if place in recent:
-            raise PasswordWithheldError("the password was rejected earlier, and was not sent again")
+            raise PasswordWithheldError(
+                "the password was rejected earlier, and was not sent again to avoid locking the account"
+            )
         if not self.accepted and len(recent) >= _MOST_HOSTS:
             raise PasswordWithheldError(
                 f"the password was rejected by {' and '.join(recent)}, and was not sent to "
-                "further hosts"
+                "further hosts to avoid locking the account"
             )
 
 
@@ -172,7 +174,9 @@ def _turn(history: _History, place: str, deadline: Deadline) -> threading.Lock |
 
     while (lock := needed()) is not None:
         if not lock.acquire(timeout=min(deadline.left, threading.TIMEOUT_MAX)):
-            raise TimeoutError("timed out while the password was being checked elsewhere")
+            raise TimeoutError(
+                "timed out waiting for another attempt with the same password to finish. Attempts run one at a time, so that a wrong password cannot lock the account"
+            )
         if lock is needed():
             return lock
         lock.release()

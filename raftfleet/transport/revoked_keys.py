@@ -71,6 +71,7 @@ def _in_binary_list(path: Path, shown: str) -> bool:
             ) from error
     if result.returncode not in {0, 1}:
         raise UsageError(
-            f"{path}: {result.stderr.strip()}", hint=f"to reproduce, run: {' '.join(command[:4])}"
+            f"{path}: ssh-keygen cannot check the host key against this revocation list: {result.stderr.strip()}",
+            hint=f"to reproduce, run: {' '.join(command[:4])}",
         )
     return result.returncode == 1

@@ -101,7 +101,7 @@ class SshTransport(CommandTransport):
             if close_count != self._close_count:
                 link.close("closed while connecting")
                 raise UnreachableError(
-                    f"{self._host}: the transport was closed while connecting, "
+                    f"{self._host}: raftfleet closed its connection to this host while it was still being opened, "
                     "so the SSH connection attempt was cancelled"
                 )
             self._link = link

@@ -128,10 +128,14 @@ def _check(keyword: str, where: str, value: str) -> None:
     # In OpenSSH, `no` and `off` also accept a changed key with a warning. raftfleet never does.
     accepted = {"yes", "true", "no", "false", "off", "accept-new"}
     if keyword == "StrictHostKeyChecking" and low not in accepted:
-        raise UsageError(f"{where}: {value!r} is not supported", hint="use yes or accept-new")
+        raise UsageError(
+            f"{where}: {value!r} is not supported",
+            hint="set `StrictHostKeyChecking` to `yes` or `accept-new`",
+        )
     if keyword in _FIXED_VALUES and _YES_NO.get(low, low) != _FIXED_VALUES[keyword]:
         raise UsageError(
-            f"{where}: {value!r} is not supported", hint=f"use {_FIXED_VALUES[keyword]}"
+            f"{where}: {value!r} is not supported",
+            hint=f"set `{keyword}` to `{_FIXED_VALUES[keyword]}`, or remove the option",
         )
 
 

@@ -52,7 +52,7 @@ class TlsTunnel:
                 f"{what}: its certificate is not trusted: {error.verify_message}",
                 hint="renew the certificate on the host, or check the controller's clock"
                 if expired
-                else "set api_ca_file to the issuing CA, and api_server_name to a name in the certificate",
+                else "set `api_ca_file` to the issuing CA, and `api_server_name` to a name in the certificate",
             ) from None
         except BaseException:
             inner.close()
@@ -83,7 +83,7 @@ class TlsTunnel:
         alert = error.reason.partition("ALERT_")[2].replace("_", " ").lower()
         return CertificateError(
             f"{self._what}: the node requires a valid client certificate: {alert}",
-            hint="set api_cert_file and api_key_file to a client certificate that the node trusts",
+            hint="set `api_cert_file` and `api_key_file` to a client certificate that the node trusts",
         )
 
     def _flush(self, until: float) -> None:

@@ -79,8 +79,8 @@ def _timeout(given: object) -> float | None:
     seconds = seconds_in(given)
     if seconds is None or seconds <= 0:
         raise UsageError(
-            f"read_back_timeout must be a duration above 0, not {given!r}",
-            hint="for example: read_back_timeout=120s",
+            f"`read_back_timeout` must be a duration above 0, not {given!r}",
+            hint="for example: `read_back_timeout=120s`",
         )
     return seconds
 
@@ -88,7 +88,7 @@ def _timeout(given: object) -> float | None:
 def _enabled(given: object) -> bool:
     enabled = as_boolean(given)
     if enabled is None:
-        raise UsageError(f"compare_data must be true or false, not {given!r}")
+        raise UsageError(f"`compare_data` must be true or false, not {given!r}")
     return enabled
 
 
@@ -96,8 +96,8 @@ def _size(given: object) -> int:
     match = _SIZE.fullmatch(str(given).strip().upper())
     if match is None:
         raise UsageError(
-            f"compare_data_max_size must be a size, not {given!r}",
-            hint="for example: 500MB or 2GiB; compare_data=false switches the comparison off",
+            f"`compare_data_max_size` must be a size, not {given!r}",
+            hint="for example: 500MB or 2GiB. To skip comparing the nodes' data, set `compare_data=false`",
         )
     number, prefix, binary = match.groups()
     power = "KMGT".index(prefix) + 1 if prefix else 0

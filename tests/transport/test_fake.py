@@ -35,7 +35,7 @@ def test_it_is_a_transport(fake: FakeTransport) -> None:
 
 def test_an_unprogrammed_command_fails_the_test(fake: FakeTransport) -> None:
     fake.on("systemctl *")
-    with pytest.raises(AssertionError, match="h1: no answer was set"):
+    with pytest.raises(AssertionError, match="h1: the test scripted no result"):
         fake.run(Command("reboot"), timeout=1)
 
 
