@@ -40,6 +40,8 @@ def check_fault_allowed(cluster_state: ClusterState, nodes: Sequence[str]) -> No
             )
         missing = len(cluster_state.live()) < len(cluster_state.nodes)
         remedy = "start the stopped nodes first" if missing else "add a voting member"
+        if cluster_state.not_ready():
+            remedy = "make all nodes ready first (`raftfleet up`)"
         raise TaskError(
             f"stopping {names} would cost the quorum: {reason}",
             hint=f"{remedy}, or set allow_quorum_loss: true under drill:",

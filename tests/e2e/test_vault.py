@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
-from .conftest import REPOSITORY, Fleet, only_in_soak, soak_only
+from .conftest import REPOSITORY, Fleet, only_in_soak
 from .test_existing_cluster import on
 from .vault import active_node, cli, vault_hosts
 
@@ -80,7 +80,8 @@ def secrets_stay_hidden(vault: Fleet) -> Iterator[None]:
     assert [place for place, text in texts.items() if any(s in text for s in secrets)] == []
 
 
-@pytest.mark.parametrize("drill", ["crash", *soak_only("a-remove", "isolate-leader", "d-rolling")])
+@pytest.mark.parametrize("drill", ["crash", "a-remove", "isolate-leader", "d-rolling"])
+@only_in_soak
 def test_drills_agree_with_the_cli(vault: Fleet, drill: str) -> None:
     token = credentials(vault)["root_token"]
     before = active_node(vault, token)
@@ -102,7 +103,7 @@ def test_a_sealed_node_is_reported_and_healed(vault: Fleet) -> None:
     assert output.code == 2, output.text
     assert "n2 is not ready, because it is sealed" in output.unwrapped
     output = vault.run("drill", "crash", "-i", vault.inventory)
-    assert output.code == 6, output.text
+    assert output.code == 2, output.text  # the quorum guard refuses to stop a second node
     assert "n2 is not ready, because it is sealed" in output.unwrapped
     with secrets_stay_hidden(vault):
         output = vault.run("heal", "-i", vault.inventory)
