@@ -261,3 +261,14 @@ logs:
     - wait_for_startup\(\) called when not in starting state
     - Loop time exceeded                                  # a busy host
     - Watchdog not supported
+
+# Recommended changes of settings. docs/recommendations.md documents the keys.
+recommendations:
+  failsafe-mode:
+    setting: failsafe_mode
+    current: patroni_failsafe_mode | bool
+    when: not patroni_failsafe_mode | bool and version is not match('[12][.]')
+    proposed: "true"
+    symptom: {figure: outage, over: 0, after: [lose-store]}
+    trade_off: the primary survives a DCS outage only while it reaches the REST API of every other member
+    how: run `patronictl edit-config -s failsafe_mode=true`

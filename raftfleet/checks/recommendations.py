@@ -52,11 +52,10 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def details(self) -> list[tuple[str, str]]:
-        """The evidence, the trade-off and how to apply the change, each with a label."""
+        """The evidence, the trade-off, how to apply the change and its nodes, each with a label."""
         evidence = f"{self.evidence} ({self.drill})" if self.drill else self.evidence
-        rows = [("evidence", evidence), ("trade-off", self.trade_off)]
-        how = f"{self.how} (on {', '.join(self.nodes)})" if self.nodes else self.how
-        return [*rows, ("how", how)] if self.how else rows
+        rows = [("evidence", evidence), ("trade-off", self.trade_off), ("how", self.how)]
+        return [row for row in [*rows, ("nodes", ", ".join(self.nodes))] if row[1]]
 
     @property
     def sentence(self) -> str:

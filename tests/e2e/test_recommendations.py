@@ -8,10 +8,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 import pytest
+import requests
 import yaml
 
+from raftfleet import sandbox
+
 from .conftest import SOAK, only_in_soak, shipped_fleet
+from .daemon import until
 from .test_existing_cluster import on
+from .test_patroni import patroni_fleet
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -149,3 +154,33 @@ def test_redis_partition(redis: Fleet) -> None:
     assert tuned.lost < limited.lost / 2  # the faster failover alone would not halve the loss
     assert tuned.failover[1] < limited.failover[0]
     assert tuned.recommended == {}
+
+
+@pytest.fixture(scope="module")
+def patroni(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
+    """A cluster whose inventory does not set `ttl`, so that drills read it from the nodes."""
+    with patroni_fleet(tmp_path_factory.mktemp("patroni")) as fleet:
+        inventory = yaml.safe_load(fleet.inventory.read_text())
+        del inventory["all"]["children"]["raft"]["vars"]["patroni_ttl"]
+        fleet.inventory.write_text(yaml.safe_dump(inventory, sort_keys=False))
+        yield fleet
+
+
+def configure_patroni(patroni: Fleet, **settings: object) -> None:
+    urls = [f"http://{host.address}:8008/config" for host in sandbox.load(patroni.name).hosts]
+    requests.patch(urls[0], json=settings, timeout=30).raise_for_status()
+    until(
+        lambda: all(settings.items() <= requests.get(u, timeout=30).json().items() for u in urls),
+        "the new settings on every node",
+    )
+
+
+@only_in_soak
+def test_patroni_dcs_outage(patroni: Fleet) -> None:
+    configure_patroni(patroni, failsafe_mode=False)
+    demoted = Drill(patroni, "store-outage -e seconds=15")
+    assert demoted.recommended["failsafe_mode"] == ("false", "true")
+    configure_patroni(patroni, failsafe_mode=True)
+    failsafe = Drill(patroni, "store-outage -e seconds=15")
+    assert failsafe.outage[1] < demoted.outage[0]
+    assert "failsafe_mode" not in failsafe.recommended
