@@ -102,11 +102,12 @@ class Hosts:
         drill = ("drill", *words, "-e", f"victim={victim}", "-i", self.fleet.inventory)
         return self.fleet.run(*drill, timeout=300)
 
-    def crash(self, leader: Callable[[], str]) -> dict[str, Any]:
+    def crash(self, leader: Callable[[], str], group: str = "") -> dict[str, Any]:
         """Run `init` and `crash`, check that the drill passes, and return its summary.
 
         ``leader`` returns the host that the product's own client reports as leader. The verdict has
-        to name the same hosts as the old and the new leader.
+        to name the same hosts as the old and the new leader. ``group`` selects one of several Raft
+        groups.
         """
         if not self.fleet.inventory.exists():
             output = self.init()
@@ -115,8 +116,9 @@ class Hosts:
         output = self.drill("crash")
         assert output.code == 0, output.text
         summary = self.fleet.summary()
-        failover = summary["failovers"][0]
-        assert (failover["victim"], failover["new_leader"]) == (before, self.addresses[leader()])
+        failover = next(found for found in summary["failovers"] if group in {"", found["group"]})
+        reported = (before, self.addresses[leader()])
+        assert (failover["victim"], failover["new_leader"]) == reported, (failover, reported)
         return summary
 
 

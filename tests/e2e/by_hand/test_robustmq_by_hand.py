@@ -81,5 +81,5 @@ def test_brokers_without_a_supervisor(tmp_path: Path) -> None:
             groups = json.loads(hosts.on("n1", INFO))["data"]["meta"]
             return f"n{groups['metadata_0']['current_leader']}"
 
-        hosts.crash(leader)
+        hosts.crash(leader, "metadata_0")
         assert all(hosts.on(host, "pgrep -cx broker-server") == "1" for host in hosts)
