@@ -111,7 +111,10 @@ class Absence(Record, frozen=True):
         return self.lo > -math.inf
 
     def concerns(self, other: str) -> bool:
-        """Return whether this downtime, pause or partition separated the node from ``other``."""
+        """Return whether this absence of a node made it unreachable for the node ``other``.
+
+        A downtime or pause affects all other nodes, whereas a partition can affect only some.
+        """
         return other != self.node and (not self.peers or other in self.peers)
 
 

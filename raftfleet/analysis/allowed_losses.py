@@ -27,15 +27,15 @@ _UNDER_WAY = 1.0
 
 
 class AllowedLosses:
-    """The writes that the failovers and power failures of a drill are allowed to lose.
+    """Decides whether a lost write is expected, for example with asynchronous replication.
 
     Attributes:
-        why: The reason why a failover may lose writes, or an empty string if it must not.
-        limit: The maximum age of a lost write when the old leader failed, in seconds.
-        configured: The limit comes from the system's settings instead of a default.
-        why_forgotten: The reason why a power failure may lose writes.
-        power_cuts: The drill's power failures, each represented as a `Takeover` that has no new
-            leader.
+        why: Why the configuration allows a failover to lose writes, or "" if it does not.
+        limit: How many seconds old a lost write is allowed to be when the old leader fails.
+        configured: Whether ``limit`` comes from the system's settings instead of a default.
+        why_forgotten: Why the configuration allows a power failure to lose writes.
+        power_cuts: The drill's power failures, each represented as a leader change (`Takeover`)
+            that has no new leader.
     """
 
     def __init__(

@@ -104,11 +104,10 @@ class _Empty(Record, frozen=True):
 def unrecorded_generations(
     window: Window, emptied: Sequence[Emptied]
 ) -> list[ev.ClusterGeneration]:
-    """Return the `ClusterGeneration` events that are missing from a drill's journal.
+    """Return a `ClusterGeneration` event for each wipe of all nodes that was not recorded.
 
-    Such an event records that the data of all nodes was deleted, so that checks expect terms and
-    indices to start again from zero. Each returned event has the time at which the first node
-    started after the deletion.
+    These events make the checks accept that terms and indices start again from zero. ``emptied``
+    lists the wipes of single nodes. Each event has the time at which the first node started again.
     """
     empty = [_empty(window, wipe) for wipe in emptied]
     reported = [event.t for event in window.of(ev.ClusterGeneration)]

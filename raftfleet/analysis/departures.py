@@ -50,7 +50,7 @@ class Departure(Record):
 
     @property
     def counts_from(self) -> str:
-        """The name of the event that ``gone`` refers to, from which a failover is timed."""
+        """The moment from which a failover is timed, in words: "exit", "last contact" or "removal"."""
         if self.stays_up:
             return "removal"
         return "last contact" if self.isolated or self.unseen else "exit"
@@ -82,7 +82,10 @@ def departures(window: Window) -> Iterator[Departure]:
 
 
 def _removed_while_running(window: Window) -> Iterator[Departure]:
-    """Yield the removals of running nodes, in products whose removed nodes neither exit nor are wiped."""
+    """Yield a `Departure` for each node that was removed from the cluster but kept running.
+
+    A node that exited or was wiped after its removal is skipped.
+    """
     for removal in window.of(ev.MemberChanged):
         for process in window.processes.get(removal.node, ()):
             began = process.removed_at

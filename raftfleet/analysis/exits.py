@@ -46,14 +46,15 @@ class ExitClass(enum.StrEnum):
 
 
 class Exit(Record, frozen=True):
-    """The exit of a process, or a signal after which the process did not exit.
+    """How a node's process exited, or that it kept running after a signal to stop.
 
     Attributes:
         index: The position of the exit event in the journal.
+        kind: The classification of the exit, such as graceful or crashed.
         signal: The signal's name without SIG, or an empty string if none was sent.
         latency: Seconds from the signal to the exit, or the time waited if there was no exit. None
             if no signal was sent.
-        why: The evidence for the class, or the evidence that is missing.
+        why: The evidence for ``kind``, or the evidence that is missing.
         late: The signal arrived during startup, so the exit is allowed to be late.
         hint: How to obtain the missing evidence.
     """
@@ -276,7 +277,7 @@ class _Case(Record, frozen=True):
 
     @property
     def _may_force(self) -> bool:
-        """Whether the system ends a hung shutdown by force, with a status that looks graceful."""
+        """Whether the product can abort a hung shutdown and still exit as if it had been graceful."""
         return self.cluster is not None and (
             self.cluster.watchdog is not None or "forced" in self.cluster.markers
         )
@@ -304,7 +305,7 @@ class _Case(Record, frozen=True):
 
     @property
     def _wanted(self) -> list[str]:
-        """The names of the log lines that the system under test writes in a graceful shutdown."""
+        """The kinds of log line, such as "terminating", that this product logs in a clean shutdown."""
         return [name for name in _SHUTDOWN_LINES if self.cluster and name in self.cluster.markers]
 
     def _in_time(self) -> _Class:

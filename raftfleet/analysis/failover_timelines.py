@@ -139,9 +139,10 @@ def _moved(window: DrillFacts, failover: Failover) -> GroupMoved:
 
 
 def _after(start: Interval, passed: Interval | None) -> Interval | None:
-    """Return the time ``start`` plus the duration ``passed``, or None if the duration is None.
+    """Convert a duration that was measured from the time ``start`` back into a point in time.
 
-    The duration already includes the uncertainty of ``start``, so that is not added again.
+    This is the inverse of `Interval.minus`. Adding the bounds directly would count the uncertainty
+    of ``start`` twice. Returns None if the duration ``passed`` is None.
     """
     return None if passed is None else Interval(passed.lo + start.hi, passed.hi + start.lo)
 

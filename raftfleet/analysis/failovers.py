@@ -235,10 +235,11 @@ class _PendingFailover(Record):
         return len(set(self.logs.values()) - {None}) > 1
 
     def note(self, node: str, status: GroupStatus | None) -> None:
-        """Record from a node's status the facts that are needed to evaluate this failover.
+        """Update this unfinished failover from a status that ``node`` reported.
 
         For the old leader, record whether it has stepped down. For a follower, record its last log
-        index, but only in the old term, before entries of the new leader can arrive.
+        index, which shows whether it can win the election. Only the old term counts for that,
+        because afterwards the index may include entries of the new leader.
         """
         if status is None:
             return

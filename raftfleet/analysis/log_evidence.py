@@ -94,9 +94,9 @@ class LogEvidence:
         return bool(written) and (node, "INFO") not in written
 
     def recovered(self, node: str, last: float, t: float) -> bool:
-        """Return whether a node logged that it was recovering existing data from disk.
+        """Return whether a node logged that it loaded existing data, and so had not been wiped.
 
-        Only lines between time ``last`` and a few seconds after time ``t`` count.
+        The log is searched from the time ``last`` until a few seconds after the time ``t``.
         """
         return any(
             line.marker == "recovering" and line.at.hi >= last and line.at.lo <= t + _LOGGED

@@ -218,10 +218,11 @@ def _wrong(
     *,
     forwarded: bool,
 ) -> Iterator[StoreDefect]:
-    """Yield the missing writes and wrong values in one node's data, as one record per kind.
+    """Compare the data that was read from one node with the writes sent, and yield its defects.
 
-    The keys in ``lost_everywhere`` are skipped, because a failover explains their loss.
-    ``forwarded`` is true if the node forwarded the reads to the leader.
+    Keys with the same problem, such as a missing write, are reported together. The keys in
+    ``lost_everywhere`` are skipped, because a failover explains their loss. ``forwarded`` is true
+    if the node forwarded the reads to the leader.
     """
     name = store.node
     data = f"the leader's data, read through {name}," if forwarded else f"the local data of {name}"

@@ -80,7 +80,10 @@ class ObservationGaps:
 
     @cached_property
     def late_returns(self) -> Mapping[str, list[TimeSpan]]:
-        """For each restarted node, the periods in which its readiness could not be observed."""
+        """For each restarted node, the periods in which it may already have been ready unnoticed.
+
+        This happens if the controller was stalled, or had lost its connection to the node's host.
+        """
         window, late = self._window, dict[str, list[TimeSpan]]()
         lost = window.of(ev.HostLost)
         for absence in window.returns if lost or self.late_ticks else ():
@@ -169,10 +172,10 @@ class ObservationGaps:
         }
 
     def _unrefused(self, node: str, spans: list[TimeSpan]) -> list[TimeSpan]:
-        """Return the periods without a response in which a node's host may have been down.
+        """Return those ``spans`` of missed status polls in which a node's host may have been down.
 
-        A period with a refused connection is omitted, because the refusal proves that the host was
-        up. This is used only if the journal has no direct observations of the host.
+        A span is omitted if a poll got "connection refused", which proves that the host was up.
+        This is a fallback for journals that have no direct observations of the host.
         """
         refused = [
             miss.t
@@ -209,11 +212,11 @@ class ObservationGaps:
         return max((hi for _, hi in without(whole, others)), default=self._window.start)
 
     def unsent(self, via: str = "") -> list[TimeSpan]:
-        """Return the periods in which the controller's network may have caused writes to fail.
+        """Return the periods in which test writes may not have reached the cluster.
 
-        With ``via``, these are the periods in which writes may not have reached that node. Without
-        it, they are the periods in which the controller reached too few nodes to determine whether
-        the cluster accepted writes.
+        A write that fails then proves no outage, because the controller's own network may be the
+        cause. With ``via``, only the writes to that node are considered. Without it, a period
+        counts if the controller reached too few nodes to tell whether the cluster accepted writes.
         """
         if via:
             return self._unsent(via)
@@ -253,9 +256,9 @@ class ObservationGaps:
 
     @cached_property
     def _failed(self) -> Mapping[tuple[str, str], list[TimeSpan]]:
-        """The time spans of the requests of failed writes, keyed by (first node, receiving node).
+        """When each request of a failed write was in flight, by (first node, receiving node).
 
-        A write that is redirected consists of several requests, so the two nodes can differ.
+        The two nodes differ if the write was redirected, for example to the leader.
         """
         requests: dict[tuple[str, str], list[TimeSpan]] = {}
         for write in self._window.of(ev.WriteEnded):

@@ -120,10 +120,10 @@ class Outage(Record, frozen=True):
 
     @property
     def dcs_remark(self) -> str:
-        """A remark for messages on how long the DCS had no leader during this outage.
+        """A phrase such as "the DCS itself had no leader for 3.0 s of that time", or "".
 
-        The DCS is the external store that holds the leader lock. The remark is empty if that time
-        was under half a second.
+        Messages use it to explain this outage. The DCS is the external store that holds the leader
+        lock. The phrase is empty if the DCS was without a leader for less than half a second.
         """
         if self.dcs_leaderless < _DCS_LEADERLESS_MINIMUM:
             return ""
@@ -199,10 +199,10 @@ def shortest_seen(window: Window) -> float:
 
 
 def seen_throughout(window: Window) -> float:
-    """Return how many seconds an outage had to last to be detected anywhere in the drill.
+    """Return the shortest outage, in seconds, that was detectable at every moment of a drill.
 
-    This depends on the lowest write rate during the drill. Test clients slow down, for example,
-    when a node has been down for a long time.
+    An outage that fits between two test writes goes unnoticed, so the drill's lowest write rate
+    sets this duration. Test clients slow down, for example, when a node has been down for long.
     """
     each = _written(window)
     periods = [_period(each, (span.lo + span.hi) / 2) for span in each if span.period]
@@ -362,10 +362,11 @@ def _widened(
 def _between_acks(
     window: Window, via: str, gaps: Sequence[TimeSpan], suspensions: Iterable[TimeSpan]
 ) -> Iterator[tuple[float, float, float, bool]]:
-    """Yield (earliest start, start, end, ended) for each interval between acknowledged writes.
+    """Yield the intervals between consecutive acknowledged writes, which are possible outages.
 
-    The earliest start precedes the recorded start if the first acknowledgement arrived while the
-    cluster was not observed, and so may have been recorded late.
+    Each is (earliest start, start, end, whether an acknowledgement ended it). The earliest start is
+    before ``start`` if that acknowledgement arrived during one of the observation ``gaps``, and so
+    may have been recorded late.
     """
     writes = window.writes_via.get(via, ()) if via else window.of(ev.WriteEnded)
     acks = sorted(

@@ -84,10 +84,10 @@ class _Pending(Record):
     marks: dict[str, int] = field(default_factory=dict)
 
     def reached(self, cluster_state: ClusterState, leaders: dict[str, int]) -> bool:
-        """Return whether the restarted process has applied its target index in every Raft group.
+        """Return whether a restarted node has caught up with the leaders of all Raft groups.
 
-        ``leaders`` holds the current applied index of each Raft group's leader. The first call
-        that includes a Raft group stores that index as the target; later calls do not move it.
+        ``leaders`` maps each Raft group to its leader's current applied index. The node only has to
+        reach the first index that was passed for each Raft group, because writes continue.
         """
         for group, mark in leaders.items():
             self.marks.setdefault(group, mark)
@@ -137,7 +137,7 @@ def _moment(window: Window, pending: _Pending, seen: float) -> Interval:
 
 
 def _applied(window: Window, process: NodeProcess, group: str, mark: int) -> float:
-    """Return the earliest time at which a process may have applied the index ``mark``."""
+    """Return the earliest time at which a process may have applied the log up to index ``mark``."""
     views = (
         view.since
         for view in window.views_from(process.began)

@@ -182,9 +182,10 @@ def last_values(read: Sequence[ReadRound]) -> dict[str, tuple[str | None, float]
 
 
 def keys_by_name(read: Sequence[ReadRound]) -> frozenset[str]:
-    """Return the keys that a node stored but omitted from its API's key listing.
+    """Return the keys that are known to exist because a comparison of key listings named them.
 
-    These keys are known to exist, even if they were never read individually.
+    raftfleet compares the keys that a node's API lists with those in its local data, and records
+    examples of stored keys that the API omitted. These keys may never have been read individually.
     """
     return frozenset(
         name

@@ -1,4 +1,4 @@
-"""Finds the periods in which a product's nodes are known not to respond during a failover."""
+"""Excuses missed status polls in products that block requests while a new leader takes over."""
 
 from __future__ import annotations
 
@@ -13,10 +13,11 @@ __all__ = ["expected_stall"]
 
 
 def expected_stall(window: DrillFacts, node: str, since: float, until: float) -> float:
-    """Return how many seconds of a node's silence are explained by a new leader's takeover.
+    """Return for how many seconds a node was expected not to respond, because of a failover.
 
-    Some products block status requests during a takeover, for up to `Timing.stall` seconds. Only
-    time around an observed election counts, and only while the node's host responded.
+    Some products block status requests for up to `Timing.stall` seconds while a new leader takes
+    over. Only time from ``since`` to ``until`` counts, and only if it is close to an observed
+    election and the node's host was reachable.
     """
     timing = window.cluster.timing if window.cluster else None
     if timing is None or not timing.stall:

@@ -28,7 +28,9 @@ __all__ = ["Takeover", "takeovers"]
 
 
 class Takeover(Record, frozen=True):
-    """The replacement of the leader ``old`` by ``new``. Unknown times are infinite.
+    """A change of leader from ``old`` to ``new``, with the times that explain any lost writes.
+
+    A time that is unknown is plus or minus infinity.
 
     Attributes:
         lost: When the old leader failed.
@@ -36,8 +38,8 @@ class Takeover(Record, frozen=True):
         alone: The time by which the old leader could have noticed the loss of its followers.
         level: The last time at which ``new`` had all log entries of ``old``.
         ahead: The first time at which ``old`` had log entries that ``new`` was missing.
-        rejoined: When the old leader rejoined the cluster. Until then, it may have
-            acknowledged writes without replicating them.
+        rejoined: When the old leader rejoined the cluster. Until then, it may have acknowledged
+            writes without replicating them.
     """
 
     group: str
@@ -129,7 +131,10 @@ def _compared(takeover: Takeover, old: Sequence[View], new: Sequence[View]) -> T
 
 
 def _takes_part(view: View, term: int) -> bool:
-    """Return whether a node follows another leader, or is leader in a term above ``term``."""
+    """Return whether a status shows that the deposed leader of ``term`` has rejoined the cluster.
+
+    It has rejoined if it follows another leader, or was elected again in a later term.
+    """
     status = view.status
     leads_anew = status.role is Role.LEADER and (status.term or 0) > term
     return leads_anew or status.leader not in {None, view.node}
@@ -140,7 +145,10 @@ def _index(view: View) -> int:
 
 
 class _Received(Record, frozen=True):
-    """The range in which a node's last log index lies, and the ID of its replication history."""
+    """How much of the log a new leader had when elected: up to an index from ``least`` to ``most``.
+
+    ``history`` identifies that log in products whose logs can fork after a failover.
+    """
 
     least: int
     most: int

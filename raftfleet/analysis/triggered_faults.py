@@ -127,7 +127,10 @@ class _TrackedCondition:
         self._holds: frozenset[str] = frozenset()
 
     def look(self, event: ev.Event, after: ClusterState) -> None:
-        """Re-evaluate the trigger condition after an event, and record the nodes on which it ended."""
+        """Check after an event which nodes still meet a fault's trigger, such as a running snapshot.
+
+        For each node that has stopped meeting it, the event is stored in ``ended``.
+        """
         holds = frozenset(self._condition.holds_of(after))
         self.ended |= dict.fromkeys(self._holds - holds, event)
         for node in holds:

@@ -42,10 +42,10 @@ _JUST_BEFORE = 10.0
 
 
 class Step(NamedTuple):
-    """An event with the cluster state before and after it.
+    """One journal event of a drill, with the cluster state before and after it.
 
-    ``news`` lists the Raft groups for which the event reports a change, such as a new term or role.
-    A mere increase of the log or applied index does not count.
+    If the event is a status poll, ``news`` lists the Raft groups in which the node's state changed,
+    for example to a new term or role. A mere increase of the log or applied index does not count.
     """
 
     event: ev.Event
@@ -70,12 +70,13 @@ class View(NamedTuple):
 
 
 class Window(Record, frozen=True, eq=False, dict=True):
-    """One drill's section of the journal, with cached indexes of its events.
+    """The journal events of one drill, with cached lookups such as its faults and writes.
 
     Attributes:
         recorded: The drill's events, and the events that follow until the next drill.
         before: The cluster state when the drill began.
-        generations: Synthetic events for wipes of the whole cluster that were not recorded.
+        generations: Events that mark a wipe of all nodes' data. They are added for wipes that the
+            analysis inferred, but that the journal does not record.
     """
 
     run: Run
@@ -104,7 +105,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def holes(self) -> tuple[Hole, ...]:
-        """The places in or before this drill where the journal is missing events."""
+        """The stretches of events that a damaged journal is missing, up to and including this drill."""
         return tuple(hole for hole in self.run.holes if hole.index <= self.span.until)
 
     @cached_property
@@ -244,7 +245,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def opening(self) -> tuple[View, ...]:
-        """The last status that each running node reported before the drill began."""
+        """The starting point of the drill: each running node's last status before it, per Raft group."""
         return tuple(
             View(
                 name,
@@ -308,7 +309,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def _newest_status(self) -> Sequence[float]:
-        """For each status event, the latest timestamp so far, which allows a binary search."""
+        """The running maximum of the status events' timestamps, which is sorted for binary search."""
         return list(accumulate((event.t for event in self.of(ev.StatusSeen)), max))
 
     def _process_at(self, node: str, t: float) -> int:
@@ -363,7 +364,10 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def strains(self) -> tuple[FaultSpan, ...]:
-        """The faults so far in the run that left their targets reachable, such as a slow disk."""
+        """The faults that degraded a node but left it reachable, such as a slow disk.
+
+        Faults of the run's earlier drills are included.
+        """
         return tuple(fault for fault in self._all_faults if fault.strains)
 
     def strained(self, t: float, *nodes: str, after: float = 0.0) -> bool:

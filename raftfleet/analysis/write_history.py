@@ -81,12 +81,15 @@ class WriteHistory:
     def acknowledged(
         self, key: str, after: int, by: float, *, read: int = -1
     ) -> Iterator[ev.WriteEnded]:
-        """Yield the writes to a key that a node is required to have stored by time ``by``.
+        """Yield the writes to a key that have to be durable at time ``by``.
 
-        A write is required if it was acknowledged by then, or if a client has already read it.
+        A write has to be durable once it was acknowledged, or once a read has returned it.
 
-        ``after`` and ``read`` are positions in the key's history. Writes up to ``after`` are
-        skipped, and writes up to ``read`` count as read by a client.
+        Args:
+            key: The key that was written.
+            after: A position in the key's list of writes. Only later writes are yielded.
+            by: Acknowledgements after this time do not count.
+            read: The position of the latest write that a read has returned, or -1.
         """
         for place, write in enumerate(self._writes.get(key, [])[after + 1 :], after + 1):
             seen = place <= read and write.outcome != "refused"
@@ -98,7 +101,10 @@ class WriteHistory:
         return (writes for writes in self._writes.values() if len(writes) > 1)
 
     def acknowledged_among(self, store: ev.StoreRead) -> int:
-        """Count the keys in a node's data that had an acknowledged write before it was read."""
+        """Count the keys that ``store``, a read of one node's data, could check for lost writes.
+
+        These are the requested keys that had an acknowledged write when the read began.
+        """
         return sum(self.last_acknowledged(key, store.sent) is not None for key in store.values)
 
     def recovered(self, last: Mapping[str, tuple[str | None, float]]) -> list[ev.WriteEnded]:

@@ -271,7 +271,10 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
 
 
 def _why_no_leader_returns(window: DrillFacts) -> str:
-    """Return why a quickly restarted leader cannot stay leader in this system, or "" if it can."""
+    """Return why a drill cannot test a leader that restarts fast enough to keep its role, or "".
+
+    For example, some products always transfer the leadership before the leader stops.
+    """
     timing = window.cluster.timing if window.cluster else None
     if window.after.leaderless:
         return "the system has no leader"
@@ -542,9 +545,10 @@ def _state(window: DrillFacts, node: str, since: float, until: float) -> str:
 
 
 def _accountable(processes: list[NodeProcess], since: float, until: float) -> float:
-    """Return the longest time, in seconds, for which a node had to respond within a period.
+    """Return the longest stretch from ``since`` to ``until`` in which a node should have responded.
 
-    A node has to respond from the moment it is ready until it is signalled or exits.
+    The result is in seconds. A node should respond to status polls from the moment that it is ready
+    until it is signalled or exits.
     """
     longest = 0.0
     for process in reversed(processes):

@@ -48,7 +48,7 @@ _UNITS: Final = (
 
 
 class _State(NamedTuple):
-    """The subject and condition of a fault in a finding: "the clock of n1" was "an hour ahead"."""
+    """The effect of a fault in words, such as subject "the clock of n1" and state "an hour ahead"."""
 
     subject: str
     state: str

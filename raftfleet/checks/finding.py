@@ -29,7 +29,7 @@ class Severity(enum.StrEnum):
 
 
 class Finding(Record, frozen=True):
-    """One result of a check.
+    """One thing that a check reports about a drill: a violation, missing evidence, warning or note.
 
     Attributes:
         t: When it happened, on the controller's clock.
@@ -37,7 +37,8 @@ class Finding(Record, frozen=True):
         stated: Whether it affects the verdict even if the check is not under `expects:`, for
             example because the user set a limit.
         hint: What the user should do next. If it is empty, the check's default hint is used.
-        during: The phrase at the end of the message that describes the explaining fault.
+        during: The end of ``message`` if that names the probable cause, as in "while n1 was
+            paused".
     """
 
     check: str

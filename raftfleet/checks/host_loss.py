@@ -24,10 +24,11 @@ _HINT = (
 
 
 def host_loss_findings(check: str, window: DrillFacts) -> Iterator[Finding]:
-    """Report which other clusters a host or zone fault affected, and which lost their quorum.
+    """Yield findings on how the loss of a whole host or zone affected the clusters that run there.
 
-    A lost quorum is a violation if it left the cluster under test without a leader. A partition is
-    exempt, because the partitioned hosts can hold a working majority.
+    Each cluster that lost its quorum gets a warning. This becomes a violation if the cluster under
+    test was left without a leader. A partition is never a violation, because the partitioned hosts
+    can hold a working majority.
     """
     for fault in window.of(ev.FaultAcrossClusters):
         others = [
@@ -48,7 +49,11 @@ def host_loss_findings(check: str, window: DrillFacts) -> Iterator[Finding]:
 
 
 def _left_without_leader(window: DrillFacts, fault: ev.FaultAcrossClusters, lost: str) -> bool:
-    """Return whether the cluster under test had no leader because ``lost`` had no quorum."""
+    """Return whether a host or zone fault left the cluster under test without a leader.
+
+    ``lost`` names a cluster that lost its quorum in the fault. It matters only if it is the cluster
+    under test, or the cluster that elects its leader.
+    """
     if fault.kind == "partition" or lost not in {fault.cluster, *fault.coordinators}:
         return False
     targets = fault.nodes.get(fault.cluster, ())

@@ -135,7 +135,11 @@ def _leads_again(window: DrillFacts, since: View, term: int) -> str:
 
 
 def _began_unseen(window: DrillFacts, before: View, view: View) -> bool:
-    """Return whether a node restarted unobserved and did not log that it recovered its data."""
+    """Return whether a node may have been wiped, unnoticed, between two of its statuses.
+
+    That is possible if it restarted while its host was unreachable, and did not log that it loaded
+    existing data.
+    """
     if view.process == before.process or window.run.logs.recovered(view.node, before.t, view.t):
         return False
     return window.observation_gaps.lost(view.node, before.t, view.t)
@@ -146,10 +150,10 @@ def _discards(window: DrillFacts) -> bool:
 
 
 def _epochs(window: DrillFacts, *, of_terms: bool) -> Iterator[tuple[View, _Epoch]]:
-    """Yield each reported status with a key. Only statuses with equal keys are comparable.
+    """Yield (status, epoch) for the nodes' statuses. Counters may go back only between epochs.
 
-    The key changes when the node is wiped, because that resets its term and indices. With
-    ``of_terms``, the key also changes with the term and with the ID of the replication history.
+    A node's epoch changes when it is wiped, because that resets its term and indices. With
+    ``of_terms``, it also changes with each new term, allowed rollback or fork of the log.
     """
     terms: dict[tuple[str, str], int] = {}
     rollbacks = _late_rollbacks(window) if of_terms else {}
@@ -173,10 +177,11 @@ def _epochs(window: DrillFacts, *, of_terms: bool) -> Iterator[tuple[View, _Epoc
 
 
 def _late_rollbacks(window: DrillFacts) -> dict[tuple[str, str], list[float]]:
-    """Return when nodes legitimately rolled back their logs, by node and Raft group.
+    """Return the times at which followers legitimately undid applied entries after a failover.
 
-    A follower is allowed one rollback in each term that began during the drill. The rollback can
-    take several steps, and ends when the applied index increases again.
+    The keys are (node, Raft group). In some products, a follower learns the new term first and only
+    then discards the old leader's entries. It is allowed one such rollback in each term that began
+    during the drill. A rollback can take several steps, and ends when the applied index increases.
     """
     rollbacks: dict[tuple[str, str], list[float]] = {}
     if not (window.cluster and window.cluster.discards_late):

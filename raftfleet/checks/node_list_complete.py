@@ -142,9 +142,9 @@ class _Tracker:
         return {(a, b) for a in live & self._lists.keys() for b in live - set(self._lists[a])}
 
     def _closed(self, now: set[tuple[str, str]], t: float) -> list[_Missing]:
-        """Track the nodes missing from peer lists, and return the omissions that ended at ``t``.
+        """Update which nodes are missing from peer lists, and return the omissions that just ended.
 
-        ``now`` holds the current omissions, as (node that owns the list, missing node) pairs.
+        ``now`` holds the omissions at time ``t``, as (node that owns the list, missing node) pairs.
         """
         ended = [
             _Missing(*pair, since, t, pair in self._before)

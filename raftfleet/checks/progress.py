@@ -245,7 +245,7 @@ def _no_quorum_seen(window: DrillFacts, outage: Outage) -> list[str]:
 
 
 def _was_away(window: DrillFacts, outage: Outage) -> bool:
-    """Return whether an outage's writes went to a node that was down, paused or partitioned."""
+    """Return whether the node to which the failed writes went was down, paused or partitioned."""
     return any(
         absence.node == outage.via and absence.lo < outage.end and absence.hi > outage.start
         for absence in window.absences
@@ -272,9 +272,10 @@ def _budget(window: DrillFacts) -> float:
 
 
 def _for_faults_in_a_row(window: DrillFacts, outage: Outage) -> float:
-    """Return the seconds to add to the outage limit because a further fault delayed recovery.
+    """Return by how many seconds to extend the default outage limit if faults came in a row.
 
-    Such a fault hits during an election, or hits the new leader before its first write.
+    The default limit allows for one failover. Recovery takes longer if a second fault hits during
+    the election, or hits the new leader before its first write.
     """
     timing = _timing(window)
     if timing is None or "outage" in window.drill.budget:

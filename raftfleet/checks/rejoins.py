@@ -59,7 +59,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _followed(window: DrillFacts) -> list[_Return]:
-    """Return, for each node start in the drill, whether the node became ready and caught up."""
+    """Return one record per node start in the drill, with how far the node got in catching up."""
     returns: list[_Return] = []
     for event, _, after, _ in window.steps:
         if isinstance(event, ev.NodeStarted):
@@ -141,10 +141,10 @@ def _recovery(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
 
 
 def _cut_short(window: DrillFacts, process: NodeProcess, following: list[NodeProcess]) -> bool:
-    """Return whether a node was stopped during startup, before it could log its data recovery.
+    """Return whether a start is exempt from the rule that a node must log loading its old data.
 
-    The result is true only if the node had data and was started again, because the recovery is then
-    checked at that later start.
+    It is exempt if the node had data, was stopped before it was ready, and was started again. The
+    rule is then checked at that later start.
     """
     signalled = process.ending_signal
     return (

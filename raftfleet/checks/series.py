@@ -154,7 +154,11 @@ class Series(Record, frozen=True):
             yield Finding("series", Severity.GAP, text, hint="resume the series with --continue")
 
     def _check_limit(self, limit: PercentileLimit) -> Finding | None:
-        """Return a finding if a percentile limit is exceeded or cannot be decided."""
+        """Check a limit such as "p95 10s" against all runs, and return None if it is met.
+
+        The finding is a violation if the limit is exceeded. It makes the verdict inconclusive if
+        there are too few runs to tell.
+        """
         durations = self.durations(limit.what)
         check, what = _CHECKS[limit.what], f"p{limit.percent:g} of the {limit.what}s"
         if not durations:

@@ -76,10 +76,10 @@ def _acknowledged(window: DrillFacts) -> Mapping[str, list[tuple[float, float]]]
 
 
 def _alone_until(window: DrillFacts, node: str, t: float) -> float:
-    """Return the earliest time at which a deposed leader could reach the other nodes again.
+    """Return until when a deposed leader was certainly isolated from all other nodes.
 
-    Before that time, it cannot have forwarded writes to its successor. Return ``t`` itself if the
-    node was not down or isolated at time ``t``.
+    It cannot have forwarded a write to its successor in that time, so it acknowledged any write on
+    its own. Returns ``t`` if the node had not been down or isolated by time ``t``.
     """
     others = window.after.nodes.keys() - {node}
     away = (

@@ -31,7 +31,10 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _survived(window: DrillFacts) -> bool:
-    """Return whether all nodes survived a confirmed fault, so that none had to be started."""
+    """Return whether a fault took effect and no node was down at the end of the drill.
+
+    Such a drill may have had no reason to start a node.
+    """
     broken = any(fault.confirmed for fault in window.faults)
     return broken and all(
         node.process is not ProcessState.DOWN for node in window.after.nodes.values()
@@ -96,7 +99,10 @@ def _never_ready(
 
 
 def _failed_step(window: DrillFacts, process: NodeProcess) -> ev.AfterStartEnded | None:
-    """Return the last attempt of raftfleet's step after a start, such as unsealing, if it failed."""
+    """Return the failure of an action that a node needs after starting, such as unsealing.
+
+    Returns None if there was no such action, or if its last attempt succeeded.
+    """
     attempts = [
         event
         for event in window.of(ev.AfterStartEnded)

@@ -1,4 +1,7 @@
-"""Reports the members and network paths of a cluster that a drill did not control."""
+"""Reports parts of a cluster that raftfleet could not observe or could not partition.
+
+These are voting members without a status API, and network paths that bypass a partition.
+"""
 
 from __future__ import annotations
 
@@ -26,13 +29,20 @@ _HINT: Final = (
 
 
 def arbitrator_notes(window: Window) -> Iterator[Finding]:
-    """Yield a note if the verdict assumes that voting members without an API stayed available."""
+    """Yield a note if the cluster has arbitrators, which vote but whose status cannot be read.
+
+    The verdict assumes that they stayed available.
+    """
     if count := window.after.votes.arbitrators:
         yield Finding(_NAME, Severity.NOTE, describe_arbitrators(count))
 
 
 def incomplete_partitions(window: Window) -> Iterator[Finding]:
-    """Make a drill inconclusive if log entries crossed a partition that split the whole cluster."""
+    """Yield a finding for each partition that leaked: log entries still reached the other side.
+
+    The intended fault was then not tested, so the drill is inconclusive. Only partitions that
+    divide all nodes into two sides are checked.
+    """
     nodes = window.after.nodes.keys()
     for fault in window.faults:
         if fault.kind != "partition" or fault.confirmed is None or fault.undone is None:
@@ -53,10 +63,10 @@ def incomplete_partitions(window: Window) -> Iterator[Finding]:
 
 
 def _replicated_across(views: Sequence[View], side: Collection[str]) -> tuple[str, str] | None:
-    """Return a follower in ``side`` and its leader outside it, if the follower got new entries.
+    """Return (follower, leader) if replication crossed a partition, or None if it did not.
 
-    ``views`` holds the statuses that were read during a partition. An entry is new if the leader
-    had not reached it when its status was first read during the partition.
+    ``side`` holds the nodes on the follower's side, and ``views`` the statuses that were read
+    during the partition. Only entries that the leader did not have at its first such status count.
     """
     first: dict[tuple[str, str], View] = {}
     ahead: dict[tuple[str, str], set[int]] = {}

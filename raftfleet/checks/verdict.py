@@ -287,10 +287,11 @@ def _drill(window: DrillFacts) -> DrillJudgement:
 
 
 def _checked(window: DrillFacts) -> Iterator[Finding]:
-    """Yield the findings of all applicable checks, with the severity that they have in this drill.
+    """Run all applicable checks on a drill, and adjust their findings to the drill's settings.
 
-    Most violations are downgraded if the drill lists their check under neither `expects:` nor
-    `forbids:`. A warning becomes a violation if its check is under `forbids:`.
+    Under `forbids:`, a check's warnings become violations. If a check is under neither `expects:`
+    nor `forbids:`, its violations get the severity `Check.unexpected`, unless they are marked
+    `Finding.stated`, as those of the user's limits are.
     """
     drill = window.drill
     for name in drill.expects:

@@ -159,10 +159,10 @@ def _heal(declaration: Declaration, control: Control, before: Collection[tuple[s
 
 
 def _read_back(control: Control, *, at_rest: bool) -> str:
-    """Stop the write workload, and read its keys back from every node to detect lost writes.
+    """Stop the test writes, and read their keys back from every node to detect lost writes.
 
-    The keys are read only if ``at_rest`` is true. A node that is still lagging does not prevent
-    this. Returns an error message, or "" on success.
+    ``at_rest`` is false for an aborted drill, whose keys are not read. A node that is still lagging
+    does not prevent the reads. Returns an error message, or "" on success.
     """
     try:
         control.writes.end()

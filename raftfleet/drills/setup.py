@@ -1,4 +1,4 @@
-"""Creates the objects that a product needs for a drill, such as a stream, and removes them again."""
+"""Creates and removes the resource that a product needs to accept test writes, such as a stream."""
 
 from __future__ import annotations
 
@@ -26,10 +26,11 @@ _RETRY: Final = 0.25
 
 @contextmanager
 def set_up(control: Control, *, keep: bool) -> Iterator[None]:
-    """Create the adapter's `Setup` object for the `with` block, unless it already exists.
+    """Provide the resource that test writes go to, such as a stream, during a `with` block.
 
-    An object that was created here is removed afterwards, unless ``keep`` is true. Raises
-    `TaskError` if it cannot be created or removed.
+    Nothing is done if the product needs no such resource, or if it already exists. A resource that
+    was created here is removed afterwards, unless ``keep`` is true. Raises `TaskError` if it cannot
+    be created or removed.
     """
     setup = control.system.setup
     if setup is None or not is_setup_missing(control.cluster):
@@ -51,7 +52,10 @@ def set_up(control: Control, *, keep: bool) -> Iterator[None]:
 
 
 def _until_done(control: Control, action: str, act: Callable[[Access], None]) -> None:
-    """Try an action on one node after the other, until it succeeds or the time is up."""
+    """Call ``act`` with each node's API in turn until one call succeeds.
+
+    Raises `TaskError` after a timeout. ``action`` describes the call in that error.
+    """
     until, failure = time.monotonic() + _PATIENCE, ""
     while time.monotonic() < until:
         for name in control.cluster.names:

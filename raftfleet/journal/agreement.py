@@ -114,7 +114,10 @@ def disagreements(
 def _unseen(
     cluster_state: ClusterState, group: str, nodes: Sequence[str]
 ) -> Iterator[Disagreement]:
-    """Yield a `Disagreement` for each node that does not consider a follower electable."""
+    """Yield a `Disagreement` for each node whose list of failover candidates omits an eligible voter.
+
+    Only some products report such a list.
+    """
     candidates = {
         name
         for name in cluster_state.voting.intersection(nodes)
@@ -297,10 +300,10 @@ def _awaits_resync(cluster_state: ClusterState, node: str, group: str) -> bool:
 def _overdue(
     observation: Observation, due: Mark | None, now: float, settles: float
 ) -> Iterator[tuple[str, float]]:
-    """Yield a message and the start time of the delay if a node is late in applying its log.
+    """Yield (message, since when) if a node is behind in applying its log.
 
-    A node is late if it has not reached ``due``, the index that all nodes should have applied by
-    now. A leader is also late if it has unapplied entries and made no progress for ``settles``
+    ``due`` is a log index that the cluster reached long enough ago for every node to have applied
+    it. A leader is also behind if it has unapplied entries and has made no progress for ``settles``
     seconds.
     """
     applied, last = observation.status.last_applied, observation.status.last_log or 0

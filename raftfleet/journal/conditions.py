@@ -75,11 +75,11 @@ class Condition:
         }
 
     def came_to(self, cluster_state: ClusterState) -> dict[str, Interval]:
-        """Return the nodes that met the fault's trigger condition since this object was created.
+        """Return the nodes that have met a fault's trigger, such as a snapshot, since the wait began.
 
-        Each node is mapped to the time at which its condition began. A node is included even if its
-        snapshot has already ended, because a short snapshot can start and end between two reads of
-        the node's log.
+        Each node is mapped to the time at which it began to meet the trigger. A node is included
+        even if its snapshot has already ended, because a short snapshot can start and end between
+        two reads of the node's log.
         """
         came = {
             name: activity.at

@@ -441,7 +441,10 @@ class SettingsDiffer(Event, frozen=True, kw_only=True, tag="cluster.settings_dif
 
 
 class UndoIncomplete(Event, frozen=True, kw_only=True, tag="cluster.undo_incomplete"):
-    """A warning that the hosts cannot fully undo the next fault by themselves, explained in ``text``."""
+    """A warning before a fault: if the controller dies, the hosts cannot fully undo it on their own.
+
+    ``text`` explains why.
+    """
 
     text: str
 
@@ -1129,7 +1132,7 @@ class LogTally(Event, frozen=True, kw_only=True, tag="log.tally"):
 
     @property
     def count(self) -> int:
-        """The total number of lines in all bursts."""
+        """The number of log lines that this event summarises."""
         return sum(spell.count for spell in self.spells)
 
 

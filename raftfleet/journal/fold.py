@@ -315,9 +315,10 @@ def _seen(cluster_state: ClusterState, event: ev.StatusSeen) -> ClusterState:
 
 
 def _with_member_kinds(cluster_state: ClusterState, node: str, status: GroupStatus) -> ClusterState:
-    """Return the cluster state with the learners and witnesses that one node's status reveals.
+    """Return the cluster state with its sets of learners and witnesses updated from a node's status.
 
-    A follower's list of members can be outdated, so it counts only for the follower itself.
+    A leader's list of learners is trusted. A follower's list can be outdated, so it is used only to
+    learn that the follower itself is a learner, and only while there is no leader.
     """
     learners, listed = cluster_state.learners, frozenset(status.learners or ())
     if status.role in {Role.LEADER, Role.PEER}:
@@ -343,10 +344,10 @@ def _observation(
 def _marked(
     marks: Mapping[str, tuple[Mark, ...]], event: ev.StatusSeen, known: Collection[str]
 ) -> Mapping[str, tuple[Mark, ...]]:
-    """Return ``marks`` extended with each new highest applied index in a status event.
+    """Update, from a status event, the record of when each Raft group reached which applied index.
 
-    An index is stored with the time of the event if its Raft group is in ``known``. Otherwise, the
-    Raft group is observed for the first time, so it is unknown when it reached that index.
+    That record (``marks``) later shows for how long a replica has been behind. A Raft group that is
+    not in ``known`` is observed for the first time, so its index is stored without a known time.
     """
     for group, status in event.groups.items():
         before = marks.get(group, ())

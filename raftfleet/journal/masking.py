@@ -43,5 +43,5 @@ def _masked(value: Any) -> Any:
 
 
 def _masked_key(key: Any) -> Any:
-    """Mask a key of a task's result, unless it is a plain name such as `stdout`."""
+    """Mask secrets in a dictionary key of a task's result. Plain names such as `stdout` are kept."""
     return key if isinstance(key, str) and key.replace("_", "").isalpha() else _masked(key)

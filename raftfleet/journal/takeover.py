@@ -34,7 +34,10 @@ def failover_obstacles(cluster_state: ClusterState) -> Iterator[str]:
 
 
 def describe_arbitrators(count: int) -> str:
-    """Return a note on the voting members of a cluster whose status raftfleet cannot read."""
+    """Return a message that the cluster has ``count`` arbitrators, which are assumed to stay up.
+
+    An arbitrator is a member that votes, but whose status raftfleet cannot read.
+    """
     members = "1 arbitrator" if count == 1 else f"{count} arbitrators"
     return (
         f"the cluster also has {members}. An arbitrator votes, but raftfleet cannot read its "

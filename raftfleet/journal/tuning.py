@@ -10,7 +10,7 @@ __all__ = ["Figure", "Proposal", "Setting", "Symptom"]
 
 
 class Figure(enum.StrEnum):
-    """A measurement of a drill that a change of a product's setting can improve."""
+    """The measurements that can justify a change of a setting: failover time, outage or data loss."""
 
     FAILOVER = "failover"
     OUTAGE = "outage"
@@ -18,11 +18,13 @@ class Figure(enum.StrEnum):
 
 
 class Symptom(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A result of a drill that a setting explains: a finding of ``check``, or a high ``figure``.
+    """The drill result that triggers a recommendation, such as a failover that takes over 10 s.
 
     Attributes:
+        check: The name of a check whose findings trigger the recommendation.
+        figure: Alternatively, a measurement that triggers it by being too high.
         over: The seconds that ``figure`` has to exceed if the user has set no limit for it. If it
-            is None, only a figure that exceeds the user's limit counts.
+            is None, only a measurement that exceeds the user's limit counts.
         after: The kinds of fault that have to cause the result, such as ``pause``. If it is empty,
             any fault counts.
     """
@@ -34,11 +36,11 @@ class Symptom(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Proposal(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A better value for a product's setting, and the evidence that justifies recommending it.
+    """A better value for a product's setting, and the circumstances in which to recommend it.
 
     Attributes:
         how: How to apply the value.
-        symptom: The result of a drill that justifies the change.
+        symptom: The result that a drill has to show, such as a slow failover.
         risk: Why the current value is harmful, if that is known without running a drill.
     """
 
@@ -50,10 +52,10 @@ class Proposal(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Setting(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The value that a setting of the product has on ``nodes``.
+    """The current value of a product's setting on ``nodes``, and possibly a better one.
 
-    ``name`` is the product's own name for the setting. ``rule`` is the key under `recommendations`
-    that refers to it. ``proposal`` is None if that rule has no better value to offer.
+    ``name`` is the product's own name for the setting. ``rule`` names the recommendation rule that
+    examines it. ``proposal`` is None if that rule has no better value to offer.
     """
 
     rule: str

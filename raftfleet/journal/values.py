@@ -179,7 +179,7 @@ class Votes(msgspec.Struct, frozen=True, omit_defaults=True):
         return self._majority(size) if self.replicas is None else 1 + self.replicas
 
     def _majority(self, size: int) -> int:
-        """Return how many of ``size`` nodes form a majority together with the arbitrators."""
+        """Return how many of ``size`` nodes a majority needs, if all vote-only arbitrators are up."""
         arbitrators = self.arbitrators or 0
         return max(1, majority(size + arbitrators) - arbitrators)
 
@@ -383,10 +383,11 @@ class Timing(msgspec.Struct, frozen=True, tag_field="model"):
         return Interval(0.0 if asked_to_stop and self.hands_over else max(0.0, lo), hi)
 
     def _inbound_partition_delay(self) -> float:
-        """Return how many seconds a leader that can send but not receive can delay an election.
+        """Return for how many seconds a leader that can send but not receive holds off an election.
 
-        Without TCP acknowledgements, its heartbeats go out only with retransmissions. The interval
-        between retransmissions doubles until it exceeds the followers' election timeout.
+        Followers start no election while heartbeats arrive. Without TCP acknowledgements,
+        heartbeats go out only with retransmissions, whose interval doubles until it exceeds the
+        election timeout.
         """
         heard, gap = 0.0, _FIRST_RETRANSMISSION
         while gap <= self.leader_lease + self.silence_max + self.election_max:

@@ -249,9 +249,10 @@ class Recorder:
         return msgspec.structs.replace(event, seq=self._seq, t=round(t, 6), wall=wall)
 
     def _for_listeners(self, masked: Event, original: Event) -> Event:
-        """Return an event for live display, where the output of a `debug` task is not masked.
+        """Return the version of an event to show on the terminal, which normally has secrets masked.
 
-        A user who prints a secret with `debug` wants to see it on the terminal.
+        The result of a `debug` task is left unmasked, because a user who prints a secret with
+        `debug` wants to see it.
         """
         if isinstance(original, TaskStarted) and original.module.rpartition(".")[2] == "debug":
             self._debug_task = original.task

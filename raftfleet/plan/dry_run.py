@@ -195,12 +195,15 @@ def dry_run(
 ) -> Iterator[DryRun]:
     """Simulate playbooks without changing any host, and yield the predicted outcome of each.
 
-    ``view`` gives the leaders and down nodes at the start. By default all nodes are up and the
-    first node is leader. ``seen`` holds the detailed status of the real nodes, if they were
-    queried. ``lacks`` maps (fault kind, node) to the reason why that fault cannot be injected.
-
-    If ``supervised`` is true, the nodes' systemd or container settings are read from the hosts.
-    Otherwise no host is contacted.
+    Args:
+        session: The source of the inventory and the options.
+        steps: The playbooks, each with its extra variables.
+        view: The leaders and the down nodes at the start. By default, all nodes are up and the
+            first node is leader.
+        lacks: The reason why a fault cannot be injected, by (fault kind, node).
+        seen: The detailed status of the real nodes, if they were queried.
+        supervised: Whether to read the nodes' systemd or container settings from the hosts.
+            Otherwise no host is contacted.
     """
     system, nodes = session.fleet.system, session.nodes_as_started
     view = view or fresh_view(system, nodes)

@@ -297,7 +297,11 @@ class DryRunCluster:
 
     @contextmanager
     def drill_safety(self, *, guarded: bool, heals: bool) -> Iterator[None]:
-        """Set whether faults are checked and undone, for the duration of the `with` block."""
+        """Apply a drill's safety settings to the simulated faults inside a `with` block.
+
+        With ``guarded``, a fault that would break the quorum is refused. With ``heals``, faults are
+        undone when the drill ends.
+        """
         before, (self.guarded, self.heals) = (self.guarded, self.heals), (guarded, heals)
         try:
             yield
@@ -338,7 +342,11 @@ class DryRunCluster:
             raise
 
     def check_restart(self) -> None:
-        """Raise `PrerequisiteError` if a restarted node could not be made ready, as by unsealing."""
+        """Raise `PrerequisiteError` if raftfleet could not make a node ready again after a restart.
+
+        Some products need an action after each start, such as unsealing. If the hosts cannot
+        perform that action on their own, a warning is added to the plan.
+        """
         if obstacle := after_start_obstacle(self.system, self.nodes):
             raise PrerequisiteError(obstacle)
         if warning := host_undo_warning(self.system, self.nodes):
@@ -390,10 +398,10 @@ class DryRunCluster:
         return ()
 
     def keep_down(self, names: Collection[str]) -> bool:
-        """Do nothing and return False.
+        """Return False, because a dry run has no automatic restarts to cancel.
 
-        On a real cluster, this method cancels the pending restart of stopped nodes. A dry run
-        schedules no restarts.
+        On a real cluster, this method keeps the hosts from restarting nodes that an interrupted run
+        had stopped, and returns whether any such restart was pending.
         """
         del names
         return False
@@ -618,7 +626,10 @@ class DryRunCluster:
         return list(self.view.up) if self.margin < 0 else []
 
     def give_up(self, reason: str) -> bool:
-        """Record a reason why the drill's verdict would be inconclusive, and return True."""
+        """Record in the plan why the drill would be inconclusive.
+
+        On a real cluster, the result says whether a drill is running. Here it is always True.
+        """
         what, skipped, _ = reason.partition(phrases.SKIPPED)
         self.given_up.append(reason)
         self.note("all", f"skip the {what}" if skipped else f"inconclusive: {reason}")

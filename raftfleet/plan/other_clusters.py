@@ -34,7 +34,10 @@ class _OtherCluster(DryRunCluster):
         self._main = main
 
     def note(self, host: str, does: str, worst: float = 0.0, undo: str = "", **more: Any) -> None:
-        """Record a step. Its outage is omitted, because the workload does not use this cluster."""
+        """Add an action on this other cluster to the dry run's plan.
+
+        No write outage is predicted for it, because test writes go only to the cluster under test.
+        """
         more.pop("outage", None)
         self._main.note(f"{host} ({self._name})", does, worst, undo, **more)
 
@@ -68,12 +71,15 @@ class DryRunOtherClusters(OtherClusters["Control"]):
         """Do nothing, because a dry run does not query the other clusters."""
 
     def refuse(self, error: TaskError) -> None:
-        """Note that the quorum guard would refuse the fault, and raise its error."""
+        """Record in the dry run that a fault would be refused for breaking a quorum. Raise ``error``."""
         self._cluster.refused = self._cluster.refused or error
         raise error
 
     def stops_dependents(self, cluster: str, node: str, signal: str) -> bool:
-        """Return False, because a dry run does not read the other clusters' systemd units."""
+        """Return whether stopping a node of another cluster also stops dependent systemd units.
+
+        This is always False, because a dry run does not read the other clusters' units.
+        """
         del cluster, node, signal
         return False
 
@@ -81,7 +87,7 @@ class DryRunOtherClusters(OtherClusters["Control"]):
         """Do nothing, because a dry run has no journal."""
 
     def begin_dcs_outage(self, nodes: Sequence[str]) -> None:
-        """Mark these nodes as unavailable, because their DCS would have no quorum."""
+        """Simulate that these nodes are unavailable because their DCS (lock store) lost its quorum."""
         does = dict.fromkeys(nodes, "its DCS has no quorum")
         self._cluster.inject(FaultPlan(_DCS_OUTAGE, "lose-store", (*nodes,), "", {}, does=does))
 
@@ -90,7 +96,10 @@ class DryRunOtherClusters(OtherClusters["Control"]):
         self._cluster.waits.until(f"{cluster} has recovered", None)
 
     def restore_coordinators(self) -> None:
-        """Simulate undoing the faults in the DCS or the Sentinels."""
+        """Simulate undoing the faults in the clusters that elect the tested cluster's leader.
+
+        Such a cluster is, for example, Patroni's DCS or a set of Sentinels.
+        """
         if self._undos:
             self._undo(self.coordinators)
             self._cluster.undo(_DCS_OUTAGE, self._cluster.view.nodes)

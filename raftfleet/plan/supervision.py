@@ -141,7 +141,7 @@ class DryRunSupervision:
                 self._add(name, f"{node.killer} may kill it after {after} without a response")
 
     def warn(self, text: str) -> None:
-        """Note a warning for `--plan` that concerns all nodes."""
+        """Add a warning that is not about a particular node to the output of `--plan`."""
         self._warnings.append(f"warning: {text}")
 
     def take_effects(self) -> list[str]:

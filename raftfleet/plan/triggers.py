@@ -50,7 +50,11 @@ class _Trigger:
         return node
 
     def record_outcome(self, nodes: Collection[str], reason: str = "") -> None:
-        """Clear this fault's `while:` condition, so that later dry-run steps do not show it."""
+        """End the simulation of a fault that waited for a `while:` condition, such as a snapshot.
+
+        Later steps of the plan are no longer labelled with that condition. The arguments matter
+        only in a real drill.
+        """
         del nodes, reason
         self._cluster.moment = None
 

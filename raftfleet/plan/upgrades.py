@@ -50,10 +50,10 @@ class DryRunUpgrades:
         self.one_way = ""
 
     def foresee(self, names: Collection[str], *, one_way: bool, same_version: bool) -> None:
-        """Store a warning in ``self.one_way`` if upgrading these nodes would be irreversible.
+        """Prepare a warning for `--plan` if upgrading these nodes could not be rolled back.
 
-        If the argument ``one_way`` is false, the warning also tells the user to pass `-e
-        one_way=true`.
+        The warning is stored in ``self.one_way``. The argument ``one_way`` says whether the user
+        has already accepted that with `-e one_way=true`. If not, the warning mentions the option.
         """
         del same_version
         nodes = self._cluster.nodes
@@ -72,7 +72,10 @@ class DryRunUpgrades:
         self._under_way[name] = self._before.get(name, "")
 
     def harm(self, name: str) -> str:
-        """Return a label such as "upgrade 3.5 to 3.6" for a node, or "" if it is not being upgraded."""
+        """Return the label for a node's downtime in the plan, such as "upgrade 3.5 to 3.6".
+
+        The label is empty if the node is not being upgraded.
+        """
         if name not in self._under_way:
             return ""
         old, new = self._versions.get(name, ""), self._under_way[name]

@@ -155,10 +155,10 @@ def _median(durations: Sequence[Interval]) -> Interval:
 
 
 def _change(old: Sequence[Interval], new: Sequence[Interval]) -> float:
-    """Return the p-value of a permutation test that compares the durations ``new`` and ``old``.
+    """Test whether the durations ``new`` differ from ``old``, and return a signed p-value.
 
-    The p-value is negated if the ``new`` durations tend to be shorter. The result is 0 if neither
-    set of durations ranks higher.
+    Its magnitude comes from a one-sided permutation test on ranks. It is positive if ``new`` tends
+    to be longer and negative if shorter. The special value 0 means that there is no tendency.
     """
     every = [*new, *old]
     longer = [sum((a.lo > b.hi) - (a.hi < b.lo) for b in every) for a in every]

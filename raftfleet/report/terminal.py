@@ -68,7 +68,7 @@ class Terminal:
 
     @property
     def covered(self) -> bool:
-        """Whether the live display of node states is currently erased and has to be redrawn."""
+        """Whether no live display is on the screen, for example because other output has erased it."""
         return not self._below
 
     @property

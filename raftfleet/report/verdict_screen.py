@@ -151,7 +151,7 @@ def _look_at(findings: Sequence[Finding], room: int) -> list[ResultRow]:
 
 
 def _recommended(recommendations: Sequence[Recommendation], room: int) -> list[ResultRow]:
-    """Return the lines that show recommended changes of settings, as detailed as ``room`` allows."""
+    """Return the lines that recommend changes of settings, shortened to fit into ``room`` lines."""
     if not recommendations:
         return []
     for shown in (3, 2, 0):
@@ -171,7 +171,7 @@ def _recommended(recommendations: Sequence[Recommendation], room: int) -> list[R
 
 
 def _shorten_finding(finding: Finding, most: int) -> str:
-    """Shorten a finding's message to ``most`` lines, keeping the name of the fault at its end."""
+    """Shorten a finding's message to ``most`` lines, keeping an ending like "while n1 was paused"."""
     text = one_line(f"{finding.check}: {finding.message}")
     ending = one_line(finding.during)
     begin, room = text.removesuffix(ending), most * _TEXT - cells(ending)

@@ -1,8 +1,9 @@
-"""Compares the result of a validation with an earlier result, for `--baseline`.
+"""Compares the result of `raftfleet validate` with an earlier result, for `--baseline`.
 
-Each drill runs once, and election timeouts are random. A duration therefore counts as changed only
-if the difference is large, and only if the slower value is outside the failover range that the
-faster run's configuration leads to expect. `raftfleet compare` detects smaller changes in series.
+Each drill runs only once, and election timeouts are random. A duration therefore counts as changed
+only under two conditions. The difference has to be large, and the slower value has to be longer
+than the faster run's election timeouts predict for a failover. To detect smaller changes, repeat a
+drill and use `raftfleet compare`.
 """
 
 from __future__ import annotations
@@ -37,7 +38,10 @@ _BEST_FIRST: Final = (Outcome.PASSED, Outcome.INCONCLUSIVE, Outcome.FAILED)
 
 
 def read_baseline(path: Path) -> Result:
-    """Read an earlier result, given its JSON file, its directory or the parent of that directory."""
+    """Read the earlier result of `raftfleet validate` that `--baseline` names.
+
+    ``path`` is its JSON file, its directory, or a runs directory, whose latest result is used.
+    """
     file = path
     if path.is_dir():
         folder = path if (path / RESULT).exists() else latest_validation(path)

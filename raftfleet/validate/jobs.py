@@ -39,10 +39,10 @@ _OVERHEAD: Final = 2.0
 
 
 class Context(Record, frozen=True):
-    """A job's connection to the process that started it.
+    """The means by which a worker process interacts with the main `raftfleet validate` process.
 
-    ``stop`` is set when the user interrupts the validation. ``announce`` reports the name of a new
-    run directory.
+    ``stop`` is set when the user interrupts the command. The worker calls ``announce`` with the
+    name of each run directory that it creates.
     """
 
     stop: threading.Event
@@ -58,13 +58,13 @@ class Job(Protocol):
 
 
 class Survey(Record, frozen=True):
-    """A job that checks a cluster's health and plans its suite, without changing any host."""
+    """A worker's job to check a cluster's health and find the drills that apply. It changes no host."""
 
     cluster: InventoryCluster
     drills: tuple[SuiteDrill, ...]
 
     def run(self, options: RunOptions, context: Context) -> ClusterPlan:
-        """Return the cluster's plan. Its ``problem`` is set if the cluster cannot be drilled."""
+        """Return the drills and limits for one cluster, with ``problem`` set if it cannot be drilled."""
         del context
         with _unsaved_session(replace(options, read_only=True)) as session:
             known = {*drills(), *(drill.name for drill in self.drills)}
@@ -111,13 +111,13 @@ class Survey(Record, frozen=True):
 
 
 class Drill(Record, frozen=True):
-    """A job that runs one drill and stores its run. ``argv`` is the equivalent command line."""
+    """A worker's job to run one drill. ``argv`` is the equivalent `raftfleet drill` command line."""
 
     drill: SuiteDrill
     argv: tuple[str, ...]
 
     def run(self, options: RunOptions, context: Context) -> bool:
-        """Run the drill, and return whether it showed that the cluster is healthy afterwards."""
+        """Run the drill, and return True if it passed and left the cluster running."""
         sys.argv = list(self.argv)  # recorded in the journal as the command that repeats the run
         name = f"{options.cluster}-{self.drill.name}"
         session = Session(
@@ -144,7 +144,7 @@ class Recover(Record, frozen=True):
     """A job that undoes the faults of earlier runs and starts the nodes that are down."""
 
     def run(self, options: RunOptions, context: Context) -> str:
-        """Return why the cluster is still not healthy, or "" if it has recovered."""
+        """Undo leftover faults and start stopped nodes. Return why the cluster is still unhealthy, or ""."""
         del context
         try:
             with _unsaved_session(options) as session:

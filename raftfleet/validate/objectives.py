@@ -1,4 +1,7 @@
-"""Reads a cluster's objectives and accepted failures from the inventory and `raftfleet.toml`."""
+"""Reads a cluster's limits, such as `max_failover`, and its `accepted_failures`.
+
+Both can be set in the inventory and in `raftfleet.toml`.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +38,10 @@ def limits_of(session: Session) -> dict[str, float]:
 
 
 def accepted_failures(session: Session, drills: Collection[str]) -> tuple[Acceptance, ...]:
-    """Return the accepted failures of the session's cluster. ``drills`` are the known drills."""
+    """Return the known failures that the user listed for a cluster under `accepted_failures`.
+
+    They come from the inventory and `raftfleet.toml`. Each has to name one of ``drills``.
+    """
     variables = session.fleet.variables(next(iter(session.fleet.hosts.values())))
     accepted = list(parse_acceptances(variables.get("accepted_failures") or (), drills, None))
     if table := project_settings(Path()).clusters.get(session.options.cluster or ""):
@@ -46,9 +52,10 @@ def accepted_failures(session: Session, drills: Collection[str]) -> tuple[Accept
 def parse_acceptances(
     entries: Any, drills: Collection[str], mark: Mark | None
 ) -> Iterator[Acceptance]:
-    """Parse the value of `accepted_failures`, and raise `SourceError` if it is invalid.
+    """Parse the entries of `accepted_failures`, and raise `SourceError` if one is invalid.
 
-    ``drills`` are the known drills. ``mark`` is the position to report if the value has none.
+    Each entry has to name one of ``drills``. ``mark`` is the file position to show in an error if
+    ``entries`` carries no position of its own.
     """
     mark = mark_of(entries) or mark
     if not isinstance(entries, list | tuple) or not all(isinstance(e, dict) for e in entries):

@@ -35,7 +35,7 @@ Bounds: TypeAlias = tuple[float, float | None]
 
 
 class Outcome(enum.StrEnum):
-    """What became of one drill on one cluster."""
+    """Whether a drill passed on one cluster, failed, was inconclusive, did not apply or did not run."""
 
     PASSED = "passed"
     FAILED = "failed"
@@ -45,9 +45,10 @@ class Outcome(enum.StrEnum):
 
 
 class Acceptance(msgspec.Struct, frozen=True, kw_only=True):
-    """A known failure of a drill, which does not fail a validation until after the day ``expires``.
+    """An entry of `accepted_failures`: a known failure that does not fail `raftfleet validate`.
 
-    If ``check`` is empty, the violations of all checks are accepted.
+    It is valid up to and including the day ``expires``. It covers the violations of ``check`` in
+    ``drill``, or those of all checks if ``check`` is empty.
     """
 
     drill: str
@@ -66,17 +67,20 @@ class Problem(msgspec.Struct, frozen=True):
 
 
 class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
-    """The result of one run of a drill. An interrupted run without a violation is ``not run``.
+    """The outcome and the measurements of one run of a drill in `raftfleet validate`.
+
+    An interrupted run has the outcome ``not run``, unless it had already found a violation.
 
     Attributes:
         run: The name of the run directory, or "" if the run ended before it had one.
-        report: The path of the run's timeline in the validation's directory, or "" if it has none.
+        report: The relative path of the run's HTML report, or "" if it has none.
         reason: Why the run did not pass.
         failover: The slowest failover, without the time in which the drill left no quorum.
-        expected_failover: The longest failover that the cluster's configuration leads to expect.
+        expected_failover: The longest failover that the cluster's election timeouts predict.
         outage: The longest write outage, without the time in which the drill left no quorum.
         data_loss: The longest period whose acknowledged writes were lost.
-        lost_writes: The number of acknowledged writes lost, including those lost as configured.
+        lost_writes: The number of acknowledged writes that were lost, even if the cluster's
+            configuration allows the loss.
     """
 
     outcome: Outcome
@@ -116,7 +120,7 @@ class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def completed(self) -> list[AttemptResult]:
-        """The attempts that reached a verdict, rather than being interrupted."""
+        """The runs of this drill that reached a verdict, rather than being interrupted."""
         return [attempt for attempt in self.attempts if attempt.outcome is not Outcome.NOT_RUN]
 
     @property
@@ -132,10 +136,11 @@ class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Objective(msgspec.Struct, frozen=True, kw_only=True):
-    """A cluster's limit in seconds, compared with the worst value that any drill measured.
+    """A limit that the user set for a cluster, such as `max_failover`, and whether the drills met it.
 
-    ``name`` is ``failover``, ``outage`` or ``data_loss``. ``status`` is ``met``, ``missed`` or
-    ``unknown``. ``drill`` names the drill that measured the value ``worst``.
+    ``name`` is ``failover``, ``outage`` or ``data_loss``, and ``limit`` is in seconds. ``status``
+    is ``met``, ``missed`` or ``unknown``. ``worst`` is the worst measured value, and ``drill``
+    names the drill that measured it.
     """
 
     name: str
@@ -161,9 +166,10 @@ class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Change(msgspec.Struct, frozen=True):
-    """A difference from the baseline. ``drill`` is empty if it concerns the whole cluster.
+    """A difference between this result of `raftfleet validate` and an earlier one (`--baseline`).
 
-    ``kind`` is ``regressed``, ``improved`` or ``not compared``.
+    ``kind`` is ``regressed``, ``improved`` or ``not compared``. ``drill`` is empty if the
+    difference concerns the whole cluster.
     """
 
     kind: str
@@ -173,13 +179,13 @@ class Change(msgspec.Struct, frozen=True):
 
 
 class Result(msgspec.Struct, frozen=True, kw_only=True):
-    """The result of a validation.
+    """The overall result of `raftfleet validate`: its verdict, and the outcomes on each cluster.
 
     Attributes:
-        name: The name of the validation's directory.
+        name: The name of the directory that holds its runs and reports.
         started: The start time as Unix time.
-        needs_opt_in: For each drill of the level that was left out, the missing `--allow` values.
-        baseline: The name of the validation with which ``changes`` compares, if there is one.
+        needs_opt_in: For each drill that was left out as risky, the `--allow` values that it needs.
+        baseline: The name of the earlier result (`--baseline`) that ``changes`` refers to, or "".
     """
 
     name: str

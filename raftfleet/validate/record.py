@@ -1,7 +1,7 @@
-"""The stored record of a validation: what was planned, and which runs belong to it.
+"""Reads and writes `validation.json`: the drills that `raftfleet validate` planned and has run.
 
-The record is the file `validation.json` in the validation's directory, next to the directories of
-its runs. It holds no verdicts, because those are computed from the runs' journals.
+The file is stored next to the directories of those runs. It holds no verdicts, because those are
+computed from the runs' journals.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ class Attempt(msgspec.Struct):
 
 
 class PlannedDrill(msgspec.Struct, kw_only=True):
-    """A drill in a cluster's suite, with the attempts made so far.
+    """A drill that `raftfleet validate` plans for one cluster, with its runs (``attempts``) so far.
 
     Attributes:
         inapplicable: Why the drill does not apply to the cluster, or "" if it does.
@@ -65,14 +65,14 @@ class PlannedDrill(msgspec.Struct, kw_only=True):
 
 
 class ClusterPlan(msgspec.Struct, kw_only=True):
-    """The suite and the objectives of one cluster.
+    """The drills that `raftfleet validate` plans for one cluster, and the limits that it has to meet.
 
     Attributes:
         product: The name of the product, with its version if that is known.
         machines: The inventory names and the addresses of the cluster's hosts.
         depends_on: The names of the clusters that elect this cluster's leader.
         holds_data: False if the cluster accepts no writes, which is the case for Redis Sentinels.
-        limits: The objectives in seconds, under ``failover``, ``outage`` and ``data_loss``.
+        limits: The user's limits in seconds, under ``failover``, ``outage`` and ``data_loss``.
         problem: Why the cluster cannot be drilled (any further), or "" if it can.
         recommendations: The changes of settings that follow from the configuration alone.
     """
@@ -90,13 +90,14 @@ class ClusterPlan(msgspec.Struct, kw_only=True):
 
 
 class Validation(msgspec.Struct, kw_only=True):
-    """The content of `validation.json`.
+    """The plan and the progress of one `raftfleet validate`, as stored in `validation.json`.
 
     Attributes:
-        started: The start time as Unix time. Accepted failures expire relative to this time.
+        started: The start time as Unix time. Entries of `accepted_failures` are valid if they had
+            not expired by then.
         options: The command-line options that `--continue` has to repeat, by name.
-        needs_opt_in: For each drill of the level that was left out, the missing `--allow` values.
-        baseline: The earlier result with which this validation is compared.
+        needs_opt_in: For each drill that was left out as risky, the `--allow` values that it needs.
+        baseline: The earlier result that `--baseline` selected for comparison.
     """
 
     level: str
@@ -109,10 +110,11 @@ class Validation(msgspec.Struct, kw_only=True):
 
 
 def blocker(plan: ClusterPlan, plans: Sequence[ClusterPlan]) -> str:
-    """Return why a cluster cannot pass whatever its drills find, or "" if it can.
+    """Return the problem that keeps a cluster from passing `raftfleet validate`, or "".
 
-    A cluster needs at least one applicable drill. The exception is a cluster that holds no data and
-    only elects the leader of another cluster in ``plans``, whose drills then exercise it.
+    The results of drills are not considered. The problem is either that the cluster cannot be
+    drilled, or that no drill applies to it. A cluster that holds no data and only elects the leader
+    of another cluster in ``plans`` needs no drill, because that cluster's drills exercise it.
     """
     coordinates = not plan.holds_data and any(plan.name in other.depends_on for other in plans)
     if plan.problem or coordinates or any(not drill.inapplicable for drill in plan.drills):
@@ -121,12 +123,12 @@ def blocker(plan: ClusterPlan, plans: Sequence[ClusterPlan]) -> str:
 
 
 def write_validation(folder: Path, validation: Validation) -> None:
-    """Store the record of a validation in its directory."""
+    """Write the plan and the progress of `raftfleet validate` to `validation.json` in ``folder``."""
     write_file(folder / VALIDATION, msgspec.json.format(msgspec.json.encode(validation)) + b"\n")
 
 
 def read_validation(folder: Path) -> Validation:
-    """Read the record of a validation from its directory. Raise `JournalError` if it is damaged."""
+    """Read `validation.json` from ``folder``. Raise `JournalError` if it is missing or damaged."""
     path = folder / VALIDATION
     try:
         return msgspec.json.decode(path.read_bytes(), type=Validation)

@@ -32,9 +32,10 @@ _MARKDOWN: Final = "summary.md"
 
 
 def write_reports(result: Result, folder: Path, copies: Mapping[str, Path | None]) -> None:
-    """Write the reports into the validation's directory, and to the files that options name.
+    """Write the HTML, JSON and Markdown reports of `raftfleet validate` into ``folder``.
 
-    ``copies`` maps the options in `FORMATS` to their values.
+    ``copies`` maps the options `--json`, `--junit` and `--markdown` to the file that each names, or
+    to None. A report in that format is also written to each of those files.
     """
     for cluster in result.clusters:
         for attempt in (attempt for drill in cluster.drills for attempt in drill.attempts):
@@ -67,7 +68,10 @@ def _matrix(result: Result) -> dict[str, list[DrillResult | None]]:
 
 
 def as_html(result: Result) -> str:
-    """Return a page with the matrix of drills and clusters. Its links are relative to its directory."""
+    """Return the HTML report of `raftfleet validate`, with each drill's outcome on each cluster.
+
+    Its links to the runs are relative, so it has to be stored in the directory that holds them.
+    """
     return render(
         "validation.html",
         None,

@@ -43,14 +43,14 @@ _MAX_ATTEMPTS: Final = 2
 
 
 class Attempts:
-    """Evaluates the runs in a validation's directory, and reads each journal only once."""
+    """Computes and caches the result of each drill run that `raftfleet validate` stored in a directory."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
         self._known: dict[tuple[str, str], AttemptResult] = {}
 
     def __call__(self, attempt: Attempt) -> AttemptResult:
-        """Return the result of an attempt whose run has ended."""
+        """Return the outcome and the measurements of one finished run of a drill."""
         key = attempt.run, attempt.error
         if key not in self._known:
             self._known[key] = self._read(attempt)
@@ -145,9 +145,10 @@ def is_pending(drill: PlannedDrill, evaluate: Callable[[Attempt], AttemptResult]
 def result_of(
     name: str, validation: Validation, evaluate: Callable[[Attempt], AttemptResult]
 ) -> Result:
-    """Return the result of the validation in the directory ``name``.
+    """Compute the overall result of `raftfleet validate` from its plan and the results of its runs.
 
-    ``evaluate`` returns the result of one run. Nothing else is read, not even the current date.
+    ``name`` is the name of its directory, and ``evaluate`` returns the result of one run. The
+    current date is not used, so the result stays the same when it is computed again later.
     """
     today = dt.datetime.fromtimestamp(validation.started, tz=dt.UTC).date()
     clusters = tuple(
@@ -222,7 +223,7 @@ def _drill_result(
 
 
 def _covering(entries: Sequence[Acceptance], checks: set[str]) -> tuple[Acceptance, ...]:
-    """Return the accepted failures that cover a violation of any of these checks."""
+    """Return the entries of `accepted_failures` that excuse a failure of any of these checks."""
     return tuple(entry for entry in entries if checks and entry.check in {"", *checks})
 
 

@@ -61,7 +61,7 @@ class Listener(Protocol):
 
 
 class _Activity(Record):
-    """The drill that occupies a cluster, until the cluster is known to have recovered from it."""
+    """A drill that is running on a cluster, or after which the cluster is still ``recovering``."""
 
     cluster: ClusterPlan
     drill: PlannedDrill
@@ -71,9 +71,9 @@ class _Activity(Record):
 
 
 class Runner:
-    """Coordinates the worker processes of a validation.
+    """Runs the ``drills`` of `raftfleet validate` on each cluster, in worker processes.
 
-    At most ``parallel`` clusters are worked on at the same time. ``drills`` is the suite.
+    At most ``parallel`` clusters are worked on at the same time.
     """
 
     def __init__(
@@ -93,7 +93,10 @@ class Runner:
         self._parallel = parallel
 
     def survey(self, clusters: Sequence[InventoryCluster]) -> list[ClusterPlan]:
-        """Check the clusters and plan their suites. Raise `UsageError` if a setting is invalid."""
+        """Check each cluster's health, and return which drills apply to it.
+
+        Raises `UsageError` if a cluster has an invalid setting.
+        """
         drills = tuple(self._drills.values())
         replies = self._on_each({c.name: Survey(c, drills) for c in clusters}, self._options)
         plans = []
@@ -236,9 +239,10 @@ class Runner:
 
 
 class _Run:
-    """The drills of a validation that are waiting or running, and the rules for what comes next.
+    """Tracks the waiting and running drills of `raftfleet validate`, and decides what starts next.
 
-    ``start`` starts the named drill on a cluster, or the cluster's recovery if the name is None.
+    ``start(cluster, drill)`` starts a drill. ``start(cluster, None)`` starts a job that restores
+    the cluster's health after a drill.
     """
 
     def __init__(
@@ -266,7 +270,7 @@ class _Run:
                 self._give_up(cluster, cluster.problem)
 
     def start_drills(self) -> None:
-        """Start the next drill of every cluster that is free."""
+        """Start the next waiting drill on each cluster that is idle and conflicts with no busy one."""
         if self.validation.interrupted:
             return
         waiting = {name: queue[0] for name, queue in self._queues.items() if queue}
@@ -280,7 +284,11 @@ class _Run:
             self._start(name, drill.name)
 
     def drill_ended(self, activity: _Activity, reply: Finished | Failure) -> AttemptResult:
-        """Record the end of a drill's run, and start the cluster's recovery if it may be unhealthy."""
+        """Record that a run of a drill has ended, and return its result.
+
+        Unless the drill passed and left the cluster running, a job is started that undoes any
+        remaining faults and starts the nodes that are down.
+        """
         name = activity.cluster.name
         if isinstance(reply, Failure) and reply.exit_code is not ExitCode.INTERRUPTED:
             activity.attempt.error = reply.message
@@ -296,7 +304,11 @@ class _Run:
         return self._evaluate(activity.attempt)
 
     def recovery_ended(self, activity: _Activity, trouble: str) -> str:
-        """Record the end of a cluster's recovery. Return the cluster's problem, if it has one."""
+        """Record the end of the job that restores a cluster's health after a drill.
+
+        ``trouble`` is why the cluster is still unhealthy, which cancels its remaining drills, or
+        "". Returns why the cluster cannot be drilled any further, or "" if it can.
+        """
         del self.running[activity.cluster.name]
         if trouble:
             problem = f"the cluster did not recover after {activity.drill.name}: {trouble}"
@@ -313,7 +325,10 @@ class _Run:
                 )
 
     def progress(self) -> Progress:
-        """Count the drills, and predict the remaining time from the speed of those that passed."""
+        """Return how many drills are done, which are running, and an estimate of the time left.
+
+        The estimate is scaled by how long the drills that passed took, compared with their plan.
+        """
         scale = self._actual / self._expected if self._expected else 1.0
         now = self._clock.monotonic()
         elapsed = {

@@ -33,7 +33,10 @@ class Schedule:
     def startable(
         self, waiting: Mapping[str, PlannedDrill], running: Mapping[str, PlannedDrill]
     ) -> Iterator[str]:
-        """Yield the clusters whose next drill can start now. Both mappings are keyed by cluster."""
+        """Yield the clusters whose next drill can start without interfering with a running drill.
+
+        ``waiting`` maps each cluster to its next drill, and ``running`` to its current one.
+        """
         active = dict(running)
         for name, drill in waiting.items():
             exclusive = drill.exclusive or any(other.exclusive for other in active.values())
@@ -69,7 +72,11 @@ class Schedule:
 
 
 def _footprint(name: str, clusters: Mapping[str, ClusterPlan]) -> set[tuple[str, str]]:
-    """Return the clusters and the hosts on which a drill of this cluster relies or acts."""
+    """Return everything that a drill on a cluster may affect, to detect conflicts between drills.
+
+    That is the cluster, the clusters that it depends on, and all their hosts. Each item is
+    ("cluster", name) or ("host", name).
+    """
     footprint, pending = set(), [name]
     while pending:
         if ("cluster", current := pending.pop()) not in footprint:

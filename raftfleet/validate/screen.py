@@ -62,7 +62,7 @@ def show_wrapped(terminal: Terminal, text: str, indent: int = 0, style: str = ""
 
 
 def _show_by_reason(terminal: Terminal, label: str, reasons: Iterable[tuple[str, str]]) -> None:
-    """Print one line for each distinct reason, with the drills that it concerns."""
+    """Print (drill, reason) pairs as "LABEL: drill1, drill2 (reason)", one line per reason."""
     drills: dict[str, list[str]] = {}
     for drill, reason in reasons:
         drills.setdefault(reason, []).append(drill)

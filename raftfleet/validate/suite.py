@@ -1,4 +1,4 @@
-"""Selects the drills of a validation, from the `suite:` key that each drill declares."""
+"""Selects the drills that `raftfleet validate` runs, from the `suite:` key in each playbook."""
 
 from __future__ import annotations
 
@@ -29,17 +29,21 @@ class SuiteDrill(Record, frozen=True):
     suite: Suite
 
     def step(self, extra_vars: Collection[str]) -> Step:
-        """Return the playbook with the suite's variables, except those that `-e` already sets."""
+        """Return this drill's playbook with the variables from its `suite: {vars: ...}`, ready to run.
+
+        The variables named in ``extra_vars`` are omitted, so that the user's `-e` takes precedence.
+        """
         variables = self.suite.variables.items()
         return Step(self.path, {name: value for name, value in variables if name not in extra_vars})
 
 
 class Selection(Record, frozen=True):
-    """The drills that a validation is to run in order, and those that it leaves out.
+    """The drills that `raftfleet validate` is to run, in order, and those that it leaves out.
 
     Attributes:
-        needs_opt_in: For each drill that only `--allow` would add, the missing values.
-        higher_levels: The drills that each higher level would add.
+        needs_opt_in: For each drill that was left out as risky, the `--allow` values that it needs.
+        higher_levels: For each level above the chosen one, such as "thorough", the drills that it
+            would add.
     """
 
     drills: tuple[SuiteDrill, ...]
@@ -66,11 +70,15 @@ def suite_drill(name: str) -> SuiteDrill:
 def select_drills(
     level: str, allowed: Collection[str], only: Sequence[str] = (), skipped: Collection[str] = ()
 ) -> Selection:
-    """Select the drills of a level, or the drills named in ``only``, without those in ``skipped``.
+    """Choose and order the drills that `raftfleet validate` runs.
 
-    ``allowed`` holds the values of `--allow`. The drills of a level run from the lowest level to
-    the highest, and those that need an opt-in run last, because they are the most likely to leave
-    the cluster broken.
+    ``level`` is "quick", "standard" or "thorough", and includes the levels before it, whose drills
+    run first. ``only`` (`--drill`) replaces that choice, and ``skipped`` (`--skip`) removes drills
+    from it.
+
+    A risky drill, such as one that wipes data, is chosen only if ``allowed`` (`--allow`) permits
+    it. Unless ``only`` sets the order, risky drills run last, because they may leave the cluster
+    broken.
     """
     higher: dict[str, tuple[str, ...]] = {}
     if only:

@@ -1,4 +1,4 @@
-"""Assembles a validation from its options: the clusters, the suite, the record and the workers."""
+"""The entry point of `raftfleet validate`: selects clusters and drills, then plans or runs them."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ __all__ = ["Request", "Validator"]
 
 
 class Request(Record, frozen=True, kw_only=True):
-    """The options of `raftfleet validate` that `RunOptions` does not hold.
+    """The command-line options that are specific to `raftfleet validate`.
 
     Attributes:
         allowed: The values of `--allow`.
@@ -114,7 +114,10 @@ class Validator:
         return not any(blocker(plan, plans) for plan in plans)
 
     def validate(self, *, resume: bool) -> tuple[Path, Result]:
-        """Run a new validation, or the rest of the latest one. Return its directory and result."""
+        """Run the selected drills on all clusters, and return the output directory and the result.
+
+        With ``resume`` (`--continue`), only the drills that the latest invocation left are run.
+        """
         check_free_space(self._options.runs)
         with signals_as_ctrl_c():
             if resume:

@@ -71,7 +71,7 @@ def headline(result: Result) -> str:
 
 
 def objective_text(objective: Objective) -> str:
-    """Describe an objective and whether it was met."""
+    """Describe a user's limit, such as `max_failover`, whether it was met, and the worst measurement."""
     text = f"{OBJECTIVES[objective.name]} at most {objective.limit:g} s"
     if objective.worst is None:
         return f"{text}: not measured"
@@ -83,7 +83,10 @@ def objective_text(objective: Objective) -> str:
 
 
 def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
-    """Yield a label and a text for everything to know about a drill that ran, besides its figures."""
+    """Yield the (label, text) notes that reports show with a drill's result.
+
+    Examples are the reason for a failure, the outcome of an earlier attempt, and warnings.
+    """
     for attempt in drill.completed[:-1]:
         yield "first attempt", f"{attempt.outcome}: {attempt.reason}"
     if drill.outcome in {Outcome.FAILED, Outcome.INCONCLUSIVE}:
@@ -101,12 +104,12 @@ def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
 
 
 def change_text(change: Change) -> str:
-    """Describe a difference from the baseline, with its cluster and drill."""
+    """Describe a difference from an earlier result (`--baseline`), as "CLUSTER DRILL: what changed"."""
     return f"{' '.join(filter(None, (change.cluster, change.drill)))}: {change.text}"
 
 
 def opt_in_lines(needs_opt_in: Mapping[str, tuple[str, ...]]) -> Iterator[str]:
-    """Yield, for each missing value of `--allow`, a line with the drills that it would add."""
+    """Yield lines such as "--allow wipe-data adds DRILL", for the risky drills that were left out."""
     for missing in dict.fromkeys(needs_opt_in.values()):
         names = [name for name, needed in needs_opt_in.items() if needed == missing]
         yield f"--allow {','.join(missing)} adds {', '.join(names)}"

@@ -31,19 +31,22 @@ REPLY: Final = b"\x1e"
 
 
 class RunCreated(Record, frozen=True):
-    """A worker's reply that it has created the run directory with the name ``run``."""
+    """A message from a worker process to its parent: it has created the run directory ``run``."""
 
     run: str
 
 
 class Finished(Record, frozen=True):
-    """A worker's last reply if its job returned, with the job's result."""
+    """The last message from a worker process to its parent if its job returned, with the result."""
 
     result: object
 
 
 class Failure(Record, frozen=True):
-    """A worker's last reply if its job raised an error. It also describes a worker that died."""
+    """The last message from a worker process to its parent if its job raised an error.
+
+    The parent creates this message itself if the worker died.
+    """
 
     message: str
     exit_code: ExitCode = ExitCode.DEFECT

@@ -61,7 +61,10 @@ class Workers:
         _send(process.stdin, request)
 
     def receive(self, timeout: float) -> tuple[str, Message] | None:
-        """Return the next message with its cluster's name, or None after a timeout or `wake`."""
+        """Wait for a message from any worker process, and return (its cluster's name, the message).
+
+        Returns None after ``timeout`` seconds, or when `wake` is called.
+        """
         try:
             received = self._messages.get(timeout=timeout)
         except queue.Empty:
@@ -71,7 +74,7 @@ class Workers:
         return received
 
     def wake(self) -> None:
-        """Make `receive` return. A signal handler is allowed to call this method."""
+        """Interrupt a `receive` call that waits for a worker's message. This is safe in a signal handler."""
         self._messages.put(None)
 
     def stop(self, cluster: str) -> None:

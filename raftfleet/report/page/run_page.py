@@ -52,7 +52,10 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
     run = next(iter(journal.of(ev.RunStarted)), None)
 
     def moment(lo: float, hi: float | None = None, group: str | None = None) -> str:
-        """Return a URL fragment that zooms the timeline to the times from ``lo`` to ``hi``."""
+        """Return a URL fragment that zooms the report's timeline to the times from ``lo`` to ``hi``.
+
+        With ``group``, the fragment also filters the timeline to that Raft group.
+        """
         hi = lo if hi is None else hi
         around = max(0.2, hi - lo)
         place = f"#t={lo - drawn.zero - around:.3f}..{hi - drawn.zero + around:.3f}"

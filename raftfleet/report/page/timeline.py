@@ -178,9 +178,10 @@ def _failover(failover: Failover, drill_end: float) -> Iterator[Mark]:
 
 
 def _later(start: Interval, passed: Interval) -> Interval:
-    """Return the time that is ``passed`` seconds after ``start``.
+    """Convert a duration that was measured from the time ``start`` back into a point in time.
 
-    The bounds are combined so that ``result.minus(start)`` equals ``passed``.
+    This is the inverse of `Interval.minus`. Adding the bounds directly would count the uncertainty
+    of ``start`` twice.
     """
     return Interval(passed.lo + start.hi, passed.hi + start.lo)
 
