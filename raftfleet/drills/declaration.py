@@ -102,18 +102,18 @@ def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
     """Parse the value of `drill:`. Raise `SourceError` with the position of an invalid entry."""
     if not isinstance(value, dict):
         raise SourceError(
-            "drill: must be a mapping",
+            "`drill` must be a mapping",
             mark_of(value) or mark,
-            hint="for example drill: {id: leader-crash, expects: [writes-survive]}",
+            hint="for example `drill: {id: leader-crash, expects: [writes-survive]}`",
         )
     for key in value:
-        _check_word(str(key), _KEYS, "key of drill:", mark_of(key) or mark_of(value) or mark)
+        _check_word(str(key), _KEYS, "key of `drill`", mark_of(key) or mark_of(value) or mark)
     name = value.get("id")
     if not isinstance(name, str) or not name:
         raise SourceError(
             "a drill needs an id",
             mark_of(value) or mark,
-            hint="add a name for the drill under `drill:`, for example id: leader-crash",
+            hint="add a name for the drill under `drill:`, for example `id: leader-crash`",
         )
     expects = _checks(value, "expects")
     if not expects:
@@ -145,10 +145,10 @@ def _suite(drill: Mapping[str, Any]) -> Suite:
         raise SourceError(
             "`suite` and its key `vars` must be mappings",
             mark,
-            hint="for example suite: {level: standard, vars: {victim: leader}}",
+            hint="for example `suite: {level: standard, vars: {victim: leader}}`",
         )
     for key in suite:
-        _check_word(str(key), _SUITE_KEYS, "key of suite:", mark_of(key) or mark)
+        _check_word(str(key), _SUITE_KEYS, "key of `suite`", mark_of(key) or mark)
     if "level" in suite:
         _check_word(str(suite["level"]), LEVELS, "level", mark_of(suite["level"]) or mark)
     implied = [BREAK_QUORUM] if drill.get("allow_quorum_loss") is True else []
@@ -164,12 +164,12 @@ def _words(value: Mapping[str, Any], key: str, known: Collection[str]) -> tuple[
     words = value.get(key) or ()
     if not isinstance(words, list | tuple):
         raise SourceError(
-            f"{key}: must be a list",
+            f"`{key}` must be a list",
             mark_of(words) or mark_of(value),
             hint=f"known: {', '.join(known)}",
         )
     for word in words:
-        _check_word(str(word), known, f"valid value of {key}:", mark_of(word) or mark_of(value))
+        _check_word(str(word), known, f"valid value of `{key}`", mark_of(word) or mark_of(value))
     return tuple(map(str, words))
 
 
@@ -184,7 +184,9 @@ def _check_word(word: str, known: Iterable[str], noun: str, mark: Mark | None) -
 def _checks(value: Mapping[str, Any], key: str) -> tuple[str, ...]:
     names = value.get(key) or ()
     if not isinstance(names, list | tuple):
-        raise SourceError(f"{key}: must be a list of check names", mark_of(names) or mark_of(value))
+        raise SourceError(
+            f"`{key}` must be a list of check names", mark_of(names) or mark_of(value)
+        )
     for name in names:
         _check_word(str(name), [*CHECKS, *ALIASES], "check", mark_of(name) or mark_of(value))
     return canonical_names(map(str, names))
@@ -194,15 +196,15 @@ def _evidence(value: Mapping[str, Any]) -> dict[str, Any]:
     evidence = value.get("evidence") or {}
     if not isinstance(evidence, dict):
         raise SourceError(
-            "evidence: must be a mapping of counts",
+            "`evidence` must be a mapping of counts",
             mark_of(evidence),
-            hint="list the minimum that a conclusive run must record, for example {acknowledged_writes: 10}",
+            hint="list the minimum that a conclusive run must record, for example `{acknowledged_writes: 10}`",
         )
     for key, count in evidence.items():
         _check_word(str(key), EVIDENCE, "kind of evidence", mark_of(key) or mark_of(evidence))
         if not has_template(count) and _count(count) < 1:
             raise SourceError(
-                f"{key}: must be a count of at least 1",
+                f"`{key}` must be a count of at least 1",
                 mark_of(evidence),
                 hint="under `evidence:`, give the minimum that a conclusive run must record",
             )
@@ -213,12 +215,12 @@ def _budget(value: Mapping[str, Any]) -> dict[str, float]:
     budget = value.get("budget") or {}
     if not isinstance(budget, dict):
         raise SourceError(
-            "budget: must be a mapping of seconds",
+            "`budget` must be a mapping of seconds",
             mark_of(budget) or mark_of(value),
-            hint="list the time limits of the drill, for example {failover: 10, outage: 15}",
+            hint="list the time limits of the drill, for example `{failover: 10, outage: 15}`",
         )
     for key in budget:
-        _check_word(str(key), LIMITS, "budget", mark_of(key) or mark_of(budget))
+        _check_word(str(key), LIMITS, "key of `budget`", mark_of(key) or mark_of(budget))
     limits = {str(key): _seconds(budget, str(key)) for key in budget}
     return {key: seconds for key, seconds in limits.items() if seconds is not None}
 
@@ -240,7 +242,7 @@ def resolved(
         allowed = as_boolean(given := template(raw_flag))
         if allowed is None:
             raise SourceError(
-                f"allow_quorum_loss: must be true or false, not {given!r}", mark_of(raw_flag)
+                f"`allow_quorum_loss` must be true or false, not {given!r}", mark_of(raw_flag)
             )
         declaration = replace(declaration, allow_quorum_loss=allowed)
     counts = {}
@@ -249,7 +251,7 @@ def resolved(
         count = _count(int(given) if isinstance(given, str) and given.isdecimal() else given)
         if count < 0:
             raise SourceError(
-                f"{key}: must be a count, not {given!r}",
+                f"`{key}` must be a count, not {given!r}",
                 mark_of(raw),
                 hint="a template under `evidence:` must evaluate to a whole number, 0 or more",
             )
@@ -276,7 +278,7 @@ def _number(variables: Mapping[str, Any], name: str, default: float) -> float:
     except (TypeError, ValueError):
         number = 0.0
     if not 0 < number < math.inf:
-        raise UsageError(f"{name} must be a positive number of writes per second, not {given!r}")
+        raise UsageError(f"`{name}` must be a positive number of writes per second, not {given!r}")
     return number
 
 
@@ -286,7 +288,7 @@ def _entries(variables: Mapping[str, Any]) -> int | None:
     if given is None or given == "":
         return None
     if not str(given).isdecimal() or int(given) < 1:
-        raise UsageError(f"write_budget must be a positive number of log entries, not {given!r}")
+        raise UsageError(f"`write_budget` must be a positive number of log entries, not {given!r}")
     return int(given)
 
 
@@ -302,20 +304,20 @@ def _seconds(value: Mapping[str, Any], key: str) -> float | None:
     seconds = seconds_in(given)
     if seconds is None or seconds < 0:
         mark = mark_of(given) or mark_of(value)
-        raise SourceError(f"{key}: must be a time in seconds", mark, hint=EXAMPLES)
+        raise SourceError(f"`{key}` must be a time in seconds", mark, hint=EXAMPLES)
     return seconds
 
 
 def _leaves(value: Mapping[str, Any]) -> str:
     leaves = str(value.get("leaves", "running"))
-    _check_word(leaves, _LEAVES, "valid value of leaves:", mark_of(value))
+    _check_word(leaves, _LEAVES, "valid value of `leaves`", mark_of(value))
     return leaves
 
 
 def _flag(value: Mapping[str, Any], key: str) -> bool:
     flag = value.get(key, False)
     if not isinstance(flag, bool):
-        raise SourceError(f"{key}: must be true or false", mark_of(flag) or mark_of(value))
+        raise SourceError(f"`{key}` must be true or false", mark_of(flag) or mark_of(value))
     return flag
 
 

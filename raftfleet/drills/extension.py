@@ -69,7 +69,7 @@ class DrillExtension:
         if not play.everyone:
             raise UsageError(
                 f"the drill {parsed.id} has no nodes: no host matches {play.pattern!r}",
-                hint="add the hosts to the inventory group raft, or select a cluster with "
+                hint="add the hosts to the inventory group `raft`, or select a cluster with "
                 "`--cluster NAME`",
             )
         from .declaration import resolved, with_limits  # noqa: PLC0415 - only for a drill

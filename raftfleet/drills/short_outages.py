@@ -48,8 +48,8 @@ def see_short_outages(
     total = math.ceil(rates.total + needed - most)
     if "write_rate" in variables:
         raise UsageError(
-            f"{source}: write_rate={rates.total:g} is too low to detect an outage "
+            f"{source}: `write_rate={rates.total:g}` is too low to detect an outage "
             f"as short as the limit of {limit:g} s",
-            hint=f"set write_rate={total} or higher, or unset it to have the rate chosen automatically",
+            hint=f"set `write_rate={total}` or higher, or unset it to have the rate chosen automatically",
         )
     return replace(drill, rates=replace(rates, total=float(total)))

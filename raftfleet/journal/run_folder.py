@@ -68,7 +68,7 @@ def make_run_folder(runs: Path, what: str, clock: Clock) -> Path:
     except OSError as error:
         raise JournalError(
             f"cannot create a run directory in {runs}: {error.strerror}",
-            hint="choose a writable directory with --runs",
+            hint="choose a writable directory with `--runs`",
         ) from None
     return folder
 

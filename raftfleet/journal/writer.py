@@ -331,5 +331,5 @@ def _open(folder: Path) -> int:
     except OSError as error:
         raise JournalError(
             f"cannot create a journal in {folder}: {error.strerror}",
-            hint="check the free space and permissions, or choose another directory with --runs",
+            hint="check the free space and permissions, or choose another directory with `--runs`",
         ) from None

@@ -32,9 +32,11 @@ def test_without_a_limit_nothing_changes() -> None:
 
 
 def test_an_explicit_write_rate_is_kept_and_must_be_high_enough() -> None:
-    with pytest.raises(UsageError, match=r"--max-outage 0\.5s: write_rate=10 is too low") as caught:
+    with pytest.raises(
+        UsageError, match=r"--max-outage 0\.5s: `write_rate=10` is too low"
+    ) as caught:
         see_short_outages(limited(0.5), SYSTEM, 3, {"write_rate": 10})
-    assert "write_rate=14 " in str(caught.value.hint)
+    assert "`write_rate=14`" in str(caught.value.hint)
     enough = limited(0.5, total=14.0)
     assert see_short_outages(enough, SYSTEM, 3, {"write_rate": 14}) is enough
 
