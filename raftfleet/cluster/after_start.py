@@ -1,6 +1,7 @@
-"""Runs the step that a product needs after each start of a node, such as unsealing it.
+"""Runs a product's post-start action, such as unsealing, each time that a node starts.
 
-The step's secrets stay on the controller, so a host that restarts a node by itself cannot run it.
+The secrets for that action stay on the controller. A node that its host restarts without raftfleet
+therefore stays not ready.
 """
 
 from __future__ import annotations
@@ -38,7 +39,10 @@ def after_start_obstacle(system: System, nodes: Sequence[Node]) -> str:
 
 
 def host_undo_warning(system: System, nodes: Sequence[Node]) -> str:
-    """Return a warning if a node that its host restarts would need raftfleet to become ready."""
+    """Return a warning if nodes need a post-start action, such as unsealing, or "" if none do.
+
+    If raftfleet crashes, the hosts restart the nodes that it stopped, but cannot run that action.
+    """
     step = system.after_start
     if step is None or not any(map(step.is_needed, nodes)):
         return ""
@@ -49,10 +53,10 @@ def host_undo_warning(system: System, nodes: Sequence[Node]) -> str:
 
 
 class AfterStartSteps:
-    """Runs a product's step after a start, in one background thread per node, until it succeeds.
+    """Runs a post-start action, such as unsealing, on each started node until it succeeds.
 
-    The step runs once for each process that raftfleet starts or waits for. During a drill, it also
-    runs for a process that a supervisor such as systemd has restarted.
+    Each node has its own background thread. The action runs for every process that raftfleet starts
+    or waits for. During a drill, it also runs after a restart by a supervisor such as systemd.
     """
 
     def __init__(self, system: System, accesses: Mapping[str, Access], recorder: Recorder) -> None:
@@ -69,7 +73,7 @@ class AfterStartSteps:
         self._threads: list[threading.Thread] = []
 
     def start(self) -> None:
-        """Start the background threads."""
+        """Start one thread per node that runs post-start actions, such as unsealing, when due."""
         self._stopping = threading.Event()
         self._threads = [
             threading.Thread(
@@ -81,18 +85,18 @@ class AfterStartSteps:
             thread.start()
 
     def stop(self) -> None:
-        """Stop the background threads. Unfinished steps continue at the next `start`."""
+        """Stop running post-start actions, such as unsealing. `start` resumes unfinished ones."""
         self._stopping.set()
         for thread in self._threads:
             thread.join(_TIMEOUT)
 
     def request(self, name: str) -> None:
-        """Have the step run for a node's current process, unless it has already succeeded."""
+        """Schedule a node's post-start action, such as unsealing, unless it already succeeded."""
         if name in self._accesses and (process := self._running(name)):
             self._requested[name] = process
 
     def unfinished(self, name: str) -> str:
-        """Return a message if the step has yet to succeed for a node's current process, or ""."""
+        """Describe a node's pending or failed post-start action, such as unsealing, if any."""
         process = self._due(name)
         if process is None or self._step is None:
             return ""
@@ -101,7 +105,10 @@ class AfterStartSteps:
         return f"the step `{self._step.name}` has not run yet"
 
     def untried(self, name: str) -> bool:
-        """Return whether the step is due for a node and no attempt has reached the node yet."""
+        """Return whether a node still awaits the first attempt at its post-start action.
+
+        An example is unsealing. An attempt made before the node listens on its port does not count.
+        """
         process = self._due(name)
         return process is not None and (name, process) not in self._failures
 
@@ -110,7 +117,7 @@ class AfterStartSteps:
         return node.incarnation if node.process is ProcessState.ALIVE else None
 
     def _due(self, name: str) -> Incarnation | None:
-        """Return the node's current process if the step has to run for it."""
+        """Return a node's process if it awaits a post-start action, such as unsealing, or None."""
         process = self._running(name)
         requested = same_process(self._requested.get(name), process)
         return (
@@ -129,7 +136,10 @@ class AfterStartSteps:
             pause = self._attempt(self._step, name, due) if due else _LOOK_EVERY
 
     def _attempt(self, step: AfterStart, name: str, process: Incarnation) -> float:
-        """Run the step once, record a new outcome, and return the seconds to wait afterwards."""
+        """Try a post-start action, such as unsealing, once. Return the seconds to sleep next.
+
+        The result is recorded in the journal, unless it repeats the previous failure.
+        """
         try:
             step.run(self._accesses[name], timeout=_TIMEOUT)
         except UnsentError:  # the node is not listening yet

@@ -520,7 +520,7 @@ class Cluster:
         return stopped
 
     def remember_led(self, names: Sequence[str]) -> None:
-        """Store which Raft groups these nodes lead, before a fault is injected into them."""
+        """Save which Raft groups these nodes lead now, to detect a failover after a fault."""
         self.led |= {name: self.recorder.cluster_state.leads(name) for name in names}
 
     def wipe(self, names: Sequence[str]) -> dict[str, tuple[str, ...]]:

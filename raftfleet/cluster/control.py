@@ -109,9 +109,9 @@ class Control:
 
     @property
     def heals(self) -> bool:
-        """Whether the faults that are injected now have to be undone when the drill ends.
+        """Whether a drill is running that undoes its faults when it ends.
 
-        If so, each fault is noted on its hosts, so that it can be undone even if raftfleet crashes.
+        If so, the hosts store an undo script for each new fault, in case raftfleet crashes.
         """
         return self._heals
 
@@ -219,9 +219,11 @@ class Control:
     def await_steady(self, foresee: Callable[[RaftView], None] | None = None) -> str | None:
         """Wait until the running nodes agree on the leader and the rest of the cluster state.
 
-        Returns None on success, or a message that explains why they do not agree. The optional
-        callback ``foresee`` receives the cluster state. It can raise an error to reject a cluster
-        that is unsuitable for the drill.
+        Returns None on success, or a message that explains why they do not agree.
+
+        ``foresee`` is an optional check that raises an error if the drill cannot run on this
+        cluster. It is called with the cluster state after the wait, and also before the wait if a
+        node is down.
         """
         view = self.look()
         if not view.up:
@@ -240,7 +242,7 @@ class Control:
         return unsteady
 
     def _awaits_after_start(self) -> bool:
-        """Return whether a running node stays not ready until someone runs a step such as unsealing."""
+        """Return whether a running node is not ready because it needs an action like unsealing."""
         step, not_ready = self.system.after_start, self.recorder.cluster_state.not_ready()
         nodes = [node for node in self.cluster.settings.nodes if node.name in not_ready]
         return step is not None and any(step.is_needed(n) or step.obstacle(n) for n in nodes)
@@ -373,9 +375,10 @@ class Control:
             )
 
     def check_restart(self) -> None:
-        """Raise `PrerequisiteError` if a restarted node could not be made ready, as by unsealing.
+        """Check that restarted nodes can be made ready, if they need an action such as unsealing.
 
-        Warns if a node that its host restarts without raftfleet would stay not ready.
+        Raises `PrerequisiteError` if not, for example because the unseal keys are missing.
+        Otherwise records a warning that the hosts cannot run that action if raftfleet crashes.
         """
         nodes = self.cluster.settings.nodes
         if obstacle := after_start_obstacle(self.system, nodes):

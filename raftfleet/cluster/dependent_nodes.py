@@ -24,7 +24,7 @@ _GRACE: Final = 30.0
 
 
 class _Control(Protocol):
-    """The members of `Control` that `DependentNodes` needs."""
+    """The subset of the `Control` interface that `DependentNodes` uses."""
 
     cluster: Cluster
     dependent_nodes: DependentNodes

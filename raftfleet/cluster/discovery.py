@@ -118,7 +118,10 @@ def _settings_of_process(
 def _with_files(
     process: RunningProcess, discovery: Discovery, shell: HostShell
 ) -> tuple[RunningProcess, list[str]]:
-    """Return a node's process with its configuration files read, and the paths that were missed."""
+    """Read a node's configuration files from its host, including the files that they include.
+
+    Returns a copy of ``process`` with the files' contents, and the paths that could not be read.
+    """
     asked: list[str] = []
     for _ in range(_INCLUDE_DEPTH):
         paths = [path for path in discovery.config_files(process) if path not in asked]

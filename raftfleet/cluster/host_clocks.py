@@ -54,9 +54,10 @@ _TIMEOUT = 10.0
 
 
 def bounds(reply: Reply) -> list[HostClock]:
-    """Derive bounds on a host's clock offset from the output of a script that ran on the host.
+    """Return measurements of a host's clock offset, taken from the timestamps in a script's output.
 
-    The bounds follow from the host's timestamps in the output and from the round-trip time.
+    Each pairs a host timestamp with the interval on the controller's clock in which it was read.
+    The list is empty if the script printed no timestamps.
     """
     if "began" not in reply or "ended" not in reply:
         return []
@@ -69,10 +70,10 @@ def bounds(reply: Reply) -> list[HostClock]:
 
 
 def _bound(reply: Reply, first: float, last: float, tick: float) -> HostClock:
-    """Return the interval on the controller's clock in which the host's clock showed ``first``.
+    """Return a clock offset measurement: the controller times between which a host read ``first``.
 
-    ``first`` and ``last`` are the host's clock readings at the start and end of one request.
-    ``tick`` is that clock's resolution.
+    ``first`` and ``last`` are the host's clock readings at the start and end of the script that
+    produced ``reply``. ``tick`` is the resolution of the host's clock, in seconds.
     """
     return HostClock(
         sent=reply.sent - tick,

@@ -113,7 +113,7 @@ class HostFaults:
 
     @property
     def arbitrators(self) -> int:
-        """How many members of the cluster vote but run on hosts that faults cannot reach."""
+        """The number of arbitrators: voting members that are not in the inventory."""
         return self._recorder.cluster_state.votes.arbitrators or 0
 
     def network_of(self, node: str) -> NodeNetwork:
@@ -203,7 +203,10 @@ class HostFaults:
         return True
 
     def _moments(self, plan: FaultPlan, seconds: float) -> dict[str, float]:
-        """Return the time ``seconds`` from now on each target host's boot clock."""
+        """Schedule a simultaneous fault ``seconds`` from now. Return that instant by target node.
+
+        Each value is in seconds since the node's host booted.
+        """
         shells = {node: self._cluster.process(node).shell for node in plan.targets}
         for shell in shells.values():
             self._cluster.clocks.fresh(shell)
@@ -240,7 +243,11 @@ class HostFaults:
     def _on_each(
         self, plan: FaultPlan, act: str, fault: str = "", moments: Mapping[str, float] = _NO_MOMENTS
     ) -> dict[str, Reply]:
-        """Run one step of a fault, such as its injection, on all target hosts in parallel."""
+        """Run `fault.sh` on all target hosts in parallel, and return its output by node.
+
+        ``act`` selects the script's action, such as ``check`` (test the prerequisites) or ``arm``
+        (store the undo script). ``fault`` is the fault's ID.
+        """
         lock = self._cluster.lock
         by = lock.holder.lines() if lock else ""
 
@@ -282,8 +289,8 @@ class HostFaults:
     def undo_on(self, fault: str, nodes: Sequence[str]) -> tuple[Interval, str]:
         """Undo the fault with this ID on these nodes' hosts, even if another run injected it.
 
-        Returns a pair: the time of the undo, and "us" or "deadman". "deadman" means that a host had
-        already undone the fault by itself. Raises `NodeError` if a host could not undo it.
+        Returns (when it was undone, who undid it). The second value is "us" for this call, or
+        "deadman" if a host's dead man's switch was first. Raises `NodeError` if the undo fails.
         """
 
         def step(node: str) -> Reply:

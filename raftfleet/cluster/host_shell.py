@@ -204,11 +204,13 @@ class HostShell(Record, frozen=True):
         return "\n".join([*self._preamble(given), host_script("fence.sh"), line])
 
     def arming(self, undo: str, by: str, **variables: str | float) -> dict[str, str]:
-        """Return two scripts with which a host undoes a fault by itself if raftfleet crashes.
+        """Build the dead man's switch with which a host undoes a fault if raftfleet crashes.
 
-        The script under the key ``undo_script`` runs the shell code ``undo``, with ``variables``
-        set and the functions of `state.sh` defined. The script under the key ``deadman`` starts the
-        first script when the cluster lock expires. ``by`` identifies this run.
+        ``by`` identifies this run. Returns two shell scripts, under these keys:
+
+        * ``undo_script`` runs the shell code ``undo``, with ``variables`` set and the functions of
+          `state.sh` defined.
+        * ``deadman`` waits until the cluster lock expires, and then runs ``undo_script``.
         """
         token = self.fence.valid_token() if self.fence else ""
         about = [f"# by {line}" for line in by.splitlines()]

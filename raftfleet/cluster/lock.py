@@ -294,7 +294,7 @@ class ClusterLock:
                 self._record(ev.LockRenewedLate(seconds=late))
 
     def _cannot_renew(self) -> bool:
-        """Return whether too many hosts have rejected this run for it to keep the cluster lock."""
+        """Return whether this run no longer holds the cluster lock on a majority of the hosts."""
         return len(self._read) < self._hosts.majority
 
     def _record_loss(self, held: int, late: float) -> None:
@@ -400,7 +400,10 @@ class LockHosts:
             return dict(zip(self._shells, pool.map(run_on, self._shells), strict=True))
 
     def silent(self, seen: Mapping[str, LockStatus | RaftfleetError]) -> RaftfleetError:
-        """Return the error for a cluster lock request to which too few hosts responded."""
+        """Build the error to raise when too few hosts respond to acquire the cluster lock.
+
+        ``seen`` maps each host to its lock status, or to the error from querying it.
+        """
         errors = [result for result in seen.values() if isinstance(result, RaftfleetError)]
         kind = UnreachableError if isinstance(errors[0], UnreachableError) else TaskError
         return kind(

@@ -96,9 +96,10 @@ class MemberChanges:
             self._note(name, to)
 
     def _note(self, name: str, to: MemberState, undo: str = "") -> None:
-        """Store a node's new membership state in a file on its host.
+        """Write a node's new membership state, such as learner or removed, to a file on its host.
 
-        The node's next start and `raftfleet heal` read that file.
+        raftfleet reads the file when it next starts the node. `raftfleet heal` reads it to find
+        nodes that have to be added back.
         """
         shell = self._shells[name]
         home = str(shell.node.home)

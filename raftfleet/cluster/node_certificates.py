@@ -24,12 +24,14 @@ def with_certificates(
     address: str,
     read_files: Callable[[Sequence[str]], Mapping[str, str]],
 ) -> dict[str, Any]:
-    """Return a node's discovered settings, with the TLS files made usable for API requests.
+    """Convert the TLS file paths discovered on a node's host into `api_*` connection variables.
 
-    The CA and the node's own certificate are read from the host into ``api_ca``, and are both
-    trusted. If that certificate is not valid for ``address``, ``api_server_name`` is set to a name
-    for which it is. If the host has a client certificate and the inventory's ``variables`` set
-    none, requests are sent from that host.
+    Returns ``discovered`` with these changes:
+
+    * ``api_ca`` holds the CA and the node's own certificate, read from the host. Both are trusted.
+    * ``api_server_name`` is a name from the node's certificate, if that does not cover ``address``.
+    * The host's client certificate is kept only if the inventory's ``variables`` set none. Requests
+      are then sent from that host.
     """
     usable = {key: value for key, value in discovered.items() if key not in {*ON_HOST, *_FILES}}
     if "api_host_cert_file" in discovered and "api_cert_file" not in variables:

@@ -444,14 +444,17 @@ class NodeProcess:
     def arming(self, undo: str, by: str, **variables: str) -> Mapping[str, str]:
         """Return the scripts with which the host undoes a fault by itself if raftfleet crashes.
 
-        ``undo`` is the shell code that undoes the fault. It can start the node by running
-        `$start_script`. ``by`` identifies this run.
+        The result is that of `HostShell.arming`, except that the shell code ``undo`` can also start
+        this node, by running `$start_script`. ``by`` identifies this run.
         """
         how = {"start_script": host_script("start.sh"), **self._how_to_start()}
         return self.shell.arming(undo, by, **how, **variables)
 
     def keep_down(self) -> None:
-        """Keep a node down that an interrupted run stopped, by cancelling its automatic restart."""
+        """Cancel the automatic restart that the host has scheduled for this stopped node.
+
+        Such a restart is pending if the run that stopped the node was interrupted.
+        """
         self.shell.change("keep_down.sh", timeout=_TIMEOUT)
 
     def has_unmarked_data(self) -> bool:

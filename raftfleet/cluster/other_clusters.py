@@ -116,7 +116,7 @@ class OtherClusters(Generic[ControlT]):
             raise TaskError("\n".join(map(str, missing)), hint=missing[0].hint)
 
     def refuse(self, error: TaskError) -> None:
-        """Raise the error with which the quorum guard refuses a fault."""
+        """Raise ``error`` to reject a fault that breaks a quorum. Dry runs also record it."""
         raise error
 
     def stops_dependents(self, cluster: str, node: str, signal: str) -> bool:
@@ -135,7 +135,10 @@ class OtherClusters(Generic[ControlT]):
         self._control.cluster.recorder.record(event)
 
     def begin_dcs_outage(self, nodes: Sequence[str]) -> None:
-        """Record that these nodes of the cluster under test cannot reach a DCS with a quorum."""
+        """Record a `lose-store` fault on these nodes, because their DCS has lost its quorum.
+
+        The DCS is Patroni's configuration store. This method only writes to the journal.
+        """
         cluster, fault = self._control.cluster, f"dcs-outage-{token_hex(4)}"
         cluster.remember_led(nodes)
         began = self._now()
@@ -149,7 +152,11 @@ class OtherClusters(Generic[ControlT]):
     # --- undoing -------------------------------------------------------------------------------
 
     def restore_coordinators(self) -> None:
-        """Undo the faults in the DCS or the Sentinels, which the cluster's nodes need to start."""
+        """Undo this run's faults in the clusters that elect the tested cluster's leader.
+
+        These are Patroni's DCS or the Redis Sentinels. The tested nodes need them in order to
+        start.
+        """
         if self._undos:
             began = self._now()
             self._undo(self.coordinators)

@@ -39,9 +39,12 @@ _CONTAINER: Final = re.compile(r"(?:libpod-(?:payload-)?|docker[-/])([0-9a-f]{64
 class RunningNode(Record, frozen=True):
     """A node process that was discovered on a host.
 
-    ``variables`` are the inventory variables that name its systemd unit, container or pod. If none
-    of these was identified, ``place`` describes where the process runs. ``name`` distinguishes the
-    node from other nodes on the host. ``pid`` is set if the process belongs to no service at all.
+    Attributes:
+        program: The program that the process runs.
+        name: Distinguishes the node from other nodes on the same host.
+        variables: The inventory variables that name its unit, container or pod, if one was found.
+        place: Otherwise, a phrase for error messages that describes where the process runs.
+        pid: The PID, set only if the process belongs to no service at all.
     """
 
     program: str
@@ -168,9 +171,9 @@ def _without_supervisor(pid: str, program: str, groups: Sequence[str]) -> Runnin
 
 
 def _unit_commands(unit: str, process_name: str) -> dict[str, str]:
-    """Return `raft_commands` for a unit whose script starts the node, such as a SysV init script.
+    """Return `start`, `stop` and `pid` shell commands for a unit that wraps a SysV-style script.
 
-    systemd does not track the node's process in such a unit, so it is looked up by its cgroup.
+    systemd does not know the node's PID in such a unit, so `pid` searches the unit's cgroup.
     """
     in_unit = f"grep -lsF {quote(f'/{unit}')} /proc/[0-9]*/cgroup | sed s/cgroup/comm/"
     return {

@@ -80,7 +80,10 @@ class Readiness(Record):
         return True
 
     def _not_ready(self, closed: Sequence[Port]) -> str:
-        """Return why the node's process does not serve yet, or "". ``closed`` are its closed ports."""
+        """Return why a started node is not ready for requests yet, or "" if it is ready.
+
+        ``closed`` lists the ports on which the node should listen but does not.
+        """
         name = self.process.name
         reason = f"not listening on {_shown(closed)}" if closed else ""
         if why := self.recorder.cluster_state.node(name).not_ready:
@@ -146,9 +149,10 @@ def _shown(ports: Sequence[Port]) -> str:
 def _not_a_member(
     cluster_state: ClusterState, node: str, system: System
 ) -> tuple[str, tuple[str, ...]]:
-    """Check whether a started node has become a working voter, or a learner if it is meant to be.
+    """Return why a started node has not joined the cluster, or the nodes that confirm it has.
 
-    Returns ("", the live nodes) if it has, and (the reason, ()) otherwise.
+    The result is (reason, ()) until the node has joined, and ("", live nodes) afterwards. A node
+    has joined once the live nodes list it as a voter. A permanent learner has to report a leader.
     """
     stays_learner = (
         system.keeps_learners

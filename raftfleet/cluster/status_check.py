@@ -1,4 +1,4 @@
-"""Explains why running nodes return no status, so that a drill does not wait for them in vain."""
+"""Diagnoses running nodes that fail status requests, so that a drill can fail early."""
 
 from __future__ import annotations
 
@@ -155,7 +155,11 @@ def _is_hopeless(cluster: Cluster, name: str, error: AccessError) -> bool:
 
 
 def is_setup_missing(cluster: Cluster) -> bool:
-    """Return whether a node reports that the object which drills need (`Setup`) does not exist."""
+    """Return whether an object that drills create for their own use does not exist yet.
+
+    Some products need one, such as a replicated stream. The result is False for other products, and
+    if no node responds.
+    """
     setup = cluster.system.setup
     for name in cluster.names if setup else ():
         with suppress(AccessError):

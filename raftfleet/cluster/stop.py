@@ -224,7 +224,7 @@ class _StopRecord(Record, frozen=True):
 
     @property
     def _gone(self) -> Interval:
-        """The earliest and latest possible exit time of the process, on the host's clock."""
+        """The interval in which the stopped node's process exited, on the host's clock."""
         lo, hi = self.reply.pair("gone")
         if self._by_shell:
             lo, hi = max(lo - _SHELL_LAG, self._signalled.lo), hi + _SHELL_TICK
@@ -232,7 +232,10 @@ class _StopRecord(Record, frozen=True):
         return meet(Interval(lo, hi), ended.at) if ended else Interval(lo, hi)
 
     def write(self, led: Mapping[str, int]) -> Stopped:
-        """Record in the journal that the node was signalled and whether it exited; return the result."""
+        """Write a node's stop signal and exit to the journal, and return the outcome of the stop.
+
+        ``led`` maps the Raft groups that the node led before the signal to their terms.
+        """
         sigign = self.reply.last("sigign")
         self.recorder.record(
             ev.NodeSignalled(
@@ -256,7 +259,10 @@ class _StopRecord(Record, frozen=True):
         return replace(stopped, ending=Ending.EXITED, latency=latency, status=status)
 
     def _ours(self, theirs: Interval) -> Interval:
-        """Convert a time that the host measured during the stop to the controller's clock."""
+        """Convert an interval from the host's clock to the controller's clock.
+
+        The result is narrowed to the time during which the stop script ran.
+        """
         while_asking = Interval(self.reply.sent, self.reply.received)
         return meet(self.clocks.ours(self.shell, theirs), while_asking)
 

@@ -1,4 +1,4 @@
-"""Collects the settings that recommendations refer to from all nodes of a cluster."""
+"""Collects the nodes' product settings, such as timeouts, on which tuning advice is based."""
 
 from __future__ import annotations
 
@@ -18,9 +18,10 @@ __all__ = ["tunable_settings"]
 def tunable_settings(
     system: System, nodes: Sequence[Node], versions: Mapping[str, str]
 ) -> tuple[Setting, ...]:
-    """Return each distinct value of the settings that recommendations refer to, with its nodes.
+    """Return the product settings, such as timeouts, on which raftfleet's tuning advice is based.
 
-    ``versions`` holds the product version of each node that reported one.
+    A setting appears once per distinct value, and lists the nodes that have that value.
+    ``versions`` maps each node to its product version, if known.
     """
     names: dict[Setting, list[str]] = {}
     for node in nodes:

@@ -31,10 +31,12 @@ _UNSAFE: Final = re.compile(r"://[^/\s]*@|\{[{%#]|[\x00-\x1f\x7f\ufffd]")
 
 
 def unsupervised_commands(transport: Transport, pid: str) -> dict[str, str]:
-    """Return `start` and `pid` commands that repeat how a background process was started.
+    """Derive shell commands that restart and find a process which was started with, say, `nohup`.
 
-    Raises `TaskError` with the reason if that cannot be done safely, for example because the
-    process has a supervisor or has secrets in its environment.
+    The result has the keys `start` and `pid`, as in the inventory variable `raft_commands`.
+
+    Raises `TaskError` if that is unsafe, for example because the process has a supervisor or has
+    secrets in its environment. The message is a clause about the process, for use in a longer one.
     """
     script = f"pid={shlex.quote(pid)}\n{host_script('unsupervised.sh')}"
     reply = Reply.of(transport.run(Command(script, label="unsupervised.sh"), timeout=_TIMEOUT))

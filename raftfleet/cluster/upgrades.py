@@ -54,10 +54,10 @@ class Upgrades:
         self._wants_way_back = False
 
     def foresee(self, names: Collection[str], *, one_way: bool, same_version: bool) -> None:
-        """Raise `TaskError` if a planned upgrade keeps the same version or is irreversible.
+        """Before upgrading these nodes, raise `TaskError` if that would be pointless or risky.
 
-        ``same_version`` permits an unchanged version. ``one_way`` permits an upgrade that cannot be
-        rolled back.
+        The upgrade is refused if a node already runs the new version, unless ``same_version`` is
+        true. It is also refused if it could not be rolled back, unless ``one_way`` is true.
         """
         cluster = self._cluster
         new = cluster.system.version_to_deploy(cluster.nodes[0])
@@ -120,7 +120,10 @@ class Upgrades:
         self._cluster.process(name).deployed.clear()
 
     def _allow(self, version: str) -> None:
-        """Before a rollback, make the cluster accept the old version, or raise `NodeError`."""
+        """Ask the upgraded cluster to accept nodes of an older version, to permit a rollback.
+
+        Raises `NodeError` if the cluster still refuses after its `wait_timeout`.
+        """
         timeout = self._cluster.settings.wait_timeout
         deadline = Deadline.after(timeout, self._cluster.clock)
         with self._cluster.recorder.waiting(f"nodes of {version} to be accepted", timeout) as wait:

@@ -101,10 +101,10 @@ def _blocked_groups(cluster_state: ClusterState, victim: str, now: float | None)
 
 
 def _remains_leader(cluster_state: ClusterState, victim: str, now: float | None) -> bool:
-    """Return whether the partitioned node ``victim`` is legitimately keeping its leadership.
+    """Return whether to stop waiting for a failover from the partitioned leader ``victim``.
 
-    That is assumed if the product needs no failover for this kind of fault, and the time in which a
-    failover would have happened has passed.
+    Some products are allowed to keep their leader during some kinds of partition. The wait then
+    ends once a failover would have completed, given the cluster's timeouts.
     """
     timing = cluster_state.cluster.timing if cluster_state.cluster else None
     faults = [fault.kind for fault in cluster_state.faults.values() if victim in fault.targets]
@@ -321,10 +321,10 @@ class Waits:
 
 
 def _misses_a_learner(cluster_state: ClusterState) -> str | None:
-    """Return a message if a node's latest status still lists a learner as a voter.
+    """Return a message if one node lists a member as a voter while another lists it as a learner.
 
-    In some products only one node reports that a member is a learner, so the member appears as a
-    voter in the statuses that were read earlier.
+    In some products only one node reports that a member is a learner. Statuses that were read
+    before that node's status still show the member as a voter.
     """
     for group in cluster_state.groups:
         views = cluster_state.views(group)

@@ -124,7 +124,11 @@ class AcrossClusters:
         return True
 
     def _affected(self) -> list[str]:
-        """Return the cluster under test, the clusters with target nodes, and their dependents."""
+        """Return the names of the clusters that this fault can affect.
+
+        These are the cluster under test, every cluster with a target node, and every cluster whose
+        leader is elected by a cluster with a target node.
+        """
         dependents = self._others.topology.dependents_of(self.nodes)
         return list(dict.fromkeys([self._others.name, *self.nodes, *dependents]))
 
@@ -167,7 +171,11 @@ class AcrossClusters:
 
     @contextmanager
     def _healing(self, cluster: str) -> Iterator[Control]:
-        """Yield a cluster's `Control`, set so that the hosts undo its faults by themselves."""
+        """Yield the `Control` with which to inject a fault into the named cluster.
+
+        In a cluster other than the one under test, no drill is running. Automatic undo is therefore
+        enabled for the `with` block, so that the hosts undo the fault if raftfleet crashes.
+        """
         control = self._others.control(cluster)
         if control is self._control:
             yield control

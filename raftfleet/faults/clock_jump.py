@@ -134,9 +134,9 @@ class _DateRecorder:
         return answer
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Forward a query to the wrapped API client, and return the node's response."""
+        """Send a query to the node once, and return its response."""
         return self._access.ask(question, timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return the next responses to repeated status queries from the wrapped API client."""
+        """Wait for the next responses to queries that the node's host sends in a loop."""
         return self._access.latest(questions, timeout=timeout)

@@ -28,11 +28,14 @@ PIDS_VALID = 0.05
 
 
 class Cut:
-    """The connections from one node's processes to the listening sockets of other nodes.
+    """A rule that selects which of one node's outgoing TCP connections a partition blocks.
 
-    ``settings`` has the node's ``state`` directory and systemd ``unit``, the (address, port) pairs
-    that it must not connect ``to``, and whether to drop ``requests``, ``replies`` or both. An empty
-    address stands for any loopback address.
+    The dictionary ``settings`` has these keys:
+
+    * ``state``: the directory that holds the node's recorded PID.
+    * ``unit``: the node's systemd unit, if it has one.
+    * ``to``: the blocked (address, port) pairs. An empty address means any loopback address.
+    * ``requests`` and ``replies``: whether to drop outgoing and incoming packets, respectively.
     """
 
     def __init__(self, settings: dict[str, Any]) -> None:
@@ -42,7 +45,7 @@ class Cut:
         self.listed = -PIDS_VALID
 
     def leads_to(self, address: str, port: int) -> bool:
-        """Return whether connections of the node to this address and port have to be cut."""
+        """Return whether this rule blocks connections to the given address and port."""
         return (address, port) in self.to or (
             ("", port) in self.to and ipaddress.ip_address(address).is_loopback
         )
@@ -82,7 +85,10 @@ def entries(directory: str) -> list[str]:
 
 
 def processes(state: str, unit: str) -> set[str]:
-    """Return the PIDs of a node's latest process, its descendants, and all processes in its unit."""
+    """Return the PIDs of a node's process, its descendants, and all processes in its systemd unit.
+
+    ``state`` is the directory in which raftfleet recorded the node's PID. ``unit`` can be empty.
+    """
     record = read(f"{state}/life-{read(f'{state}/counter').strip()}").splitlines()
     pending = [line.split()[1] for line in record if line.startswith("pid ")]
     pids = set()
@@ -104,10 +110,10 @@ def text_of(packed: bytes) -> str:
 
 
 def query_sockets(family: int, ends: bytes = b"") -> list[tuple[str, int, str, int, int]]:
-    """Ask the kernel for TCP sockets. Return their local and remote address and port, and inode.
+    """List TCP sockets as (local address, local port, remote address, remote port, inode).
 
-    ``ends`` holds the ports and addresses of a single socket. By default, all established sockets
-    are returned.
+    By default, all established sockets are listed. To look up a single socket, pass its ports and
+    addresses in ``ends``, packed as in the kernel's `inet_diag_sockid`.
     """
     request = struct.pack("=BBxxI", family, socket.IPPROTO_TCP, ANY_STATE if ends else ESTABLISHED)
     request += ends.ljust(40, b"\0") + b"\xff" * 8
@@ -132,7 +138,7 @@ def query_sockets(family: int, ends: bytes = b"") -> list[tuple[str, int, str, i
 
 
 def is_cut(packet: bytes, cuts: list[Cut]) -> bool:
-    """Return whether the first packet of a connection belongs to a connection that has to be cut."""
+    """Return whether a packet opens a TCP connection that one of the rules in ``cuts`` blocks."""
     if packet[0] >> 4 == 4:
         family, addresses, start = (
             socket.AF_INET,
@@ -152,7 +158,7 @@ def is_cut(packet: bytes, cuts: list[Cut]) -> bool:
 
 
 def established_rules(table: str, cuts: list[Cut]) -> list[str]:
-    """Return the nftables commands that cut the matching connections which already exist."""
+    """Return nftables commands that block the already open connections that match ``cuts``."""
     connections = query_sockets(socket.AF_INET) + query_sockets(socket.AF_INET6)
     commands = []
     for cut in cuts:
@@ -174,7 +180,11 @@ def established_rules(table: str, cuts: list[Cut]) -> list[str]:
 
 
 def main(table: str, slot: int, settings: str) -> None:
-    """Cut connections until killed. ``slot`` distinguishes the scripts of one fault on one host."""
+    """Block the TCP connections that ``settings``, a JSON list of rules, selects. Run until killed.
+
+    ``table`` is the partition's nftables table. Several copies of this script can share it, so each
+    gets its own number, ``slot``, for its chains and its netfilter queue.
+    """
     cuts = [Cut(cut) for cut in json.loads(settings)]
     queue = (int(table.rpartition("_")[2][:4], 16) + slot) % (1 << 16)
     netfilter = open_queue(queue, copied=80)

@@ -64,9 +64,10 @@ class KillProcess(HostFault):
 
 
 def _stepped_down(control: Control, led: Sequence[str]) -> bool:
-    """Wait for the leaders named in ``led`` to step down, and return whether they all did.
+    """Wait for the leader nodes named in ``led`` to step down, and return whether they all did.
 
-    Stepping down, even briefly, confirms that a node noticed the death of its child process.
+    This confirms that a node such as Patroni noticed that its database process was killed. Even a
+    brief loss of leadership counts.
     """
     leading = set(led)
 

@@ -97,7 +97,10 @@ def _routable(network: NodeNetwork) -> list[str]:
 
 
 def _without_shared(control: Control, node: Node, numbers: Sequence[int]) -> list[int]:
-    """Remove the ports of sidecars, such as a DCS member, that serve several nodes on one host."""
+    """Return the port ``numbers`` without those of services that other nodes on this host also use.
+
+    An example is a local DCS member. Blocking its port would affect those other nodes too.
+    """
     shared = {
         port.number
         for other in control.nodes

@@ -65,7 +65,11 @@ class LinkFault(HostFault):
         return super().inject(control)
 
     def ends(self, control: Control) -> dict[str, LinkEnd]:
-        """Return each node's addresses and ports. Before the injection, only configured ones."""
+        """Return each node's addresses and ports, by node name.
+
+        Until the fault is injected, they come from the inventory alone. Afterwards they include
+        those that the hosts reported.
+        """
         return self._ends or link_ends(control, [node.name for node in control.nodes], query=False)
 
     def baseline(self, control: Control) -> list[float | None]:

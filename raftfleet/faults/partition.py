@@ -99,10 +99,10 @@ class Partition(LinkFault):
         return why_inseparable(self.ends(control), self.targets, self.peers)
 
     def links(self, control: Control) -> list[tuple[str, str]]:
-        """Return the (source, destination) pairs of nodes between which connections are tested.
+        """Return the (source, destination) node pairs whose connections verify the partition.
 
-        A target that shares its host is not a source, because only the connections of its own
-        processes are cut, and test connections are opened by sshd.
+        No connection is tested from a target node that shares its host with an unaffected node. On
+        such a host only the target's own processes are blocked, so a test over SSH would succeed.
         """
         return [
             (source, destination)

@@ -1,8 +1,9 @@
-"""Plans a partition of a node whose host also runs nodes that are not on its side.
+"""Plans a network partition of a node that shares its host with nodes on the other side.
 
-Addresses cannot tell apart the connections that two nodes on one host open. The script
-`connection_filter.py` therefore cuts them by the process that opened them. Clients on the host are
-other processes, so they still reach every node.
+Connections from two nodes on one host have the same source address, so a firewall rule cannot
+separate them. The script `connection_filter.py` blocks them by the process that opened them
+instead.
+Clients on the host are other processes, so they still reach every node.
 """
 
 from __future__ import annotations

@@ -136,9 +136,10 @@ def write(pid: int | str, start: int, image: bytes) -> None:
 
 
 def missing_prerequisite(pids: list[int]) -> str:
-    """Return why this host cannot shift the clocks of the processes ``pids``, or "" if it can.
+    """Name a missing prerequisite for shifting the clocks of these processes, or return "".
 
-    To find out whether the kernel permits the patch, the script tries it on itself.
+    Shifting a clock patches a process's vDSO (the kernel's clock code). To test whether the kernel
+    permits that, this script shifts its own clock.
     """
     if os.uname().machine != "x86_64":
         return "an x86-64 processor, which is needed to shift the clock of a process"

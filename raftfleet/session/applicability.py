@@ -124,7 +124,11 @@ def _why_unverifiable(system: System, drill: Declaration) -> str:
 def _on_every_node(
     unsupported: Mapping[tuple[str, str], str], nodes: Sequence[str]
 ) -> dict[tuple[str, str], str]:
-    """Mark a fault kind as unsupported on all nodes if it is unsupported on any node."""
+    """Mark a fault kind as unsupported on all nodes if it is unsupported on any node.
+
+    Any node can be the leader, and so the target, by the time a drill runs. Both mappings go from
+    (fault kind, node name) to the reason.
+    """
     everywhere: dict[tuple[str, str], str] = {}
     for kind in {kind for kind, _ in unsupported}:
         reasons = {key: why for key, why in unsupported.items() if key[0] == kind}

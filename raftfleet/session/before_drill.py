@@ -1,4 +1,4 @@
-"""Detects early that a drill could not observe its cluster."""
+"""Checks before a drill that the running nodes respond to status requests."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ __all__ = ["is_observable"]
 
 
 def is_observable(control: Control) -> bool:
-    """Return false if running nodes return no status, and waiting for them would not help.
+    """Return whether the running nodes respond to status requests, or may soon do so.
 
-    The next drill then ends immediately with the nodes' errors. Nodes that may still be starting
-    get a warning instead, and the drill waits for them.
+    If not, their errors are stored in ``control.unobservable``, which ends the next drill
+    immediately. Nodes that may still be starting only cause a warning.
     """
     silent = without_status(control.cluster)
     if silent is None:

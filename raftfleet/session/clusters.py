@@ -115,9 +115,10 @@ class ClusterFinder:
         return inventory.without_group_variables(inventory.groups[group].hosts, hidden)
 
     def systems_in(self, group: str) -> set[str]:
-        """Return the products that the hosts of an inventory group run.
+        """Return the names of the products that the hosts of an inventory group run.
 
-        A product is listed once for each `raft_cluster` that its nodes have, as "PRODUCT (NAME)".
+        If nodes set `raft_cluster`, the entry has the form "PRODUCT (CLUSTER)". Two clusters of one
+        product then yield two entries.
         """
         view = self.view_of(group, self._inventory)
         names = set(view.groups[group].hosts)
@@ -141,7 +142,10 @@ class ClusterFinder:
         return {group}.union(*map(self._family, children))
 
     def _find_overlapping(self) -> dict[str, set[str]]:
-        """Map each inventory group to the groups that define another cluster on the same hosts."""
+        """Find the inventory groups that define different clusters but share hosts.
+
+        Returns a mapping from each such group to the groups with which it overlaps.
+        """
         overlapping: dict[str, set[str]] = {}
         for one, other in combinations([self._inventory.groups[n] for n in self._declaring], 2):
             differ = any(
@@ -182,11 +186,11 @@ class ClusterFinder:
         return {name: members[name] for name in sorted(members, key=order.index) if members[name]}
 
     def _split(self, names: Sequence[str]) -> Sequence[Sequence[str]]:
-        """Divide hosts of the same product by the inventory groups that set their `raft_system`.
+        """Divide hosts that run the same product into clusters, and return each cluster's hosts.
 
-        Such groups can also be the sites of one cluster. They are taken as sites if they set the
-        same `raft_cluster`, if another group holds them all, or if one of them is too small to
-        survive the loss of a node.
+        Each inventory group that sets `raft_system` is normally a cluster. The groups are instead
+        treated as sites of a single cluster if they set the same `raft_cluster`, if another group
+        holds exactly their hosts, or if one of them is too small to survive the loss of a node.
         """
         parts: dict[tuple[str, ...], list[str]] = {}
         for name in names:
@@ -200,7 +204,11 @@ class ClusterFinder:
         return [names] if named or enclosed or small else list(parts.values())
 
     def _group_of(self, names: Sequence[str], *, only_cluster: bool) -> str | None:
-        """Return an inventory group that has exactly these hosts, or None."""
+        """Return the name of an inventory group that has exactly these hosts, or None.
+
+        The group `all` is the last choice. Unless ``only_cluster`` is true (the inventory has no
+        other cluster), `ungrouped` is excluded and a group that declares a cluster is preferred.
+        """
         fitting = [n for n, group in self._inventory.groups.items() if {*group.hosts} == {*names}]
         if not only_cluster:
             fitting = [name for name in fitting if name != "ungrouped"]

@@ -1,4 +1,4 @@
-"""Keeps the default product from being assumed for hosts that run another product."""
+"""Detects an inventory that omits `raft_system` although its hosts run a non-default product."""
 
 from __future__ import annotations
 
@@ -20,8 +20,9 @@ __all__ = ["check_default_system"]
 
 
 def check_default_system(fleet: Fleet, transports: Mapping[str, Transport]) -> None:
-    """Raise `UsageError` if the hosts run a known product, but not the one that is only assumed.
+    """Raise `UsageError` if `raft_system` is unset and its default is wrong for these hosts.
 
+    The default is wrong if the hosts run another known product and none runs the default product.
     The controller's own machine is not searched, because it runs all kinds of unrelated software.
     """
     remote = [node.name for node in fleet.nodes if node.identity.machine != "local"]

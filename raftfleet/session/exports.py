@@ -64,11 +64,10 @@ class Exports:
             self._listener = MetricsServer(options.metrics_port, self._now)
 
     def watch(self, recorder: Recorder, clock: Clock) -> None:
-        """Start following a run's events, and serve live metrics if `--metrics-port` is set.
+        """Subscribe to a run's events, and serve live metrics if `--metrics-port` is set.
 
-        From then on, each drill's counters are exported when the drill starts, with the value 0 if
-        they are new. Prometheus needs that sample to detect the first increase. Counters are not
-        exported for a run that is not saved to disk.
+        If the run is saved to disk, each drill's counters are also exported when the drill starts.
+        A new counter starts at 0, because Prometheus needs that sample to see its first increase.
         """
         if recorder.folder is not None:
             recorder.subscribe(lambda event: self._on_event(event, recorder))
@@ -79,7 +78,7 @@ class Exports:
             say(f"metrics: {self._listener.start().url}")
 
     def _on_event(self, event: Event, recorder: Recorder) -> None:
-        """Export a drill's initial counters in a thread, so that the drill is not delayed."""
+        """When a drill starts, export its Prometheus counters in a background thread."""
         from raftfleet.journal.events import DrillStarted  # noqa: PLC0415
 
         if isinstance(event, DrillStarted) and (described := recorder.cluster_state.cluster):
@@ -134,7 +133,7 @@ class Exports:
         return self.state(cluster_of(journal)).absorb(judgement, journal)
 
     def state(self, cluster: str) -> MetricsState:
-        """Return the persistent store of a cluster's cumulative metrics."""
+        """Return the on-disk state in which a cluster's metrics accumulate from run to run."""
         from raftfleet.metrics import MetricsState, state_path  # noqa: PLC0415 - slow
 
         return MetricsState(state_path(self._project, cluster))

@@ -131,7 +131,10 @@ class Fleet:
         return load_inventory(self._options.inventories, merge=self._options.ansible.merge)
 
     def _join_sandbox(self) -> None:
-        """Enter the network namespace of a rootless sandbox if the inventory's hosts are in it."""
+        """If the hosts are local test hosts from `raftfleet sandbox`, join their network namespace.
+
+        The hosts of a sandbox that was created without root are reachable only from inside it.
+        """
         variables = [host.variables for host in self.inventory.hosts.values()]
         if any("raftfleet_sandbox" in host_variables for host_variables in variables):
             from raftfleet.sandbox import join  # noqa: PLC0415 - only for such hosts
@@ -147,7 +150,8 @@ class Fleet:
     def cluster(self) -> InventoryCluster | None:
         """The cluster that `--cluster` or `-e raft_group` selects, or else the default cluster.
 
-        It is None if no cluster is selected, or if `raft_group` names any other inventory group.
+        It is None if the inventory has no clear default, or if `raft_group` names an inventory
+        group that was not recognized as a cluster.
         """
         name, group = self._options.cluster, self._options.extra_vars.get("raft_group")
         if name is not None:
@@ -250,7 +254,11 @@ class Fleet:
 
     @property
     def assumes_system(self) -> bool:
-        """Whether the nodes set neither `raft_system` nor any variable of the default product."""
+        """Whether raftfleet uses the default product only because the user has not chosen one.
+
+        Setting `raft_system` counts as a choice, and so does any variable that starts with the
+        product's name and an underscore.
+        """
         prefix = f"{self.system.name}_"
         names = {
             name for host in self.hosts.values() for name in (*host.variables, *self._extra_vars)
@@ -320,9 +328,9 @@ class Fleet:
 
     @property
     def set_up_by_role(self) -> bool:
-        """Whether the inventory names an Ansible role (`raft_role`) that installs an external node.
+        """Whether an Ansible role (`raft_role`) installs a node as an externally managed service.
 
-        An external node is one that systemd or another supervisor runs, rather than raftfleet.
+        Such a node runs in a unit or container that the role creates, rather than raftfleet.
         """
         from raftfleet.cluster import is_externally_managed  # noqa: PLC0415 - as above
 

@@ -70,9 +70,10 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
 
 
 def _finish_starts(control: Control, report: Callable[[str], None]) -> list[str]:
-    """Run the step after a start, such as unsealing, on running nodes that are not ready.
+    """Run the product's post-start action, such as unsealing, on nodes that are up but not ready.
 
-    A host that restarts a node by itself does not run that step. Returns the nodes' names.
+    A host that restarts a node by itself cannot run that action. Returns the names of all nodes
+    that were not ready.
     """
     step = control.system.after_start
     if step is None:

@@ -42,7 +42,7 @@ class Passwords:
     """Whether to try only the vault passwords that have the label of the encrypted data."""
 
     def activate(self) -> None:
-        """Let this process decrypt files with the vault passwords, and mask the others in output."""
+        """Enable decryption with the vault passwords, and mask SSH and sudo passwords in output."""
         VAULT.add(self.vault, warn, match=self.match_vault_ids)
         conceal(self.variables().values())
 

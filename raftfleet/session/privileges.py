@@ -63,7 +63,11 @@ def privileges_missing_for(
 
 
 def _nodes_with_root_scripts(control: Control) -> list[str]:
-    """Return the externally managed nodes whose scripts run as root because of a sudo password."""
+    """Return the nodes on whose hosts raftfleet runs whole scripts as root through sudo.
+
+    That happens for externally managed nodes if sudo needs a password. Without a password, only
+    individual commands use sudo.
+    """
 
     def runs_as_root(name: str) -> bool:
         shell = control.cluster.process(name).shell

@@ -171,9 +171,9 @@ def _write(series: Series, folder: Path) -> None:
 
 
 def _pack_previous_run(series: Series, folder: Path) -> None:
-    """Compress the files of the second-to-last run of a series to save disk space.
+    """Compress the directory of the run before the latest one in a `--repeat` series.
 
-    The first 20 failed or inconclusive runs stay uncompressed, so that they are easy to inspect.
+    This saves disk space. The first 20 runs that did not pass stay uncompressed for inspection.
     """
     earlier = [run.judgement for run in series.runs[:-1]]
     not_passed = sum(judgement.verdict is not Verdict.PASS for judgement in earlier)

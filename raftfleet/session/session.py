@@ -303,11 +303,10 @@ class Session:
         ]
 
     def check_failover(self, playbooks: Sequence[Playbook]) -> ClusterState | None:
-        """Raise `TaskError` if a drill would inject faults into a cluster that cannot fail over.
+        """Raise `TaskError` before a drill if the cluster reports that it could not fail over now.
 
-        The nodes are queried for their readiness, and the observed cluster state is returned.
-        Nothing is checked, and None is returned, if the playbooks inject no faults or the product
-        does not report its readiness for failover.
+        Returns the cluster state that was observed. The check is skipped, and None is returned, if
+        the playbooks inject no faults or if the product does not report whether it can fail over.
         """
         drills = list(filter(_is_drill, playbooks))
         if not (drills and self.fleet.system.says_when_stuck):
@@ -546,7 +545,10 @@ class Session:
         )
 
     def _related_cluster(self, fleet: Fleet) -> Control:
-        """Connect to another cluster. Its events are not part of this run's journal or verdict."""
+        """Connect to a second cluster of the inventory, such as a DCS, and return its `Control`.
+
+        That cluster's events are not part of this run's journal or verdict.
+        """
         from raftfleet.cluster import Control  # noqa: PLC0415 - only for a cluster
 
         cluster = self._cluster_of(fleet, Recorder(None, self.clock), period=_STORE_PERIOD)
@@ -578,8 +580,10 @@ class Session:
     def silent_host_timeout(self, hosts: Sequence[Host]) -> float | None:
         """Return how many seconds to wait for slow hosts after the first host has connected.
 
-        Only read-only commands give up on slow hosts. For other commands the result is None if
-        failed connections are retried later (`RunOptions.retry`), and infinity if they are not.
+        The result is finite only for read-only commands, which give up on slow hosts. Other
+        commands
+        wait for every connection attempt. They get None, which also means that failed connections
+        are retried later, or infinity if `RunOptions.retry` is off.
         """
         if not self.options.read_only:
             return None if self.options.retry else math.inf

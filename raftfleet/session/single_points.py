@@ -112,7 +112,10 @@ def _quorum(session: Session, cluster: InventoryCluster) -> Quorum:
 
 
 def find_single_points(topology: Topology, quorums: Mapping[str, Quorum]) -> list[SinglePoint]:
-    """Return the hosts and zones that hold too many voters, given each cluster's quorum by name."""
+    """Return each host and zone whose loss alone would cost a cluster its quorum.
+
+    ``quorums`` maps each cluster's name to its voters and the number of them that it needs.
+    """
     points = []
     for kind, name, placements in _failure_domains(topology):
         for cluster, lost in by_cluster(placements).items():
@@ -125,10 +128,11 @@ def find_single_points(topology: Topology, quorums: Mapping[str, Quorum]) -> lis
 
 
 def why_quorum_at_risk(control: Control, kind: str) -> str:
-    """Describe a host or zone (``kind``) of a cluster whose loss would cost any cluster its quorum.
+    """Describe a host or zone whose loss alone would break a quorum, or return "" if none would.
 
-    Returns "" if there is none. The other clusters are not queried, so all their nodes count as
-    voters.
+    ``kind`` is "host" or "zone". Only those that hold a node of the cluster under test are
+    considered, but the broken quorum can be that of any cluster. Other clusters are not queried, so
+    all their nodes count as voters.
     """
     topology, own = control.other_clusters.topology, control.other_clusters.name
     quorums = {

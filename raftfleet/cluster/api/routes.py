@@ -36,7 +36,7 @@ class Route(Protocol):
         ...
 
     def authority(self, port: Port) -> tuple[str, int]:
-        """Return the name and port number for the Host header of requests."""
+        """Return the host name and port number to put in the HTTP Host header for this port."""
         ...
 
     def connect(self, port: Port, *, timeout: float) -> Tunnel:
@@ -93,10 +93,10 @@ class HostRoute(DirectRoute):
 
 
 class SplitRoute:
-    """Tunnels through SSH to the ports that listen on another address than the rest of a node.
+    """A route for a node whose ports listen on different addresses, so that some need a tunnel.
 
-    ``tunnels`` maps the names of those ports to their routes. All other ports use ``inner``, which
-    is also the fallback if a tunnel cannot be opened.
+    ``tunnels`` maps the names of those ports to routes through SSH. All other ports use the route
+    ``inner``, which is also the fallback if a tunnel cannot be opened.
     """
 
     def __init__(self, inner: Route, tunnels: Mapping[str, Route]) -> None:
@@ -105,7 +105,7 @@ class SplitRoute:
 
     @property
     def over_loopback(self) -> bool:
-        """Whether connections to the node's main ports go to a loopback address."""
+        """Whether the ports that have no SSH tunnel of their own are reached over loopback."""
         return self._inner.over_loopback
 
     def address(self, port: Port) -> tuple[str, int]:
@@ -117,7 +117,7 @@ class SplitRoute:
         return self.address(port)
 
     def connect(self, port: Port, *, timeout: float) -> Tunnel:
-        """Open a connection to the port, through SSH if the port has its own address."""
+        """Connect through the port's SSH tunnel if one is configured and works, else as usual."""
         until = time.monotonic() + timeout
         if port.name in self._tunnels:
             with suppress(OSError, UnreachableError):  # sshd may forbid port forwarding

@@ -79,7 +79,10 @@ class ApiSettings(Record, frozen=True):
 
     @property
     def asks_on_host(self) -> bool:
-        """Whether API requests are sent from the node's host, which has the client certificate."""
+        """Whether API requests must be sent from the node's host instead of the controller.
+
+        That is the case if only the host has a TLS client certificate.
+        """
         return bool(self.host_cert_file) and not self.cert_file
 
     def tls_ports(self, names: Collection[str]) -> frozenset[str]:

@@ -249,7 +249,7 @@ def request(question: Any) -> str:
 
 
 class Tcp:
-    """A plain TCP connection."""
+    """A client for a node that speaks a text protocol over TCP instead of HTTP."""
 
     def __init__(self, question: Any, until: float) -> None:
         self.wire = Wire(question, until)
@@ -453,7 +453,11 @@ class Node:
             connection.close()
 
     def keep(self, question: Any, connection: Any, generation: int) -> None:
-        """Return a connection to the pool, or close it if it is unusable or the pool was reset."""
+        """Put a connection back into the pool, or close it if it cannot be reused.
+
+        ``generation`` is how often the pool had been reset when the query began. A connection from
+        before the latest reset is closed.
+        """
         with self.lock:
             kept = connection.reusable and generation == self.generation
             if kept:

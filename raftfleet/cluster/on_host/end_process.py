@@ -42,7 +42,10 @@ def running(pid: int, start: str) -> bool:
 
 
 def queued() -> float:
-    """Return the seconds that this process has spent in the run queue, or -1 if unknown."""
+    """Return the total seconds that this script has waited for a CPU, or -1 if unknown.
+
+    Such waiting delays the detection of a process's exit, so it widens the reported time interval.
+    """
     try:
         with open("/proc/self/schedstat") as file:  # noqa: PTH123
             return int(file.read().split()[1]) / 1e9

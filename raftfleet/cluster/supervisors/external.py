@@ -53,10 +53,11 @@ def by_sudo(variables: Mapping[str, object]) -> bool:
 
 
 def user_with_sudo(host: str, variables: Mapping[str, object]) -> str | None:
-    """Return the `become` user for a script that calls `sudo -n`. None is the login user.
+    """Return the `become` user for a script that needs root for some of its commands.
 
-    If sudo needs a password, the whole script runs as root. Its undo can then run without the
-    controller, and the password is not kept on the host.
+    Normally the result is None: the script runs as the login user and calls `sudo -n` itself. If
+    sudo needs a password, the whole script runs as root instead. The host can then undo a fault
+    without the controller, and without storing the password.
     """
     has_password = password_from(host, variables, SUDO_PASSWORD_VARIABLES)
     return ROOT_IF_PASSWORD if has_password and by_sudo(variables) else None
@@ -104,7 +105,10 @@ class ExternalSupervisor:
 
     @cached_property
     def fault_commands(self) -> Mapping[str, str]:
-        """The commands that faults run as root on the host, by purpose, such as ``network``."""
+        """The command patterns that sudo has to allow for fault injection, keyed by purpose.
+
+        For example, ``network`` is for network faults, and ``fill`` is for filling a disk.
+        """
         capabilities = {"network": "net_admin", "load": "sys_nice", "trace": "sys_ptrace"}
         if self._system.processes[1:]:
             capabilities["process"] = "kill"

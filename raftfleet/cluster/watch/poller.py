@@ -174,9 +174,10 @@ class Poller:
         return self._next(began)
 
     def _renew(self, now: float) -> None:
-        """After a node restarts, restart its polling client program until the node responds.
+        """Restart a node's status client, such as `psql`, if the node's process has changed.
 
-        Some client programs keep running after losing their connection and never reconnect.
+        Some clients keep running after losing their connection and never reconnect. The restart is
+        repeated at intervals until the node responds.
         """
         process = self._recorder.cluster_state.node(self.name).incarnation
         changed = process is not None and self._process not in {None, process}
@@ -212,7 +213,10 @@ class Poller:
         self.tally.count(seen.answered, answered=True)
 
     def _since(self, began: float) -> float:
-        """Return the earliest possible time of a status change that this poll revealed."""
+        """Return the earliest time at which the node can have changed to its newly polled status.
+
+        That is the time of the previous request, or the node's exit if it has exited since.
+        """
         gone = self._recorder.cluster_state.node(self.name).gone
         return (
             gone if gone is not None and self._last_request < gone <= began else self._last_request
