@@ -145,8 +145,8 @@ class DrillWrites:
         kinds = needed(system.writes, "writes", system).kinds
         if kind not in kinds:
             raise TaskError(
-                f"{system.name} has no writes of the kind {kind}",
-                hint=f"kinds: {', '.join(kinds)}",
+                f"the write workload for {system.name} does not support the kind of write `{kind}`",
+                hint=f"supported kinds: {', '.join(kinds)}",
             )
         vias = [name for name in names if name in traffic.vias]
         if not vias:
@@ -185,6 +185,7 @@ class DrillWrites:
         if self.traffic is None:
             raise TaskError(
                 "this task needs a drill with a write workload",
-                hint="under drill:, add expects: [writes-survive] or evidence: {acknowledged_writes: 1}",
+                hint="to start the workload, add `expects: [writes-survive]` or "
+                "`evidence: {acknowledged_writes: 1}` under `drill:`",
             )
         return self.traffic

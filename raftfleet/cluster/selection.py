@@ -207,9 +207,9 @@ def possible(view: RaftView, wanted: str | Sequence[str]) -> frozenset[str]:
 def _selector(value: object) -> str:
     if value is None:
         raise TaskError(
-            "a node's name is expected, but the value is none",
-            hint="raft.leader and raft.leaders are none while there is no leader. Write `leader` "
-            "instead of the template: that selector waits for an election",
+            "cannot select a node: a name or selector is expected, but the value is none",
+            hint="`raft.leader` and `raft.leaders` are none while there is no leader. Instead of "
+            "the template, write the selector `leader`, which waits for an election",
         )
     return str(value).strip()
 

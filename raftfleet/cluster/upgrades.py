@@ -67,10 +67,11 @@ class Upgrades:
         if done and not same_version:
             others = ",".join(name for name in left if name not in done)
             raise TaskError(
-                f"{', '.join(done)} already {'runs' if len(done) == 1 else 'run'} {new}",
-                hint=f"-e order={others} upgrades the others"
+                f"{', '.join(done)} already {'runs' if len(done) == 1 else 'run'} {new}, "
+                "the version to upgrade to",
+                hint=f"to upgrade only the other nodes, pass `-e order={others}`"
                 if others
-                else "-e same_version=true allows an upgrade that changes only settings",
+                else "for an upgrade that changes only settings, pass `-e same_version=true`",
             )
         self._wants_way_back = not one_way and {*names} >= {*cluster.names}
         self._check_way_back(versions, new)
@@ -80,7 +81,8 @@ class Upgrades:
         if why and self._wants_way_back:
             raise TaskError(
                 f"a rollback is impossible once every node runs {new}: {why}",
-                hint="-e one_way=true upgrades anyway; -e back=first rolls back while that is still possible",
+                hint="to upgrade anyway, pass `-e one_way=true`. To roll back while that is still "
+                "possible, pass `-e back=first`",
             )
 
     def begin(self, name: str) -> None:

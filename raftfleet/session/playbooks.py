@@ -82,7 +82,7 @@ def project_modules() -> dict[str, Module]:
     """Return the custom task modules from the directories that raftfleet.toml lists."""
 
     def no_cluster() -> Control:
-        raise RuntimeError("a raft_* module that was loaded only for its name was run")
+        raise RuntimeError("a `raft_*` module cannot run here: no cluster is connected")
 
     shipped = {*ansible_modules(), *raft_modules(no_cluster)}
     return load_custom_modules(project_settings(Path()).modules, shipped)

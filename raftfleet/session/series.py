@@ -103,8 +103,9 @@ def continue_series(runs: Path, request: Request, begin: str = "--repeat 50") ->
             if was != now:
                 option = f"with {name} {was}" if was else f"without {name}"
                 raise UsageError(
-                    f"{folder.name} was started {option}, but --continue has different options",
-                    hint="use the same options, or omit --continue to start a new series",
+                    f"cannot continue the series {folder.name} with different options: "
+                    f"it was started {option}",
+                    hint="use the same options, or omit `--continue` to start a new series",
                 )
         again = replace(request, times=request.times or before.times)
         write_file(folder / SERIES, msgspec.json.encode(again))
