@@ -212,7 +212,10 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
 def _report_single_points(
     options: RunOptions, steps: Sequence[Step], say: Callable[[str], None]
 ) -> None:
-    """For a host or zone drill, print the hosts and zones whose loss would cost a quorum."""
+    """Print each host or zone that is a single point of failure for a cluster's quorum.
+
+    Nothing is printed unless ``steps`` includes a drill that takes down a whole host or zone.
+    """
     from raftfleet.session.single_points import (
         HOST_AND_ZONE_DRILLS,
         describe_single_points,
@@ -244,7 +247,7 @@ def _report_privileges(
 def _report_recommendations(
     session: Session, view: RaftView | None, say: Callable[[str], None]
 ) -> None:
-    """Print the recommended changes of settings that follow from the configuration alone."""
+    """Print the tuning advice that is known before a drill runs, from the cluster's configuration."""
     from raftfleet.plan.recommendations import recommendations_before_drill
     from raftfleet.report.text import one_line
 
@@ -253,7 +256,7 @@ def _report_recommendations(
 
 
 def _disk_full(runs: Path, say: Callable[[str], None]) -> Iterator[ExitCode]:
-    """Print an error and yield its exit code if the disk that holds ``runs`` is nearly full."""
+    """Print an error and yield an exit code if the disk for run directories is nearly full."""
     from raftfleet.session.disk_space import check_free_space
 
     try:

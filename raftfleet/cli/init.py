@@ -136,7 +136,11 @@ def _show_environment(attached: AttachedEnvironment, path: Path) -> None:
 def _show_next_steps(
     attached: Attached | AttachedEnvironment, path: Path, secrets: Sequence[str], first: str
 ) -> None:
-    """Print the secrets and privileges that are still missing, and suggest the command ``first``."""
+    """Print what the user has to do after `raftfleet init`.
+
+    That is to supply the secrets that were not written, add missing sudoers rules, and run the
+    raftfleet command ``first`` with `--plan`.
+    """
     from raftfleet.cluster.sudoers import sudoers_text
 
     if secrets:

@@ -77,7 +77,10 @@ def password_arguments() -> list[str]:
 
 
 def given_passwords(ansible: AnsibleSettings) -> Passwords:
-    """Read and activate the passwords of the running command. The user is prompted only once."""
+    """Return the vault, SSH and sudo passwords that the command-line options ask for.
+
+    They are also put into effect for the running command. Only the first call prompts the user.
+    """
     from raftfleet.inventory.vault import VAULT
     from raftfleet.session.passwords import read_passwords
 

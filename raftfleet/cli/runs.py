@@ -122,9 +122,9 @@ def _needed(runs: Path, folders: Sequence[Path]) -> Iterator[tuple[str, str]]:
 
 
 def _journal(folder: Path) -> Path:
-    """Return the path of the journal in a run directory.
+    """Return the path of a run's journal (its event log).
 
-    If ``folder`` holds a series or a validation, the journal of the latest run is returned.
+    If ``folder`` holds several runs, from `drill --repeat` or `validate`, the latest run is used.
     """
     from raftfleet.journal import runs_of
     from raftfleet.journal.reader import JOURNAL

@@ -198,7 +198,7 @@ def command(
 def show_validation(
     result: Result, folder: Path, output: OutputOptions, copies: Mapping[str, Path | None]
 ) -> None:
-    """Print the result of a validation, and write its reports.
+    """Print the result of `raftfleet validate`, and write its report files to ``folder``.
 
     ``copies`` maps options such as `--json` to the files that receive a copy of the result.
     """

@@ -80,7 +80,7 @@ class AttachedEnvironment(Record, frozen=True):
         text: The YAML of the new inventory.
         options: The command-line options with which later commands can use the inventory.
         missing: The privileges that drills need but the SSH user does not have.
-        notes: The tests that each cluster has passed, and advice about a missing DCS.
+        notes: Lines for the user, such as what was verified on each cluster (SSH login, status).
         left_out: For each cluster that is not in the inventory, the reason.
     """
 
@@ -160,9 +160,10 @@ def attach(
 
 
 def _hosts(session: Session, patterns: Sequence[str], cluster: str | None) -> list[Host]:
-    """Return the hosts to search, with evaluated variables.
+    """Return the inventory hosts on which to look for nodes, with their variables' templates rendered.
 
-    If the inventory already defines several clusters, ``cluster`` or ``patterns`` has to select one.
+    If the inventory already defines several clusters, ``cluster`` or ``patterns`` has to select
+    one.
     """
     fleet = session.fleet
     if cluster and fleet.clusters:
@@ -202,7 +203,10 @@ def _attach_environment(
     advice: Sequence[str],
     undiscovered: Sequence[str],
 ) -> AttachedEnvironment:
-    """Test each of several clusters, and generate an inventory of those that can be drilled."""
+    """Generate one inventory for several discovered clusters.
+
+    Each cluster is tested first, and is left out if a drill could not start on it.
+    """
     words, typed = _inventory_options(options.inventories, output), not options.inventories
     text = environment_text(clusters, words, with_hosts=typed)
     notes, errors = [], {}
@@ -267,7 +271,10 @@ def _inventory_options(inventories: Sequence[Path], output: Path | None) -> str:
 def _inventories(
     options: RunOptions, names: Sequence[str], output: Path
 ) -> Iterator[Sequence[Path]]:
-    """Yield the inventories given with `-i`, or else a temporary inventory of ``names``."""
+    """Yield the inventory paths given with `-i`, or else the path of a temporary inventory.
+
+    The temporary inventory lists ``names``, which are SSH destinations such as user@host.
+    """
     if options.inventories:
         yield options.inventories
         return

@@ -43,7 +43,7 @@ class FoundCluster(Record, frozen=True):
     silent: tuple[UnreachableError, ...] = ()
 
     def accesses(self) -> dict[str, tuple[NodeAccess, Transport]]:
-        """Return a mapping from node name to the objects that reach the node's API and its host."""
+        """Return (API connection, connection for shell commands) for each node, by node name."""
         return {
             member.name: (
                 access_to(member.node, self.system.ports(member.node), member.transport),
@@ -76,9 +76,9 @@ def find_clusters(
 ) -> tuple[list[FoundCluster], list[str]]:
     """Discover all clusters that run on ``hosts``, including those that serve as a DCS.
 
-    If the hosts set `raft_system`, only clusters of that product are returned. The second result
-    explains why other clusters could not be discovered. Raises the first such error if there is no
-    cluster left to drill.
+    Returns the clusters, and a message for each cluster whose discovery failed. If such failures
+    leave no cluster to drill, the first error is raised instead. If the hosts set `raft_system`,
+    only clusters of that product are returned.
     """
     found = search(session, hosts)
     systems = list({system.name: system for system in found.systems.values()}.values())

@@ -102,10 +102,11 @@ def chosen_on(cluster: FoundCluster) -> tuple[str, tuple[str, ...]]:
 
 
 def _places(cluster: FoundCluster, address: str) -> list[str]:
-    """Return the names of the nodes' hosts that have an address, or else the address itself.
+    """Translate the address at which nodes reach their DCS or Sentinel into hosts to search for it.
 
-    A node may reach its coordinator over loopback, on another network than SSH, or by a host name
-    that only the hosts can resolve.
+    A loopback address gives the hosts of all nodes. An address that belongs to one node's host
+    gives that host's inventory name. Any other address is returned unchanged. Names are resolved on
+    a node's host, because the controller might not be able to resolve them.
     """
     if is_loopback(address):
         return [member.host.name for member in cluster.nodes]
@@ -142,7 +143,7 @@ def _host(session: Session, cluster: FoundCluster, address: str, system: str) ->
 
 
 def _with_connections(session: Session, store: FoundCluster, like: Host) -> FoundCluster:
-    """Return the discovered cluster ``store`` with the variables needed to connect to its nodes.
+    """Add connection variables to the nodes of ``store``, a discovered DCS or set of Sentinels.
 
     Every node gets `raft_system`. A host that is not in the inventory yet also gets the SSH
     settings of the host ``like``.
@@ -167,10 +168,10 @@ def _prefix(system: str) -> str:
 
 
 def with_watchers(cluster: FoundCluster, store: FoundCluster) -> FoundCluster:
-    """Return the cluster with the variables that its nodes need to query their Redis Sentinels.
+    """Return a Redis cluster with the inventory variables that are needed to query its Sentinels.
 
-    ``store`` holds the Sentinels. Their addresses are needed only if some node has no Sentinel on
-    its own host.
+    ``store`` holds the Sentinels. Their addresses are added only if some node has no Sentinel on
+    its own host. A cluster of a product without Sentinels is returned unchanged.
     """
     system, prefix = cluster.system, _prefix(store.system.name)
     if not system.watchers_in:

@@ -41,9 +41,10 @@ class NamedCluster(Record, frozen=True):
 
 
 def coordinator_among(cluster: FoundCluster, found: Sequence[FoundCluster]) -> FoundCluster | None:
-    """Return the discovered cluster that elects the leader of ``cluster``, such as its DCS.
+    """Return the cluster in ``found`` that elects the leader of ``cluster``, or None.
 
-    It is recognised by the addresses that the nodes report, and by the port that they connect to.
+    For a Patroni cluster, for example, this is its etcd cluster. It is identified by the addresses
+    and the port that the nodes of ``cluster`` connect to.
     """
     candidates = [other for other in found if other.system.name in cluster.system.choosers]
     if not candidates:
@@ -83,7 +84,10 @@ def _addresses(cluster: FoundCluster) -> set[str]:
 def without_coordinators(
     found: Sequence[FoundCluster],
 ) -> list[tuple[FoundCluster, FoundCluster | None]]:
-    """Return each cluster that does not serve another one, paired with its DCS or Sentinels."""
+    """Pair each discovered cluster with the cluster that elects its leader, or with None.
+
+    An example is (Patroni, etcd). A cluster that elects another's leader gets no pair of its own.
+    """
     pairs = [(cluster, coordinator_among(cluster, found)) for cluster in found]
     return [pair for pair in pairs if not any(pair[0] is used for _, used in pairs)]
 
@@ -91,11 +95,13 @@ def without_coordinators(
 def name_clusters(
     session: Session, pairs: Sequence[tuple[FoundCluster, FoundCluster | None]]
 ) -> tuple[list[NamedCluster], list[str]]:
-    """Give each cluster and each coordinator an inventory group, and link them by `store_group`.
+    """Choose an inventory group name for each discovered cluster.
 
-    ``pairs`` holds each cluster with its coordinator, such as its DCS. A coordinator that is
-    missing is searched for on other hosts. Returns the clusters, and advice about coordinators that
-    were not found.
+    ``pairs`` holds each cluster with its coordinator, the service that elects its leader, such as
+    Patroni's etcd. A coordinator that is None is searched for on other hosts. A coordinator gets
+    its own inventory group, which the cluster's variable `store_group` names.
+
+    Returns the named clusters, and advice for the user about coordinators that were not found.
     """
     taken = {*_RESERVED, *session.inventory.groups, *session.inventory.hosts}
     products = Counter(cluster.system.name for cluster, _ in pairs)
@@ -126,7 +132,7 @@ def name_clusters(
 
 
 def _unit(cluster: FoundCluster) -> str:
-    """Return the name of the unit or container that runs all nodes, or else the product's name."""
+    """Return the systemd unit or container name that a cluster's nodes share, or else the product."""
     keys = ("raft_container", "raft_service")
     names = {
         next((str(member.node.variables[key]) for key in keys if key in member.node.variables), "")
@@ -154,10 +160,11 @@ def _with_added(cluster: FoundCluster, **variables: str) -> FoundCluster:
 
 
 def _with_names(entry: NamedCluster, shared_hosts: Collection[str]) -> NamedCluster:
-    """Set `raft_cluster`, and name each node after its host where that is possible.
+    """Return a cluster with its nodes' final inventory names, and with `raft_cluster` set.
 
-    A host's own variables would apply to its nodes in all clusters. A node on a shared host is
-    therefore named HOST-CLUSTER if the cluster's nodes need different variables.
+    A host's only node in this cluster normally gets the host's name. It is named HOST-CLUSTER if
+    the host also runs another cluster and the nodes need individual variables, because host
+    variables would apply to both clusters.
     """
     nodes = entry.cluster.nodes
     in_cluster = Counter(member.host.name for member in nodes)

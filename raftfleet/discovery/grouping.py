@@ -16,11 +16,11 @@ __all__ = ["divide_into_clusters"]
 
 
 def divide_into_clusters(system: System, nodes: Sequence[FoundNode]) -> list[Sequence[FoundNode]]:
-    """Return the nodes of each cluster among these nodes of one product.
+    """Split the discovered nodes of one product into clusters, and return each cluster's nodes.
 
-    Nodes are separated only by evidence that results in complete clusters: a cluster ID, the
-    voters, the replication history, or a different unit or port on the same hosts. Without such
-    evidence, all nodes are returned as one cluster.
+    The nodes are grouped by cluster ID, reported voters, replication history, systemd unit or
+    ports, in that order. The first grouping in which every group is a plausible cluster is used.
+    If there is none, all nodes are returned as one cluster.
     """
     identified = {member.cluster_id for member in nodes} - {""}
     if len(identified) <= 1 and _is_consistent(nodes):
@@ -54,7 +54,11 @@ def _is_consistent(nodes: Sequence[FoundNode]) -> bool:
 
 
 def _is_cluster(nodes: Sequence[FoundNode]) -> bool:
-    """Return whether these nodes are consistent, and show some sign of being a cluster."""
+    """Return whether these nodes could be one cluster.
+
+    They must not contradict each other, and at least one must report a cluster ID, voters,
+    leadership or a replication history.
+    """
     ids = {member.cluster_id for member in nodes} - {""}
     is_running = any(member.leads or member.voters or member.history for member in nodes)
     return len(ids) <= 1 and _is_consistent(nodes) and (is_running or bool(ids))

@@ -104,7 +104,10 @@ def _group(cluster: FoundCluster, group: str, *, with_hosts: bool) -> str:
 
 
 def _connection(member: FoundNode, *, with_hosts: bool) -> dict[str, Any]:
-    """Return a node's connection variables, unless another inventory already defines its host."""
+    """Return the SSH variables, such as `ansible_user`, to write for a node in the new inventory.
+
+    None are needed if the user's inventory already has a host with the node's name.
+    """
     renamed = member.name != member.host.name
     if not (with_hosts or renamed):
         return {}

@@ -130,7 +130,7 @@ def with_variables(member: FoundNode, variables: Mapping[str, Any]) -> FoundNode
 
 
 def moved_ports(system: System, node: Node, variables: Mapping[str, Any]) -> dict[str, Any]:
-    """Return those of ``variables`` that would change one of the node's port numbers."""
+    """Return the entries of ``variables`` that would change a port number if set on the node."""
     ports, moved = system.ports(node), {}
     for name, value in variables.items():
         with suppress(UsageError):  # the product does not have this variable
@@ -197,7 +197,11 @@ def query_node(system: System, member: FoundNode) -> FoundNode:
 
 
 def _commands_for(name: str, running: RunningNode, transport: Transport) -> dict[str, Any]:
-    """Return `raft_commands` for a node without a supervisor, or raise `TaskError`."""
+    """Derive start and stop commands for a node that no supervisor, such as systemd, manages.
+
+    They are returned as the inventory variable `raft_commands`. Raises `TaskError` if they cannot
+    be derived from the node's process.
+    """
     place = running.place
     if running.pid:
         try:

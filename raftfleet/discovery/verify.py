@@ -38,11 +38,13 @@ _RETRY: Final = 0.25
 
 
 def verify(options: RunOptions, *, writes: bool) -> str:
-    """Log in to the hosts of the cluster that ``options`` select, and read every node's status.
+    """Test that a drill could start with a generated inventory, without changing the cluster.
 
-    If ``writes`` is true, the cluster also has to have a leader and to permit a drill's reads and
-    writes. Returns a summary of what was tested, with any warnings. Raises a `RaftfleetError` that names the cause if
-    a drill could not start.
+    This logs in to the hosts and reads every node's status. If ``writes`` is true, the cluster
+    must also have a leader and permit a drill's reads and writes.
+
+    Returns a summary of what was tested, with any warnings. Raises a `RaftfleetError` that names
+    the cause if a drill could not start.
     """
     with Session(options) as session:
         control = session.control()
@@ -153,7 +155,7 @@ def _read_error(control: Control, leader: str) -> RaftfleetError | None:
 
 
 def _unread_config(control: Control) -> str:
-    """Return a hint if a node's settings are only assumed, because its file was not readable."""
+    """Return an error hint if a node's configuration file was unreadable, and otherwise ""."""
     for node in control.nodes:
         if path := node.variables.get(UNREAD_CONFIG):
             return (

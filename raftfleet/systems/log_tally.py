@@ -113,9 +113,10 @@ class _RuleFinder:
         self._candidates: dict[tuple[str, str], list[tuple[LogRule, re.Pattern[str]]]] = {}
 
     def rule_of(self, line: Line) -> tuple[str, str]:
-        """Return the name of the first rule that matches a log line, and the peer it mentions.
+        """Classify a log line, and return (name of the first matching rule, peer node's name).
 
-        Each value is "" if there is none.
+        The peer is the other node that the line is about, such as an unreachable follower. Each
+        value is "" if there is none.
         """
         key = (line.level, line.target)
         candidates = self._candidates.get(key)

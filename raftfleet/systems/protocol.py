@@ -203,11 +203,11 @@ class Access(Protocol):
         ...
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Wait for the next responses to queries that a helper process repeats on the node's host.
+        """Poll a node from its own host, and wait for the next response to each query.
 
-        The first call starts the helper. The helper reports a changed response immediately, and an
-        unchanged response a few times per second. The result has one response per query, in the
-        same order.
+        The first call starts a helper process on the host, which repeats the queries. The helper
+        reports a changed response immediately, and an unchanged response a few times per second.
+        The result has one response per query, in the same order.
 
         Raises `AccessError` if the first query in ``questions`` failed or nothing arrived within
         ``timeout`` seconds. A failure of any other query is reported in its `Response.error`.
@@ -466,9 +466,11 @@ class System(Protocol):
         return ""
 
     def tunable_settings(self, node: Node, version: str) -> Sequence[Setting]:
-        """Return the node's settings that recommendations refer to, with any proposed values.
+        """Return the product settings that raftfleet gives tuning advice on, such as a timeout.
 
-        ``version`` is the node's product version, or "" if it is unknown. The default is no settings.
+        Each entry has the node's current value and, if a change is advisable, a proposed value.
+        ``version`` is the node's product version, or "" if it is unknown. The default is no
+        settings.
         """
         del node, version
         return ()
@@ -512,10 +514,10 @@ class System(Protocol):
         del nodes
 
     def may_begin(self, at: Access, *, timeout: float) -> int | None:
-        """Return a stopped node's replication position, or None if it cannot bootstrap the cluster.
+        """Return a stopped node's replication position, to choose which node to start first.
 
-        When all nodes are stopped, the node with the highest position is started first. Raises
-        `AccessError`.
+        When all nodes are stopped, the node with the highest position bootstraps the cluster. None
+        means that this node cannot do so. Raises `AccessError`.
         """
         del at, timeout
         return None
@@ -657,7 +659,7 @@ class Writes(Protocol):
 
 
 class Setup(Protocol):
-    """An optional adapter component for an object that drills need, such as a replicated stream.
+    """An optional adapter component that creates an object for drills to write to, such as a stream.
 
     If the object is missing, a drill creates it before it observes the cluster, and removes it
     afterwards. ``name`` describes it in messages. The methods raise `AccessError`.
@@ -666,15 +668,21 @@ class Setup(Protocol):
     name: str
 
     def is_missing(self, at: Access, *, timeout: float) -> bool:
-        """Return whether the object does not exist in the cluster."""
+        """Return whether the object that drills write to, such as a stream, has yet to be created."""
         ...
 
     def create(self, at: Access, nodes: int, *, timeout: float) -> None:
-        """Create the object in a cluster of this many nodes. Creating it twice must succeed."""
+        """Create the object that drills write to, such as a stream, in a cluster of ``nodes`` nodes.
+
+        The call must also succeed if the object already exists.
+        """
         ...
 
     def remove(self, at: Access, *, timeout: float) -> None:
-        """Remove the object. Removing it twice must succeed."""
+        """Delete the temporary object that a drill wrote to, such as a stream.
+
+        The call must also succeed if the object no longer exists.
+        """
         ...
 
 
@@ -704,7 +712,7 @@ class Swaps(Protocol):
 
     @property
     def replaces(self) -> bool:
-        """Whether a swap can replace an existing value. If not, it can only create a key."""
+        """Whether compare-and-swap can replace a key's value, and not only create a missing key."""
         ...
 
     def swap(
@@ -771,7 +779,10 @@ class Digests(Protocol):
     """An optional adapter component that hashes a replica's whole data set, not only test keys."""
 
     def reached(self, at: Access, *, timeout: float) -> int:
-        """Return the latest revision that the node has applied. Raises `AccessError`."""
+        """Return the revision (the product's counter of data changes) that the node has applied.
+
+        Raises `AccessError`.
+        """
         ...
 
     def read(self, at: Access, until: int, *, timeout: float) -> StoreDigest:
@@ -832,20 +843,21 @@ class AfterStart(Protocol):
     name: str
 
     def is_needed(self, node: Node) -> bool:
-        """Return whether raftfleet has to run the step for this node."""
+        """Return whether this node needs an extra step, such as unsealing, after each start."""
         ...
 
     def obstacle(self, node: Node) -> str:
-        """Return why the step could not succeed, such as missing keys, or "" if it could.
+        """Return why the node's post-start step, such as unsealing, would fail, or "" if it would not.
 
-        If there is an obstacle, drills refuse to inject faults that restart nodes.
+        An example is missing unseal keys. Drills then refuse to inject faults that restart nodes.
         """
         ...
 
     def run(self, at: Access, *, timeout: float) -> None:
-        """Run the step on a started node. The step must be idempotent.
+        """Perform the step that a node needs after each start, such as unsealing it.
 
-        Raises `AccessError`, without secrets in its message. raftfleet then tries again.
+        The step must be idempotent. Raises `AccessError`, without secrets in its message.
+        raftfleet then tries again.
         """
         ...
 

@@ -295,7 +295,11 @@ class Described(System):
         return self._client(at).send(part.reached.ask, timeout=timeout).number(part.size)
 
     def tunable_settings(self, node: Node, version: str) -> Sequence[Setting]:
-        """Return the node's settings that recommendations refer to, with any proposed values."""
+        """Return the product settings that raftfleet gives tuning advice on, such as a timeout.
+
+        Each entry has the node's current value and, if a change is advisable, a proposed value. The
+        rules come from `recommendations` in the YAML system description.
+        """
         description = self.description
         # If a node failed to report a setting, its default is only a guess.
         unknown = {*(description.settings.variables if description.settings else ())}

@@ -30,7 +30,10 @@ _SHOWN: Final = 200
 
 
 class DescribedAfterStart:
-    """Runs the step that a node needs after each start, as a YAML system description defines it."""
+    """Sends the queries that a node needs after each start, such as Vault's unseal requests.
+
+    They are defined under `after_start` in a YAML system description.
+    """
 
     def __init__(
         self,
@@ -44,10 +47,11 @@ class DescribedAfterStart:
         self._client_for = client_for
 
     def items(self, node: Node) -> list[str]:
-        """Return the values for which the query is sent, such as key shares. They count as secrets.
+        """Return the values to send to a node after it starts, such as Vault's unseal keys.
 
-        Without `after_start.for_each`, the result is one empty string. Raises `UsageError` unless
-        `for_each` evaluates to a list of strings.
+        They come from `after_start.for_each` in the YAML system description, and are registered as
+        secrets. Without that key, the result is one empty string, so that one query is sent. Raises
+        `UsageError` unless `for_each` evaluates to a list of strings.
         """
         expression = self._part.for_each
         if not expression:
@@ -61,17 +65,25 @@ class DescribedAfterStart:
         return items
 
     def is_needed(self, node: Node) -> bool:
-        """Return whether there is a query to send, which is not the case for an empty `for_each`."""
+        """Return whether this node needs a query, such as an unseal request, after each start.
+
+        It needs none if `after_start.for_each` in the YAML system description is an empty list.
+        """
         return bool(self.items(node))
 
     def obstacle(self, node: Node) -> str:
-        """Return why the step could not succeed with a node's variables, or "" if it could."""
+        """Return why the node's post-start step, such as unsealing, would fail, or "" if it would not.
+
+        The reason comes from `after_start.impossible` in the YAML system description.
+        """
         return self._expressions(node).text(self._part.impossible)
 
     def run(self, at: Access, *, timeout: float) -> None:
-        """Send the query for one item after another, until a response meets the condition `done`.
+        """Perform the step that a node needs after each start, such as unsealing it.
 
-        Raises `AccessError` with the last response if none does.
+        One query is sent per value of `after_start.for_each`, such as an unseal key, until a
+        response meets the condition `after_start.done`. Raises `AccessError` with the last response
+        if none does.
         """
         until, items, response = time.monotonic() + timeout, self.items(at.node), ""
         for item in items:

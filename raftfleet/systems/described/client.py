@@ -69,7 +69,7 @@ class Expressions:
         self._scope = Scope(layers)
 
     def with_variable(self, name: str, expression: str) -> Expressions:
-        """Return a new evaluator in which ``name`` holds the value of a Jinja expression."""
+        """Return a copy of this Jinja evaluator with an extra variable, set to ``expression``'s value."""
         return Expressions(({name: self.value(expression)}, *self._layers))
 
     def value(self, expression: str) -> Any:

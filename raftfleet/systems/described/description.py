@@ -172,7 +172,11 @@ class WritePart(Record, frozen=True):
 
 
 class ReadPart(Record, frozen=True):
-    """A read query, with the expression that extracts a value from its response."""
+    """A query that reads from a node, as defined in a YAML system description.
+
+    ``value`` is a Jinja expression that extracts the result from the response. ``missing`` is a
+    condition that is true if the response means that the key does not exist.
+    """
 
     ask: Ask
     value: str
@@ -190,10 +194,10 @@ class Unsupported(Record, frozen=True):
 
 
 class DiscoveryPart(Record, frozen=True):
-    """The parsed `discovery` section of a YAML description. Its strings are Jinja expressions.
+    """How to derive inventory variables from a running node: `discovery` in a YAML description.
 
     Attributes:
-        files: Returns the paths of the node's configuration files.
+        files: A Jinja expression for the paths of the node's configuration files.
         format: The syntax of these files, such as ``yaml``.
         values: Named expressions that the other expressions can use.
         variables: The expression for each inventory variable.
@@ -209,7 +213,10 @@ class DiscoveryPart(Record, frozen=True):
 
 
 class SetupPart(Record, frozen=True):
-    """How to create and remove an object that drills need: `setup` in a YAML system description."""
+    """The queries that create and remove a temporary object for test writes, such as a stream.
+
+    They come from the `setup` section of a YAML system description.
+    """
 
     name: str
     missing: ReadPart
@@ -336,13 +343,14 @@ class StorePart(Record, frozen=True):
 class VotesPart(Record, frozen=True):
     """The quorum rules for elections and writes: `votes` in a YAML system description.
 
-    ``replicas`` is how many other nodes must store a write before it is acknowledged. ``max_lag`` is
-    how far a node can lag and still be promoted. ``failsafe`` is whether the leader must stay
-    writable while its coordinator is down. All three are Jinja expressions, or "" if omitted.
+    ``replicas``, ``max_lag`` and ``failsafe`` are Jinja expressions, or "" if omitted.
 
-    ``hosts``
-    names the inventory variable that lists the addresses of external voters, such as Redis
-    Sentinels.
+    Attributes:
+        replicas: How many other nodes must store a write before it is acknowledged.
+        max_lag: How far a node can lag and still be promoted.
+        hosts: The inventory variable that lists external voters, such as Redis Sentinels.
+        failsafe: Whether the leader must stay writable while the service that elects it, such as
+            Patroni's DCS, is down.
     """
 
     chosen_by: Chooser = Chooser.NODES
@@ -386,9 +394,10 @@ class AfterStartPart(Record, frozen=True):
 
 
 class MembershipPart(Record, frozen=True):
-    """How to remove a member and add it back: the `membership` section of a YAML description.
+    """The queries that remove a cluster member and add it back: `membership` in a YAML description.
 
-    The queries in ``also`` are sent first, so that ``remove`` and ``add`` can use their responses.
+    ``also`` holds preliminary queries, for example to look up a member's ID. The templates of
+    ``remove`` and ``add`` can use their responses.
     """
 
     remove: WritePart

@@ -34,7 +34,11 @@ _TLS_FILES: Final = {
 
 
 def read_discovery(top: Section, variables: Collection[str]) -> DiscoveryPart:
-    """Validate and parse the `discovery` section of a description that declares ``variables``."""
+    """Parse the `discovery` section of a YAML system description, which `raftfleet init` uses.
+
+    The section derives inventory variables from a node's running process. ``variables`` names the
+    product's inventory variables, which the section is allowed to set.
+    """
     settable = (*variables, *_GENERAL)
     section = top.section(
         "discovery", ("files", "format", "values", "tls", "unsupported", *settable)

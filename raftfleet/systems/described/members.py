@@ -50,30 +50,34 @@ class Members:
         self.learn(identity.id, *names)
 
     def learn(self, node: str, *names: str) -> None:
-        """Register additional names that resolve to the node id ``node``."""
+        """Register ``names`` as aliases by which responses can refer to the node with id ``node``."""
         with self._lock:
             for name in names:
                 self._ids_by_name.setdefault(name, set()).add(node)
 
     def learn_own_name(self, node: str, name: str) -> None:
-        """Record the name that the cluster uses for the node with the id ``node``."""
+        """Record the product's own name for a node, which can differ from its id ``node``."""
         self._called[node] = name
         self.learn(node, name)
 
     def name_of(self, node: str) -> str:
-        """Return the name that the cluster uses for a node id, by default the id itself."""
+        """Return the product's own name for the node with the id ``node``, or else that id."""
         return self._called.get(node, node)
 
     def set_listed(self, ids: Collection[str]) -> None:
-        """Record the voters that the leader lists.
+        """Store the ids of the cluster's voters, as reported by the leader.
 
-        The list is ignored if it has an unknown entry, which could refer to any unlisted node.
+        The report is ignored if it has an entry that matches no known node. That entry could be an
+        alias of any node, so no node can be assumed to have left the cluster.
         """
         if set(ids) <= set(self.all_ids):
             self._listed = frozenset(ids)
 
     def is_listed(self, node: str) -> bool:
-        """Return whether the leader last listed a node as a voter. True if it has listed none."""
+        """Return whether a node is a voter according to the leader's latest member list.
+
+        Until such a list has been received, every node is assumed to be a voter.
+        """
         return self._listed is None or node in self._listed
 
     @property

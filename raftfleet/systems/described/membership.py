@@ -22,9 +22,11 @@ __all__ = ["DescribedMembership"]
 
 
 class DescribedMembership:
-    """Sends membership changes to the leader. A node rejoins as a voter while it is running.
+    """Removes and adds cluster members, using the queries of a YAML system description.
 
-    ``name_of`` is a function that returns the name that the cluster uses for a node id.
+    The queries go to the leader. A node must be running when it is added, and becomes a voter
+    without being a learner first. ``name_of`` converts a node id to the product's name for the
+    node.
     """
 
     def __init__(

@@ -32,9 +32,15 @@ _FAULTS: Final = (*CAUSES, *_STRAINS, "lose-store", "power-off", "cpu-load", "cl
 
 
 class Rule(Record, frozen=True):
-    """A rule that proposes a value for a product's setting if the expression ``when`` is true.
+    """A rule in a YAML file that recommends changing one of a product's settings.
 
-    ``current`` is an expression, and ``proposed``, ``trade_off``, ``how`` and ``risk`` are templates.
+    Attributes:
+        current: A Jinja expression for the setting's current value.
+        when: A Jinja condition that is true if the change is advisable.
+        proposed: A template for the recommended value.
+        trade_off: A template that describes the cost of the change.
+        how: A template that describes how to apply the change.
+        risk: A template that describes the risk of keeping the current value.
     """
 
     name: str
@@ -49,14 +55,20 @@ class Rule(Record, frozen=True):
 
 
 def read_rules(top: Section, variables: Collection[str]) -> tuple[Rule, ...]:
-    """Validate the rules under the key `recommendations`, which are allowed to use ``variables``."""
+    """Parse the rules that recommend setting changes, from the YAML key `recommendations`.
+
+    ``variables`` names the Jinja variables that the rules are allowed to use, besides `version`.
+    """
     rules, names = top.names("recommendations"), (*variables, "version")
     return tuple(_rule(name, rules.section(name, _KEYS), names) for name in rules)
 
 
 @cache
 def shipped_rules(system: str, variables: tuple[str, ...]) -> tuple[Rule, ...]:
-    """Return the rules in `config/recommendations/SYSTEM.yml`, which use ``variables``."""
+    """Load a product's built-in tuning advice from `config/recommendations/SYSTEM.yml`.
+
+    ``variables`` names the Jinja variables that the rules are allowed to use, besides `version`.
+    """
     given = load_yaml(path=shipped("config", "recommendations", f"{system}.yml"))
     return read_rules(Section(given, "", ("recommendations",), mark_of(given)), variables)
 
@@ -108,8 +120,9 @@ def _symptom(rule: Section) -> Symptom:
 def evaluate_rules(
     rules: Sequence[Rule], variables: Mapping[str, Any], version: str
 ) -> Iterator[Setting]:
-    """Yield each rule's setting with its value on one node, and the proposed value if there is one.
+    """Apply tuning rules to one node's ``variables``, and yield a `Setting` for each rule.
 
+    A `Setting` has the current value and, if the rule recommends a change, the proposed value.
     ``version`` is the node's product version. If it is empty, the rules that need it are skipped.
     """
     scope = Scope(({"version": version} if version else {}, variables))

@@ -77,7 +77,7 @@ class Section:
         return Section(given, self.name_of(key), known, self.at(key))
 
     def names(self, key: str) -> Section:
-        """Return the nested mapping under ``key``, allowing any key names inside it."""
+        """Return a nested YAML mapping whose keys the user chooses, such as the one under `variables`."""
         given = self.given.get(key)
         return self.section(key, map(str, given) if isinstance(given, dict) else ())
 

@@ -1,4 +1,7 @@
-"""The `setup` section of a YAML system description: an object that exists only during a drill."""
+"""Creates and removes a temporary object that drills write to, such as a NATS stream.
+
+The queries come from the `setup` section of a YAML system description.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,10 @@ _SHOWN: Final = 300
 
 
 class DescribedSetup:
-    """Creates and removes the object that drills write to, with the queries of a YAML description."""
+    """Creates and removes a temporary object that drills write to, such as a NATS stream.
+
+    The queries come from the `setup` section of a YAML system description.
+    """
 
     def __init__(self, part: SetupPart, client_for: Callable[[Access], NodeClient]) -> None:
         self.name = part.name
@@ -28,7 +34,10 @@ class DescribedSetup:
         self._client_for = client_for
 
     def is_missing(self, at: Access, *, timeout: float) -> bool:
-        """Return whether the object does not exist. Raise `AccessError` if that is unknown."""
+        """Return whether the object that drills write to, such as a stream, has yet to be created.
+
+        Raises `AccessError` if the node's response does not show whether it exists.
+        """
         result = self._client_for(at).send(self._part.missing.ask, timeout=timeout)
         missing = result.holds(self._part.missing.value)
         if missing is None:
@@ -36,11 +45,17 @@ class DescribedSetup:
         return missing
 
     def create(self, at: Access, nodes: int, *, timeout: float) -> None:
-        """Create the object for a cluster of this many nodes. Raise `AccessError` on failure."""
+        """Create the object that drills write to, such as a stream, in a cluster of ``nodes`` nodes.
+
+        Raises `AccessError` on failure.
+        """
         self._change(at, self._part.create, {"nodes": nodes}, timeout)
 
     def remove(self, at: Access, *, timeout: float) -> None:
-        """Remove the object. Raise `AccessError` on failure."""
+        """Delete the temporary object that a drill wrote to, such as a stream.
+
+        Raises `AccessError` on failure.
+        """
         self._change(at, self._part.remove, {}, timeout)
 
     def _change(self, at: Access, part: WritePart, values: dict[str, int], timeout: float) -> None:

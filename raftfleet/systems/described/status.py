@@ -94,7 +94,7 @@ class StatusView:
         )
 
     def _note_members(self, result: Expressions) -> None:
-        """Record the voters and learners that the leader lists, if only the leader reports them."""
+        """Store the voters and learners that the leader's status response lists, if it lists any."""
         if listed := result.value(self._part.members):
             self._members.set_listed(self._ids("members", listed))
         if (listed := result.value(self._part.learners)) is not None:
@@ -120,9 +120,11 @@ class StatusView:
         return [self._find(str(reference)) for reference in references]
 
     def _assumed_voters(self) -> tuple[tuple[str, ...]] | None:
-        """Return the voters for a product whose nodes do not each report them, and otherwise None.
+        """Infer the cluster's voters, for a product whose status response does not include them.
 
-        They are all inventory nodes, except learners and nodes that the leader does not list.
+        Every inventory node counts, except learners and nodes that are missing from the leader's
+        member list. Returns None if the YAML description defines `status.voters`, or no node
+        counts.
         """
         members = self._members
         voters = tuple(

@@ -116,7 +116,10 @@ class Etcd(System):
         return read_cluster_id(at, timeout=timeout)
 
     def tunable_settings(self, node: Node, version: str) -> Sequence[Setting]:
-        """Return the node's settings that recommendations refer to, with any proposed values."""
+        """Return the etcd settings that raftfleet gives tuning advice on, such as `pre-vote`.
+
+        Each entry has the node's current value and, if a change is advisable, a proposed value.
+        """
         return tunable_settings(node, version)
 
     def data_size(self, at: Access, *, timeout: float) -> int:

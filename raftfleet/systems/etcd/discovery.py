@@ -127,7 +127,10 @@ def _config_file(process: RunningProcess) -> str:
 
 
 def _own_certificate(options: Mapping[str, str], data_dir: str) -> str:
-    """Return the path of the certificate to trust if the member's options name no CA, or ""."""
+    """Return the path of a member's server certificate, so that it can be trusted without a CA.
+
+    Returns "" if `trusted-ca-file` is set, or if the member has no certificate.
+    """
     if options.get("trusted-ca-file"):
         return ""
     generated = options.get("auto-tls") == "true" and data_dir
@@ -197,7 +200,7 @@ def _access(
 def _advertised(
     options: Mapping[str, str], client: Sequence[SplitResult]
 ) -> Iterator[tuple[str, object]]:
-    """Yield the inventory variables that follow from the URLs that a member advertises.
+    """Yield `raft_peer_address` and `api_server_name`, derived from a member's advertised URLs.
 
     ``client`` holds the URLs on which the member listens for clients.
     """
@@ -212,7 +215,7 @@ def _advertised(
 
 
 def _is_specific(url: SplitResult) -> bool:
-    """Return whether a listen URL has an address that raftfleet would not use by default."""
+    """Return whether a URL's host is anything but localhost, 127.0.0.1 or a wildcard (0.0.0.0)."""
     return not (url.hostname in {"localhost", "127.0.0.1"} or _is(url.hostname, "is_unspecified"))
 
 

@@ -117,7 +117,7 @@ def post(at: Access, path: str, body: bytes, *, timeout: float) -> Answer:
 
 
 def _logged_in_peers(at: Access) -> list[Access]:
-    """Return the connections to the other etcd members that use the same user and password."""
+    """Return connections to other etcd members that are logged in with the credentials of ``at``."""
     with _sessions_lock:
         known = [peer for peer, session in _sessions.items() if session.token and peer is not at]
     return [peer for peer in known if _credentials(peer) == _credentials(at)]

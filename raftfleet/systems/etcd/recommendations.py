@@ -16,7 +16,10 @@ __all__ = ["tunable_settings"]
 
 
 def tunable_settings(node: Node, version: str) -> tuple[Setting, ...]:
-    """Return the member's settings that recommendations refer to, with any proposed values."""
+    """Return the etcd settings that raftfleet gives tuning advice on, such as `pre-vote`.
+
+    Each entry has the node's current value and, if a change is advisable, a proposed value.
+    """
     settings = settings_of(node)
     inherited = settings.variables.environment.get(variable_of("pre-vote"), "")
     variables = {

@@ -55,7 +55,7 @@ class Settings(Record, frozen=True):
 
     @property
     def data_paths(self) -> tuple[PurePosixPath, ...]:
-        """The node's data directories: Raft's first, then the storage engine's."""
+        """The node's data directories: `data_path` (Raft), then those in `storage_runtime.data_path`."""
         engine = self.values["storage_runtime.data_path"]
         assert isinstance(engine, list)  # noqa: S101 - its kind was checked
         return (self.path(self.values["data_path"]), *(self.path(path) for path in engine))

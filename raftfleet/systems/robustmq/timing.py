@@ -56,7 +56,11 @@ class Era(Record, frozen=True):
 
     @property
     def timing(self) -> Timing:
-        """The election timing of these RobustMQ versions, including openraft's leader lease."""
+        """The election timing that follows from this preset's heartbeat and election timeouts.
+
+        It includes openraft's leader lease, which a follower waits out before it starts an
+        election.
+        """
         return Timing(
             _IMPLEMENTATION,
             self.heartbeat,
@@ -139,7 +143,7 @@ def exit_times_of(node: Node) -> ExitTimes:
 def era_name(variables: Variables) -> str:
     """Return the name of the node's preset of election timeouts (`robustmq_era`), or "" if unset.
 
-    For a simulated node, the default is the preset named ``head``.
+    A simulated node defaults to the preset ``head``.
     """
     return variables.era or ("head" if variables.binary == SIMULATOR else "")
 

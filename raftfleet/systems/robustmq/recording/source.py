@@ -103,11 +103,14 @@ class Recording:
         return float(self.setup["wall"]) + t - self.begin
 
     def of_wall(self, wall: float) -> float:
-        """Convert a Unix time to the monotonic timestamp that journal events use."""
+        """Convert a Unix time, such as that of a log line, to a timestamp for an imported event.
+
+        Events in a journal (a run's event log) are timed on a monotonic clock, not in Unix time.
+        """
         return EPOCH + self.begin + wall - float(self.setup["wall"])
 
     def stamped(self, event: E) -> E:
-        """Return a copy of a journal event with the Unix time that corresponds to its timestamp."""
+        """Return a copy of an event with ``wall`` (Unix time) computed from its monotonic time ``t``."""
         return replace(event, wall=round(self.wall(event.t - EPOCH), 4))
 
     def described(self) -> ev.ClusterDescribed:
