@@ -107,8 +107,8 @@ def command(
         raise click.UsageError("Missing argument 'DRILL...'.", click.get_current_context())
     if percentiles and not (repeat or resume):
         raise UsageError(
-            f"{percentiles[0].source}: a percentile limit requires a series of runs",
-            hint="set the number of runs, for example --repeat 50",
+            f"{percentiles[0].source}: a limit on a percentile requires repeated runs",
+            hint="set the number of runs, for example `--repeat 50`",
         )
     if clean and shared.limit:
         raise UsageError(

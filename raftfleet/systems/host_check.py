@@ -203,7 +203,9 @@ def ephemeral_conflicts(ports: Iterable[Port], range_text: str, reserved_text: s
     """
     limits = range_text.split()
     if len(limits) != 2:
-        raise ValueError(f"invalid port range: {range_text!r}")
+        raise ValueError(
+            f"invalid ip_local_port_range: expected two port numbers, not {range_text!r}"
+        )
     low, high = int(limits[0]), int(limits[1])
     spans = [_span(part) for part in reserved_text.strip().split(",") if part]
     return [

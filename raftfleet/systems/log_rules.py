@@ -46,7 +46,7 @@ def read_log_rules(path: Path) -> tuple[LogRule, ...]:
     """Read a YAML file of rules that classify log lines. Raises `SourceError` if invalid."""
     loaded = load_yaml(path=path)
     if not isinstance(loaded, list) or not loaded:
-        raise SourceError(f"{path}: must contain a list of rules", mark_of(loaded))
+        raise SourceError(f"{path}: must contain a list of log rules", mark_of(loaded))
     rules: dict[str, LogRule] = {}
     for entry in loaded:
         rule = _rule(entry)
@@ -63,13 +63,13 @@ def read_log_rules(path: Path) -> tuple[LogRule, ...]:
 def _rule(entry: Any) -> LogRule:
     mark = mark_of(entry)
     if not isinstance(entry, dict):
-        raise SourceError("a rule must be a mapping", mark, hint=f"keys: {', '.join(_KEYS)}")
+        raise SourceError("a log rule must be a mapping", mark, hint=f"keys: {', '.join(_KEYS)}")
     entry = {key: value for key, value in entry.items() if key not in _OBSOLETE_KEYS}
     for key in entry:
         _check_choice(key, _KEYS, "key of a log rule", mark_of(key) or mark)
     for key in ("name", "judge"):
         if key not in entry:
-            raise SourceError(f"the rule is missing the key {key}", mark)
+            raise SourceError(f"the log rule is missing the key `{key}`", mark)
     plain = {str(key): _value(str(key), value, mark) for key, value in entry.items()}
     try:
         rule = msgspec.convert(plain, LogRule)
@@ -102,13 +102,13 @@ def _check_regex(value: Any, mark: Mark | None) -> None:
     try:
         re.compile(value)
     except TypeError:
-        raise SourceError(f"message must be a string, not {value!r}", mark) from None
+        raise SourceError(f"a log rule's `message` must be a string, not {value!r}", mark) from None
     except re.error as error:
-        text = f"message is not a valid regular expression: {error}"
+        text = f"a log rule's `message` is not a valid regular expression: {error}"
         raise SourceError(text, mark) from None
     if lookalike := re.search(f"[{LOOKALIKE_SPACES}]", value):
         raise SourceError(
-            f"message contains {name_character(lookalike[0])}, which does not occur in logs, so this log rule would not match",
+            f"`message` contains {name_character(lookalike[0])}, which does not occur in logs, so this log rule would not match",
             mark,
             hint=f"type an ordinary space or, if the character is intended, write \\u{ord(lookalike[0]):04x}",
         )

@@ -86,7 +86,7 @@ def test_a_wrong_limit_ends_the_command_before_anything_is_done(
 @pytest.mark.parametrize(
     ("words", "expected"),
     [
-        (("drill", "crash", "--max-failover", "p95 10s"), "for example --repeat"),
+        (("drill", "crash", "--max-failover", "p95 10s"), "for example `--repeat"),
         (("drill", "crash", "--repeat", "9", "--max-outage", "p100 10s"), "p1 to p99.99"),
         (("drill", "crash", "--repeat", "9", "--max-outage", "p95 soon"), "positive duration"),
         (("drill", "crash", "-e", '{"max_failover": "p95 10s"}'), "drill --repeat 50"),

@@ -63,9 +63,9 @@ def test_obsolete_keys_are_ignored(tmp_path: Path) -> None:
         ("- {name: a, judge: note, levels: [WARNING]}\n", "1:35", "did you mean WARN?"),
         ("- {name: a, judge: note, during: [peer-awai]}\n", "1:35", "did you mean peer-away?"),
         ("- name: a\n  judge: note\n  message: '('\n", "3:12", "not a valid regular expression"),
-        ("- name: a\n  judge: note\n  message: 3\n", "1:3", "message must be a string"),
+        ("- name: a\n  judge: note\n  message: 3\n", "1:3", "`message` must be a string"),
         ("- {name: a, judge: note, target: x, why: 3}\n", "1:3", "rule a: Expected `str"),
-        ("- {judge: note, target: x}\n", "1:3", "missing the key name"),
+        ("- {judge: note, target: x}\n", "1:3", "missing the key `name`"),
         ("- {name: a, judge: note}\n", "1:3", "would match every line"),
         (
             "- {name: a, judge: note, target: x}\n- {name: a, judge: note, target: y}\n",
@@ -73,7 +73,7 @@ def test_obsolete_keys_are_ignored(tmp_path: Path) -> None:
             "two",
         ),
         ("- nothing\n", "1:3", "must be a mapping"),
-        ("name: a\n", "1:1", "must contain a list of rules"),
+        ("name: a\n", "1:1", "must contain a list of log rules"),
         ("- {name: a\n", "1:3", "never closed"),
     ],
 )

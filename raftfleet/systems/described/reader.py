@@ -262,9 +262,9 @@ class _Reader:
             return replace(way, greeting=greeting, hosts=section.word("hosts", self._variables))
         if "mark" not in section:
             raise SourceError(
-                f"{section.where} is missing mark, a query that prints {{{{ mark }}}}",
+                f"`{section.where}` is missing `mark`, a query that makes the client program print an end-of-response marker",
                 section.mark,
-                hint='add a key such as mark: "ECHO {{ mark }}". raftfleet sends it to the client '
+                hint='add a key such as `mark: "ECHO {{ mark }}"`. raftfleet sends it to the client '
                 "program after each query, and its output shows where the response ends",
             )
         mark = section.template("mark", (*self._known, "mark"))
@@ -304,9 +304,9 @@ class _Reader:
             )
         if way.kind != "http" and not way.quotes and _uses(ask.text, values):
             raise SourceError(
-                f"ways.{name} does not specify how to quote values in queries",
+                f"this query contains values, but its connection method `ways.{name}` does not specify how to quote values",
                 query.at(name),
-                hint=f"set quotes to one of {', '.join(QUOTES)}",
+                hint=f"set `ways.{name}.quotes` to one of {', '.join(QUOTES)}",
             )
         return ask
 

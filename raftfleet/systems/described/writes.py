@@ -133,7 +133,7 @@ class DescribedWrites:
                 continue
             if part.missing and result.value(part.value) is None:
                 raise AccessError(
-                    "the response to a read matches neither read.value nor read.missing "
+                    "the response to a read matches neither `writes.read.value` nor `writes.read.missing` "
                     f"in the YAML system description: {result.text(_ANSWER)[:_SHOWN]!r}"
                 )
             values[key] = result.text(part.value)

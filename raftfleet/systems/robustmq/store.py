@@ -71,7 +71,7 @@ def read_registers(at: Access, keys: Sequence[str], *, timeout: float) -> dict[s
         left = until - time.monotonic()
         if left <= 0:
             raise AccessError(
-                f"only {len(values)} of {len(keys)} registers were read in {timeout:g} s, "
+                f"only {len(values)} of {len(keys)} keys were read in {timeout:g} s, "
                 "and then the read timed out"
             )
         response = _call(at, "Get", encoded(key), left)

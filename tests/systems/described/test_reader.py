@@ -37,7 +37,7 @@ def test_a_whole_description_is_read() -> None:
         ("{http: client}", "{tcp: client, login: x}", "7:", "login needs until", ""),
         (", quotes: backslash", "", "15:22", "how to quote values", "sql"),
         ("quotes: backslash", "quotes: sqll", "6:88", "unknown value 'sqll'", "did you mean sql?"),
-        (', mark: "ECHO {{ mark }}"', "", "6:8", "is missing mark", "ECHO {{ mark }}"),
+        (', mark: "ECHO {{ mark }}"', "", "6:8", "is missing `mark`", "ECHO {{ mark }}"),
         ("ECHO {{ mark }}", "ECHO", "6:61", "has to print {{ mark }}", ""),
         (" {{ value }}", "", "15:16", "must contain {{ value }}", ""),
         ("{http: client}", "{http: client, tcp: client}", "7:8", "has http and tcp", "one of"),

@@ -109,7 +109,7 @@ def test_an_empty_value_is_none_at_all(access: Callable[..., RecordedAccess]) ->
 def test_the_deadline_holds_for_all_registers_together(
     access: Callable[..., RecordedAccess],
 ) -> None:
-    with pytest.raises(AccessError, match="0 of 2 registers"):
+    with pytest.raises(AccessError, match="0 of 2 keys"):
         read_registers(access("Get", grpc(b"")), ["a", "b"], timeout=0.0)
 
 
