@@ -43,7 +43,7 @@ class NamedCluster(Record, frozen=True):
 def coordinator_among(cluster: FoundCluster, found: Sequence[FoundCluster]) -> FoundCluster | None:
     """Return the cluster in ``found`` that elects the leader of ``cluster``, or None.
 
-    For a Patroni cluster, for example, this is its etcd cluster. It is identified by the addresses
+    For a Patroni cluster, for example, this is its DCS. It is identified by the addresses
     and the port that the nodes of ``cluster`` connect to.
     """
     candidates = [other for other in found if other.system.name in cluster.system.choosers]
@@ -86,7 +86,7 @@ def without_coordinators(
 ) -> list[tuple[FoundCluster, FoundCluster | None]]:
     """Pair each discovered cluster with the cluster that elects its leader, or with None.
 
-    An example is (Patroni, etcd). A cluster that elects another's leader gets no pair of its own.
+    An example is (Patroni, its DCS). A cluster that elects another's leader gets no pair of its own.
     """
     pairs = [(cluster, coordinator_among(cluster, found)) for cluster in found]
     return [pair for pair in pairs if not any(pair[0] is used for _, used in pairs)]
@@ -98,7 +98,7 @@ def name_clusters(
     """Choose an inventory group name for each discovered cluster.
 
     ``pairs`` holds each cluster with its coordinator, the service that elects its leader, such as
-    Patroni's etcd. A coordinator that is None is searched for on other hosts. A coordinator gets
+    Patroni's DCS. A coordinator that is None is searched for on other hosts. A coordinator gets
     its own inventory group, which the cluster's variable `store_group` names.
 
     Returns the named clusters, and advice for the user about coordinators that were not found.
