@@ -25,10 +25,10 @@ _DCS_LOSS = "lose-store"
 
 
 class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
-    """A recommended change of one of the product's settings.
+    """Advice to change a product's setting, such as an election timeout, to a better value.
 
     Attributes:
-        name: The name of the rule that recommends the change.
+        name: The name of the recommendation rule that gives this advice.
         nodes: The nodes on which the setting has the value ``current``.
         evidence: The result of a drill, or the known risk, that justifies the change.
         how: How to apply the change, or "" if the rule does not say.
@@ -47,7 +47,7 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def change(self) -> str:
-        """The setting with its current and its proposed value, as a short instruction."""
+        """The recommendation as an instruction, such as "change `ttl` from 30 to 20"."""
         return f"change `{self.setting}` from {self.current} to {self.proposed}"
 
     @property
@@ -65,7 +65,7 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def distinct(recommendations: Iterable[Recommendation]) -> tuple[Recommendation, ...]:
-    """Keep only the first recommendation for each value of a setting."""
+    """Drop repeated recommendations for the same setting and current value, keeping the first."""
     first: dict[tuple[str, str], Recommendation] = {}
     for recommendation in recommendations:
         first.setdefault((recommendation.setting, recommendation.current), recommendation)
@@ -113,7 +113,11 @@ def _recommendation(
 
 
 def _evidence(window: DrillFacts, findings: Sequence[Finding], symptom: Symptom) -> str:
-    """Describe the worst occurrence of a symptom in a drill, or return "" if there is none."""
+    """Describe the drill result that justifies changing a setting, or return "" if there is none.
+
+    ``symptom`` defines the result to look for, such as a failover that took over 10 s. If several
+    measurements qualify, the worst is described.
+    """
     if symptom.figure is None:
         return next(_messages(window, findings, symptom), "")
     threshold = _threshold(window, symptom.figure, symptom.over)
@@ -141,9 +145,10 @@ def _messages(window: DrillFacts, findings: Sequence[Finding], symptom: Symptom)
 
 
 def _threshold(window: DrillFacts, figure: Figure, default: float | None) -> float | None:
-    """Return the user's limit for a measurement in seconds, or ``default`` if there is none.
+    """Return the seconds that a measurement has to exceed before a setting change is recommended.
 
-    A limit for outages also applies to failovers, because no write succeeds during a failover.
+    This is the user's limit, or ``default`` if there is none. A limit for outages also applies to
+    failovers, because no write succeeds during a failover.
     """
     names = {figure, Figure.OUTAGE} if figure is Figure.FAILOVER else {figure}
     drill = window.drill
@@ -151,9 +156,10 @@ def _threshold(window: DrillFacts, figure: Figure, default: float | None) -> flo
 
 
 def _failovers(window: DrillFacts) -> Iterator[tuple[float, str, str]]:
-    """Yield the duration, cause and description of each failover that was reliably measured.
+    """Yield (seconds, kind of fault, description) for each failover that was reliably measured.
 
-    The duration is capped at the expected maximum, because no timeout explains the time beyond it.
+    The seconds are capped at the maximum that the election timeouts predict, because shorter
+    timeouts would not remove any delay beyond that.
     """
     for failover in window.leadership_changes.failovers:
         took = failover.elected
@@ -166,10 +172,10 @@ def _failovers(window: DrillFacts) -> Iterator[tuple[float, str, str]]:
 
 
 def _outages(window: DrillFacts) -> Iterator[tuple[float, str, str]]:
-    """Yield the duration, cause and description of each period without any acknowledged write.
+    """Yield (seconds, kind of fault, description) for each cluster-wide write outage.
 
-    The time without a quorum is excluded, unless the cause is the loss of the DCS, which a product
-    can be configured to survive.
+    Time without a quorum is subtracted, because no setting can shorten it. The exception is an
+    outage of the DCS (the store of the leader lock), which a product can be configured to survive.
     """
     for outage in window.outages:
         if outage.via or not outage.cause:
@@ -183,7 +189,7 @@ def _outages(window: DrillFacts) -> Iterator[tuple[float, str, str]]:
 
 
 def _losses(window: DrillFacts) -> Iterator[tuple[float, str, str]]:
-    """Yield the lost period, cause and description of each loss of acknowledged writes."""
+    """Yield (seconds of data lost, kind of fault, description) for each loss of acknowledged writes."""
     causes = {failover.victim: failover.cause for failover in window.leadership_changes.failovers}
     for loss in window.stores_checked.failovers:
         old = loss.takeover.old
