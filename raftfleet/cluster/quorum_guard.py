@@ -156,7 +156,7 @@ def _behind(cluster_state: ClusterState, group: str, now: float | None) -> dict[
 
 
 def _needs(votes: Votes, voters: Sequence[str]) -> str:
-    """Describe the voters and how many of them have to stay up."""
+    """Return the end of a quorum error, such as "voters n1, n2, n3, and 2 make a quorum"."""
     names, least = ", ".join(voters), votes.to_go_on(len(voters))
     if not votes.elsewhere:
         arbitrators = " together with the arbitrators" if votes.arbitrators else ""
