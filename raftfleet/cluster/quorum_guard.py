@@ -44,12 +44,12 @@ def check_fault_allowed(cluster_state: ClusterState, nodes: Sequence[str]) -> No
             remedy = "make all nodes ready first (`raftfleet up`)"
         raise TaskError(
             f"stopping {names} would cost the quorum: {reason}",
-            hint=f"{remedy}, or set allow_quorum_loss: true under drill:",
+            hint=f"{remedy}, or set `allow_quorum_loss: true` under `drill:`",
         )
     if reason := no_successor(cluster_state, *nodes):
         raise TaskError(
             f"{names} would not be replaced: {reason}",
-            hint="fix that first, or set allow_quorum_loss: true under drill:",
+            hint="fix that first, or set `allow_quorum_loss: true` under `drill:`",
         )
 
 
