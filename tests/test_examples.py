@@ -9,12 +9,16 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import pytest
 import yaml
 
+from raftfleet.drills.declaration import parse_declaration
 from raftfleet.inventory import load_inventory
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.serve.serve_yml import read_settings
 from raftfleet.session.playbooks import check_syntax
+from raftfleet.session.shipped_drills import drills
 from raftfleet.systems import Node, system_named
+from raftfleet.systems.described.reader import read_description
 from raftfleet.systems.robustmq.server_keys import checked, server_keys
+from raftfleet.validate.objectives import parse_acceptances
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -153,6 +157,15 @@ def test_an_example_can_be_copied(example: Example, tmp_path: Path) -> None:
     elif isinstance(shown, dict) and all(name.startswith(VARIABLES) for name in shown):
         written = example.text.replace("{{ inventory_hostname }}", "n1")
         variables_work(yaml.safe_load(written))
+    elif isinstance(shown, dict) and shown.keys() == {"drill"}:
+        assert parse_declaration(shown["drill"], None).id == shown["drill"]["id"]
+    elif isinstance(shown, dict) and shown.keys() == {"recommendations"}:
+        redis = yaml.safe_load((REPOSITORY / "config/systems/redis.yml").read_text())
+        assert read_description(redis | shown, "redis").recommendations
+    elif isinstance(shown, dict):
+        (group,) = shown.values()
+        assert load_inventory([path])
+        assert list(parse_acceptances(group["vars"]["accepted_failures"], drills(), None))
     else:
         if "hosts" not in shown[0]:
             path.write_text(yaml.safe_dump([{"hosts": "all", "tasks": shown}]))
