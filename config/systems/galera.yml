@@ -163,3 +163,14 @@ stop: {signal: TERM, within: 30}
 failover: {from: 0, to: galera_suspect_timeout + 5}
 
 lacks: {membership: nodes join and leave automatically}
+
+# Recommended changes of settings. docs/recommendations.md documents the keys.
+recommendations:
+  suspect-timeout:
+    setting: evs.suspect_timeout
+    current: "'PT%gS' % galera_suspect_timeout"
+    when: galera_suspect_timeout > 5
+    proposed: PT5S
+    symptom: {figure: outage, over: 8, after: [kill, crash, pause, partition, partition-in, partition-out]}
+    trade_off: a node that is unreachable for 5 s is then evicted, which can be too strict across a WAN
+    how: set it in `wsrep_provider_options`, with `SET GLOBAL` and in the configuration file

@@ -116,3 +116,16 @@ failover:
     to: 0.2 + (zookeeper_sync_limit + zookeeper_init_limit) * zookeeper_tick_time / 1000
 
 lacks: {membership: membership changes through reconfig are not supported}
+
+# Recommended changes of settings. docs/recommendations.md documents the keys.
+recommendations:
+  sync-limit:
+    setting: syncLimit
+    current: zookeeper_sync_limit
+    when: zookeeper_sync_limit > [2, 4000 // zookeeper_tick_time] | max
+    proposed: "{{ [2, 4000 // zookeeper_tick_time] | max }}"
+    symptom: {figure: failover, over: 6, after: [pause, partition, partition-in, partition-out]}
+    trade_off: >-
+      a garbage collection or disk stall of {{ ([2, 4000 // zookeeper_tick_time] | max) * zookeeper_tick_time }} ms
+      then causes an election
+    how: set it in zoo.cfg and as `zookeeper_sync_limit` in the inventory, and restart one server at a time

@@ -12,6 +12,7 @@ import requests
 import yaml
 
 from raftfleet import sandbox
+from tests.requirements import need
 
 from .conftest import SOAK, only_in_soak, shipped_fleet
 from .daemon import until
@@ -20,6 +21,7 @@ from .test_patroni import patroni_fleet
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
     from .conftest import Fleet
 
@@ -184,3 +186,31 @@ def test_patroni_dcs_outage(patroni: Fleet) -> None:
     failsafe = Drill(patroni, "store-outage -e seconds=15")
     assert failsafe.outage[1] < demoted.outage[0]
     assert "failsafe_mode" not in failsafe.recommended
+
+
+@only_in_soak
+def test_zookeeper(tmp_path: Path) -> None:
+    need("/usr/lib/zookeeper/bin/cli_mt")
+    with shipped_fleet(tmp_path, "zookeeper", zookeeper_tick_time=2000) as zookeeper:
+        before = Drill(zookeeper, "freeze-leader")
+        assert before.recommended == {"syncLimit": ("5", "2")}
+        restart_with(zookeeper, zookeeper_sync_limit=2)
+        after = Drill(zookeeper, "freeze-leader")
+        assert after.failover[1] < before.failover[0]
+        assert after.recommended == {}
+
+
+@only_in_soak
+def test_galera(tmp_path: Path) -> None:
+    def crash_with(timeout: str) -> Drill:
+        statement = f"SET GLOBAL wsrep_provider_options = 'evs.suspect_timeout={timeout}'"
+        on_all(galera, f'mariadb -e "{statement}"')
+        return Drill(galera, "crash -e victim=n3")
+
+    need("galera_new_cluster")
+    with shipped_fleet(tmp_path, "galera") as galera:
+        slow = crash_with("PT12S")
+        assert slow.recommended == {"evs.suspect_timeout": ("PT12S", "PT5S")}
+        fast = crash_with("PT5S")
+        assert fast.outage[1] < slow.outage[0]
+        assert fast.recommended == {}

@@ -34,6 +34,8 @@ def proposed(system: str, version: str, variables: dict[str, Any]) -> dict[str, 
         ("etcd", "", {}),
         ("redis", "7.0.15", REDIS | {"redis_appendfsync": "always"}),
         ("redis", "7.0.15", {}),  # no setting was reported, so the defaults are only a guess
+        ("zookeeper", "3.8.0", {"zookeeper_tick_time": 500}),
+        ("galera", "10.11", {"galera_suspect_timeout": 5.0}),
     ],
 )
 def test_nothing_is_proposed_for_good_or_unknown_settings(
@@ -51,6 +53,13 @@ def test_nothing_is_proposed_for_good_or_unknown_settings(
         ("redis", "", {"redis_down_after": 30.0}, {"down-after-milliseconds": ("30000", "5000")}),
         ("redis", "", {"redis_min_replicas": "0"}, {"min-replicas-to-write": ("0", "1")}),
         ("redis", "", REDIS | {"redis_max_lag": 10}, {"min-replicas-max-lag": ("10", "3")}),
+        ("zookeeper", "", {}, {"syncLimit": ("5", "2")}),
+        (
+            "galera",
+            "",
+            {"galera_suspect_timeout": 12.0},
+            {"evs.suspect_timeout": ("PT12S", "PT5S")},
+        ),
     ],
 )
 def test_a_better_value_is_proposed(
