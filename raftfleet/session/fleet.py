@@ -171,7 +171,25 @@ class Fleet:
     def group(self) -> str:
         """The name of the inventory group that contains the selected cluster's nodes."""
         given = self._options.extra_vars.get("raft_group")
-        return self.cluster.group if self.cluster else str(given or DEFAULT_GROUP)
+        if self.cluster:
+            return self.cluster.group
+        return "all" if self._joins_groups else str(given or DEFAULT_GROUP)
+
+    @cached_property
+    def _joins_groups(self) -> bool:
+        """Whether all hosts count as one cluster, although their groups could be several clusters.
+
+        Inventory groups that differ in no cluster variable can also be the sites of one cluster.
+        """
+        return (
+            self.cluster is None
+            and "raft_group" not in self._options.extra_vars
+            and len(self.clusters) > 1
+            and not any(cluster.depends_on for cluster in self.clusters)
+            and self._finder.systems_in("all") == {self.clusters[0].system}
+            and sorted(name for cluster in self.clusters for name in cluster.hosts)
+            == sorted(self._loaded.hosts)
+        )
 
     @property
     def selection_variables(self) -> dict[str, str]:
@@ -302,11 +320,7 @@ class Fleet:
             for values in variables.values():
                 if "raft_cluster" in values:
                     values["raft_cluster"] = self.cluster.name
-        if self.assumes_system:
-            warn(
-                f"`raft_system` is not set, so the nodes are assumed to run {self.system.name}. "
-                "Set it, or run `raftfleet init -i INVENTORY` to detect the product"
-            )
+        self._warn_about_assumptions()
         if foreign := {
             name: values for name, values in variables.items() if is_externally_managed(values)
         }:
@@ -318,6 +332,19 @@ class Fleet:
         for warning in check_api_settings(self.system, nodes):
             warn(warning)
         return nodes
+
+    def _warn_about_assumptions(self) -> None:
+        if self._joins_groups:
+            warn(
+                f"the inventory groups {', '.join(cluster.name for cluster in self.clusters)} run the "
+                "same product, so they are treated as one cluster. If they are separate clusters, "
+                "select one with `--cluster NAME`. Set `raft_cluster` on the groups to settle this"
+            )
+        if self.assumes_system:
+            warn(
+                f"`raft_system` is not set, so the nodes are assumed to run {self.system.name}. "
+                "Set it, or run `raftfleet init -i INVENTORY` to detect the product"
+            )
 
     @property
     def foreign(self) -> bool:

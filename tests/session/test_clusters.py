@@ -42,6 +42,7 @@ SHARED = {
     "kv": group("n1 n2 n3", "etcd", raft_service="etcd"),
     "redis": group("n1 n2 n3", "redis", raft_container="r", api_password="x", ansible_user="ops"),
 }
+SITES = {"a": ETCD, "b": group("f1 f2 f3", "etcd")}
 BY_HOST = {"hosts": {"a": {"raft_system": "etcd"}, "b": {"raft_system": "redis"}}}
 
 
@@ -66,7 +67,7 @@ def test_clusters_are_listed_with_their_dependencies(tmp_path: Path) -> None:
             {"raft": group("a b"), **{n: group("a b", "etcd", raft_cluster=n) for n in "xy"}},
             {"x": 2, "y": 2},
         ),
-        ({"a": ETCD, "b": group("f1 f2 f3", "etcd")}, {"a": 3, "b": 3}),
+        (SITES, {"a": 3, "b": 3}),
         ({"a": ETCD, "b": group("f1", "etcd", raft_cluster="events")}, {"a": 3, "events": 1}),
         ({"site1": ETCD, "site2": group("f1 f2", "etcd")}, {"all": 5}),
         ({"kv": {"children": {"a": ETCD, "b": group("f1 f2 f3", "etcd")}}}, {"kv": 6}),
@@ -94,6 +95,8 @@ def test_hosts_are_divided_into_clusters(
         ({"etcd": ETCD, "raft": REDIS}, {}, "r1 r2"),
         ({"db": group("p1 p2", "patroni"), "store": ETCD}, {}, "p1 p2"),
         ({"raft": BY_HOST}, {"cluster": "redis"}, "b"),
+        (SITES, {}, "e1 e2 e3 f1 f2 f3"),  # as in releases without --cluster
+        (SITES, {"cluster": "b"}, "f1 f2 f3"),
     ],
 )
 def test_a_cluster_is_selected(
@@ -107,6 +110,7 @@ def test_a_cluster_is_selected(
     [
         (STAGING, {}, r"5 clusters: etcd, cache \(redis\), .*\n.*--cluster"),
         ({"raft": BY_HOST}, {}, "2 clusters: etcd, redis"),
+        (SITES | {"b": group("f1 f2 f3", "etcd", raft_cluster="b")}, {}, "2 clusters: a "),
         (STAGING, {"cluster": "cach"}, "did you mean cache"),
         (STAGING, {"extra_vars": {"raft_group": "all"}}, "not one cluster"),
         (STAGING, {"cluster": "db", "extra_vars": {"raft_group": "etcd"}}, "different nodes"),
