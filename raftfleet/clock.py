@@ -152,20 +152,20 @@ class HostClock(Record, frozen=True):
     """Converts a host's monotonic timestamps to the controller's clock (Cristian's algorithm).
 
     It is based on one request for the host's time. ``sent`` and ``received`` are the controller's
-    times before and after that request, and ``theirs`` is the time that the host reported. A
+    times before and after that request, and ``host_time`` is the time that the host reported. A
     converted timestamp is accurate to half of that round trip.
     """
 
     sent: float
     received: float
-    theirs: float
+    host_time: float
 
     @property
     def uncertainty(self) -> float:
         """The maximum error of a converted timestamp, in seconds: half the round-trip time."""
         return (self.received - self.sent) / 2
 
-    def ours(self, theirs: float) -> tuple[float, float]:
+    def to_controller_time(self, host_time: float) -> tuple[float, float]:
         """Convert a host timestamp to an (earliest, latest) interval on the controller's clock."""
-        passed = theirs - self.theirs
+        passed = host_time - self.host_time
         return self.sent + passed, self.received + passed

@@ -12,10 +12,10 @@ from raftfleet.record import Record
 if TYPE_CHECKING:
     from importlib.metadata import EntryPoint
 
-__all__ = ["Offer", "offers"]
+__all__ = ["PluginEntryPoint", "offers"]
 
 
-class Offer(Record, frozen=True):
+class PluginEntryPoint(Record, frozen=True):
     """An entry point of an installed package. Its code is not imported until `load`."""
 
     entry: EntryPoint
@@ -47,13 +47,13 @@ class Offer(Record, frozen=True):
             ) from None
 
 
-def offers(group: str) -> list[Offer]:
+def offers(group: str) -> list[PluginEntryPoint]:
     """Return the installed entry points of one `raftfleet.*` entry point group."""
     if not any(_may_offer(Path(folder)) for folder in sys.path):
         return []
     from importlib.metadata import entry_points  # noqa: PLC0415 - it is slow, and reads every package
 
-    return [Offer(entry) for entry in entry_points(group=group)]
+    return [PluginEntryPoint(entry) for entry in entry_points(group=group)]
 
 
 def _may_offer(folder: Path) -> bool:

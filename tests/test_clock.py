@@ -36,8 +36,8 @@ def test_a_deadline_counts_down_and_is_never_negative() -> None:
 
 def test_a_host_timestamp_maps_to_an_interval_that_contains_the_true_time() -> None:
     # The host's clock is 5,000 s ahead; it read 5,010.03 somewhere in our [10.0, 10.1].
-    reading = HostClock(sent=10.0, received=10.1, theirs=5010.03)
-    lo, hi = reading.ours(5012.03)
+    reading = HostClock(sent=10.0, received=10.1, host_time=5010.03)
+    lo, hi = reading.to_controller_time(5012.03)
     assert lo <= 12.03 <= hi
     assert abs(hi - lo - 2 * reading.uncertainty) < 1e-9
 

@@ -60,7 +60,7 @@ class FaultSpan(Record, frozen=True):
         return self.kind in ISOLATING and not self.failed
 
     @property
-    def strains(self) -> bool:
+    def degrades(self) -> bool:
         """Whether the fault degrades its targets, as a slow disk does, but leaves them reachable.
 
         A degraded node may still lose leadership or crash.

@@ -89,7 +89,7 @@ def was_member(window: Window, node: str, t: float) -> bool:
     """Return whether a node had run, or had been reported as a voter, before time ``t``."""
     if any(process.began < t for process in window.processes.get(node, ())):
         return True
-    views = (view for view in (*window.opening, *window.turns) if view.t <= t)
+    views = (view for view in (*window.opening, *window.status_changes) if view.t <= t)
     return any(node in part for view in views for part in view.status.voters or ())
 
 

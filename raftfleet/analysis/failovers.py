@@ -536,7 +536,7 @@ class _Tracker:
         Return whether a failover was recorded.
         """
         node, term = old
-        for fault in self._window.strains:
+        for fault in self._window.degrading_faults:
             killed = fault.confirmed if fault.kind == PROCESS_KILL else None
             if killed and node in fault.targets and fault.lo <= event.t <= fault.hi:
                 pending = _PendingFailover(

@@ -93,7 +93,7 @@ def _demotion(window: Window, fault: FaultSpan, leader: str) -> Interval | None:
 
 def _other_fault(window: Window, lo: float, hi: float) -> bool:
     spans = [(absence.lo, absence.hi) for absence in window.absences if absence.kind != _LOSE_DCS]
-    spans += [(fault.lo, fault.hi) for fault in window.strains]
+    spans += [(fault.lo, fault.hi) for fault in window.degrading_faults]
     return any(start <= hi and end > lo for start, end in spans)
 
 

@@ -154,6 +154,8 @@ def fault_periods(window: Window, nodes: Collection[str] = ()) -> list[TimeSpan]
         if not nodes or absence.node in nodes
     ]
     spans += [
-        (fault.lo, fault.hi) for fault in window.strains if not nodes or {*nodes} & {*fault.targets}
+        (fault.lo, fault.hi)
+        for fault in window.degrading_faults
+        if not nodes or {*nodes} & {*fault.targets}
     ]
     return joined((lo - _BEFORE, hi + _AFTER) for lo, hi in spans)

@@ -78,6 +78,6 @@ def _fewer_than(least: int, others: Sequence[Sequence[TimeSpan]]) -> list[TimeSp
 
 def _smallest_majority(window: Window) -> int:
     """Return the write quorum of the smallest voter set that any node reported."""
-    views = (*window.opening, *window.turns)
+    views = (*window.opening, *window.status_changes)
     sizes = {len(part) for view in views for part in view.status.voters or ()}
     return window.after.votes.to_write(min(sizes, default=len(window.voters)))

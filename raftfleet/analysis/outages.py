@@ -40,7 +40,7 @@ __all__ = [
     "Writing",
     "longest_bounds",
     "outages",
-    "seen_throughout",
+    "shortest_always_detectable",
     "shortest_seen",
     "writing",
 ]
@@ -198,7 +198,7 @@ def shortest_seen(window: Window) -> float:
     return max(SHORTEST_SEEN, PERIODS_SEEN * min(periods)) if periods else 0.0
 
 
-def seen_throughout(window: Window) -> float:
+def shortest_always_detectable(window: Window) -> float:
     """Return the shortest outage, in seconds, that was detectable at every moment of a drill.
 
     An outage that fits between two test writes goes unnoticed, so the drill's lowest write rate
@@ -491,9 +491,11 @@ def _cause(window: Window, start: float, end: float) -> str:
     before = [absence for absence in begun if absence.lo <= start + _LONG] or begun[:1]
     if before and before[-1].hi > start:
         return f"{before[-1].kind} of {before[-1].node}"
-    strains = [fault for fault in window.strains if fault.lo <= start + _LONG and fault.hi > start]
-    if strains:
-        return f"{strains[-1].kind} of {', '.join(strains[-1].targets)}"
+    degrading_faults = [
+        fault for fault in window.degrading_faults if fault.lo <= start + _LONG and fault.hi > start
+    ]
+    if degrading_faults:
+        return f"{degrading_faults[-1].kind} of {', '.join(degrading_faults[-1].targets)}"
     if not before:
         return ""
     last = before[-1]

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from .window import Step, Window
 
-__all__ = ["ReadRound", "keys_by_name", "last_values", "nodes_not_read", "rounds"]
+__all__ = ["ReadRound", "keys_known_to_exist", "last_values", "nodes_not_read", "rounds"]
 
 
 class ReadRound(Record):
@@ -181,7 +181,7 @@ def last_values(read: Sequence[ReadRound]) -> dict[str, tuple[str | None, float]
     return last
 
 
-def keys_by_name(read: Sequence[ReadRound]) -> frozenset[str]:
+def keys_known_to_exist(read: Sequence[ReadRound]) -> frozenset[str]:
     """Return the keys that are known to exist because a comparison of key listings named them.
 
     raftfleet compares the keys that a node's API lists with those in its local data, and records

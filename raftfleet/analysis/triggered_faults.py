@@ -131,7 +131,7 @@ class _TrackedCondition:
 
         For each node that has stopped meeting it, the event is stored in ``ended``.
         """
-        holds = frozenset(self._condition.holds_of(after))
+        holds = frozenset(self._condition.met_now(after))
         self.ended |= dict.fromkeys(self._holds - holds, event)
         for node in holds:
             self.ended.pop(node, None)

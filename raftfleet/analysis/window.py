@@ -274,7 +274,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
         )
 
     @cached_property
-    def turns(self) -> Sequence[View]:
+    def status_changes(self) -> Sequence[View]:
         """The Raft statuses that nodes reported just before and after each change of state.
 
         A change of state is, for example, a new role, term or set of voters, or an index that
@@ -363,12 +363,12 @@ class Window(Record, frozen=True, eq=False, dict=True):
         return absences(self.run.downtimes, self._all_faults)
 
     @cached_property
-    def strains(self) -> tuple[FaultSpan, ...]:
+    def degrading_faults(self) -> tuple[FaultSpan, ...]:
         """The faults that degraded a node but left it reachable, such as a slow disk.
 
         Faults of the run's earlier drills are included.
         """
-        return tuple(fault for fault in self._all_faults if fault.strains)
+        return tuple(fault for fault in self._all_faults if fault.degrades)
 
     def strained(self, t: float, *nodes: str, after: float = 0.0) -> bool:
         """Return whether a fault such as a slow link or full disk affected any of the nodes at ``t``.
@@ -377,7 +377,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
         """
         return any(
             fault.lo <= t <= fault.hi + after and {*fault.targets, *fault.peers}.intersection(nodes)
-            for fault in self.strains
+            for fault in self.degrading_faults
         )
 
     def without_power(self, node: str, t: float) -> bool:

@@ -132,7 +132,7 @@ def _acknowledged(window: DrillFacts, lo: float = -math.inf, hi: float = math.in
 def _time_of_actions(window: DrillFacts) -> tuple[float, float]:
     """Return when the first fault or stop began and when the last one ended."""
     spans = [(absence.lo, absence.hi) for absence in window.absences]
-    spans += [(fault.lo, fault.hi) for fault in window.strains]
+    spans += [(fault.lo, fault.hi) for fault in window.degrading_faults]
     inside = [(lo, hi) for lo, hi in spans if lo <= window.end and hi >= window.start]
     first = min((lo for lo, _ in inside), default=math.inf)
     return first, max((hi for _, hi in inside), default=math.inf)
@@ -153,7 +153,7 @@ def _nodes_seen(window: DrillFacts) -> int:
 
 
 def _groups_seen(window: DrillFacts) -> int:
-    return len({view.group for view in (*window.opening, *window.turns)})
+    return len({view.group for view in (*window.opening, *window.status_changes)})
 
 
 def _watched_percent(window: DrillFacts) -> int:
@@ -442,7 +442,7 @@ def _undone_early(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _unseen_groups(window: DrillFacts) -> Iterator[Finding]:
-    seen = {view.group for view in (*window.opening, *window.turns)}
+    seen = {view.group for view in (*window.opening, *window.status_changes)}
     if not seen:
         yield _gap("no Raft group was observed", HINT_STATUS)
         return

@@ -41,7 +41,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     begun = [event.t for event in window.of(ev.ClusterGeneration)]
     changes = list(member_changes(window))
     not_back: dict[tuple[str, str], tuple[View, View]] = {}
-    for view in (*responsive, *(window.views if changes else window.turns)):
+    for view in (*responsive, *(window.views if changes else window.status_changes)):
         if not view.status.voters:
             continue
         generation = sum(t <= view.t for t in begun) if begun else 0

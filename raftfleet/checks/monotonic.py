@@ -117,7 +117,7 @@ def _is_outdated(window: DrillFacts, since: View, before: int) -> bool:
             (view.node, view.group) == (since.node, since.group)
             and view.t > since.t
             and (view.status.term or 0) >= before
-            for view in window.turns
+            for view in window.status_changes
         )
     )
 
@@ -163,7 +163,7 @@ def _epochs(window: DrillFacts, *, of_terms: bool) -> Iterator[tuple[View, _Epoc
         resets[wipe.node].append(wipe.t)
     for times in resets.values():
         times.sort()
-    for view in (*window.opening, *window.turns):
+    for view in (*window.opening, *window.status_changes):
         times = resets[view.node]
         reset = bisect_right(times, view.t) if times else 0
         if not of_terms:
@@ -190,7 +190,7 @@ def _late_rollbacks(window: DrillFacts) -> dict[tuple[str, str], list[float]]:
     applied: dict[tuple[str, str, int], int] = {}
     rolling_back: dict[tuple[str, str, int], int] = {}
     finished: set[tuple[object, ...]] = set()
-    for view in (*window.opening, *window.turns):
+    for view in (*window.opening, *window.status_changes):
         key = (view.node, view.group, view.process)
         term, index = view.status.term, view.status.last_applied
         if term is None or index is None:
@@ -209,7 +209,7 @@ def _late_rollbacks(window: DrillFacts) -> dict[tuple[str, str], list[float]]:
 def _within(window: DrillFacts) -> Iterator[Finding]:
     reported: set[tuple[str, str]] = set()
     seen = False
-    for view in (*window.opening, *window.turns):
+    for view in (*window.opening, *window.status_changes):
         applied, last = view.status.last_applied, view.status.last_log
         if applied is None or last is None:
             continue

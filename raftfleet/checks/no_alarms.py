@@ -18,7 +18,7 @@ _NAME = "no-alarms"
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     raised: dict[tuple[str, str], dict[str, float]] = {}
-    for view in (*window.opening, *window.turns):
+    for view in (*window.opening, *window.status_changes):
         for alarm in view.status.alarms:
             raised.setdefault((view.group, alarm), {}).setdefault(view.node, view.t)
     for (group, alarm), nodes in raised.items():

@@ -17,7 +17,7 @@ import math
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.failovers import Outcome
-from raftfleet.analysis.outages import seen_throughout, writing
+from raftfleet.analysis.outages import shortest_always_detectable, writing
 from raftfleet.analysis.spans import overlapping, within, without
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, reaction_of
@@ -64,7 +64,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             finding = _undecided(window, outage, allowed) or finding
         if finding:
             yield finding
-    seen = seen_throughout(window)
+    seen = shortest_always_detectable(window)
     if "outage" in window.drill.stated and seen > budget:
         text = f"writes were too infrequent to detect outages shorter than {seen:.2g} s, but the limit is {budget:g} s"
         yield Finding(_NAME, Severity.GAP, text, stated=True, hint=_HINT_OFTEN)
@@ -224,7 +224,7 @@ def longest_outage(window: DrillFacts) -> Interval | None:
     """
     if not writing(window):
         return None
-    low, high = 0.0, seen_throughout(window)
+    low, high = 0.0, shortest_always_detectable(window)
     for outage in window.outages:
         if not outage.via:
             counted = _counted(window, outage)
@@ -295,7 +295,7 @@ def _for_faults_in_a_row(window: DrillFacts, outage: Outage) -> float:
 
 
 def _terms_passed(window: DrillFacts, outage: Outage, group: str) -> int:
-    views = [view for view in (*window.opening, *window.turns) if view.group == group]
+    views = [view for view in (*window.opening, *window.status_changes) if view.group == group]
     before, after = (
         max((view.status.term or 0 for view in views if view.t <= t), default=0)
         for t in (outage.start, outage.end)

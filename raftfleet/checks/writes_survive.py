@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.replica_reads import ReadRound, keys_by_name, last_values
+from raftfleet.analysis.replica_reads import ReadRound, keys_known_to_exist, last_values
 
 from .finding import Check, Finding, Severity
 
@@ -97,7 +97,7 @@ def _lag(lost: Sequence[FailoverLoss]) -> str:
 
 
 def _followed_up(history: WriteHistory, read: list[ReadRound]) -> Iterator[Finding]:
-    outcomes = history.count_unknown_outcomes(last_values(read), keys_by_name(read))
+    outcomes = history.count_unknown_outcomes(last_values(read), keys_known_to_exist(read))
     total = sum(outcomes.values())
     if total:
         parts = ", ".join(f"{count} {outcome}" for outcome, count in outcomes.items() if count)

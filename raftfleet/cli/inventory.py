@@ -97,7 +97,10 @@ def command(
             inventories=inventories, cluster=cluster, extra_vars=variables, passwords=passwords
         )
         fleet = offline_fleet(options)
-        inventory, group = fleet.inventory.beside(playbook_dir), group or fleet.group
+        inventory, group = (
+            fleet.inventory.with_playbook_variables(playbook_dir),
+            group or fleet.group,
+        )
         limit = f"{limit or 'all'}:&{fleet.group}"
     else:
         for warning in inventory.warnings:

@@ -19,7 +19,7 @@ from raftfleet.journal.events import ChangeApplied
 from raftfleet.record import Record
 from raftfleet.systems.protocol import AccessError
 
-from .api.dialogue import Dialogue
+from .api.helper_session import HelperSession
 from .api.routes import is_loopback
 
 if TYPE_CHECKING:
@@ -109,7 +109,7 @@ class _Clients:
         self._control = control
         self._configs = configs
         self._lock = threading.Lock()
-        self._dialogues: dict[str, Dialogue] = {}
+        self._helpers: dict[str, HelperSession] = {}
 
     def apply_until(self, server: _Server, ended: threading.Event) -> None:
         """Keep updating a test ConfigMap through one API server, and record each result.
@@ -149,7 +149,7 @@ class _Clients:
             "body": body,
             "headers": [("Content-Type", "application/apply-patch+yaml")] if body else [],
         }
-        answer, _, _ = self._dialogue(host).ask_raw(question, timeout=_WITHIN)
+        answer, _, _ = self._helper(host).ask_raw(question, timeout=_WITHIN)
         if "error" in answer:
             return str(answer["error"])[:_LONGEST_REASON]
         if 200 <= answer["status"] < 300:
@@ -159,14 +159,14 @@ class _Clients:
             message = f": {json.loads(answer['text'])['message']}"
         return f"HTTP status {answer['status']}{message}"[:_LONGEST_REASON]
 
-    def _dialogue(self, host: str) -> Dialogue:
+    def _helper(self, host: str) -> HelperSession:
         with self._lock:
-            known = self._dialogues.get(host)
+            known = self._helpers.get(host)
             if known is None or known.over:
-                known = self._dialogues[host] = Dialogue(self._control.transport(host), "root")
+                known = self._helpers[host] = HelperSession(self._control.transport(host), "root")
             return known
 
     def close(self) -> None:
         """End the helper processes that send the Kubernetes API requests from the hosts."""
-        for dialogue in self._dialogues.values():
-            dialogue.close()
+        for helper in self._helpers.values():
+            helper.close()

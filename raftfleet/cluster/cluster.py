@@ -14,7 +14,7 @@ from raftfleet.journal.values import MemberState
 from raftfleet.systems.protocol import PARTS, AccessError, ExitTimes
 
 from .after_start import AfterStartSteps
-from .api.dialogue import EVERY
+from .api.helper_session import EVERY
 from .api.settings import access_to
 from .concurrently import on_each
 from .fence import Fence
@@ -148,7 +148,7 @@ def _user_of_scripts(node: Node) -> str | None:
 class _DependentNodes(Protocol):
     """The methods of `DependentNodes` that `Cluster` calls when it stops and starts nodes."""
 
-    def before_stop(self, name: str, signal: str, *, heals: bool) -> None: ...
+    def before_stop(self, name: str, signal: str, *, undo_later: bool) -> None: ...
     def after_start(self, names: Sequence[str]) -> None: ...
 
 
@@ -394,9 +394,9 @@ class Cluster:
         """Start tailing the nodes' logs, to detect operations such as a snapshot as they happen."""
         self._watching.follow_logs()
 
-    def look_again(self) -> None:
+    def await_fresh_status(self) -> None:
         """Wait until every responsive node has reported a status that is newer than this call."""
-        self._watching.observer.look_again()
+        self._watching.observer.await_fresh_status()
 
     def sample(self) -> None:
         """Write each node's counts of status polls and failed polls to the journal immediately.
@@ -490,12 +490,12 @@ class Cluster:
         signal: str = "TERM",
         grace: float = _GRACE,
         *,
-        heals: bool = False,
+        undo_later: bool = False,
         with_all: bool = False,
     ) -> Stopped:
         """Send a signal to a node and wait up to ``grace`` seconds for it to exit.
 
-        If ``heals`` is true, the host restarts the node by itself if raftfleet crashes. If
+        If ``undo_later`` is true, the host restarts the node by itself if raftfleet crashes. If
         ``with_all`` is true, the other Kubernetes control plane components on the host are killed
         too.
         """
@@ -505,9 +505,9 @@ class Cluster:
             # Allow the product's own shutdown timeout, unless the user chose a short grace period.
             grace = max(grace, *(timing.exits(node).bound for node in self.settings.nodes))
         if self.dependent_nodes:
-            self.dependent_nodes.before_stop(name, signal, heals=heals)
+            self.dependent_nodes.before_stop(name, signal, undo_later=undo_later)
         self._starter.forget(name)
-        undo = self.lock.holder.lines() if self.lock and heals else ""
+        undo = self.lock.holder.lines() if self.lock and undo_later else ""
         stopped = process.stop(signal, grace, undo=undo, with_all=with_all)
         if stopped.ending is not Ending.NOT_RUNNING:
             self.led[name] = stopped.led
@@ -542,15 +542,15 @@ class Cluster:
         *,
         timeout: float | None = None,
         stop: threading.Event | None = None,
-        heals: bool = False,
+        undo_later: bool = False,
     ) -> None:
         """Make a node a learner or a voter, or remove it from the cluster.
 
-        If ``heals`` is true, a removal is recorded on the node's host, so that `raftfleet heal` can
+        If ``undo_later`` is true, a removal is recorded on the node's host, so that `raftfleet heal` can
         add the node back if raftfleet crashes.
         """
         self.process(name)
-        undo = self.lock.holder.lines() if self.lock and heals else ""
+        undo = self.lock.holder.lines() if self.lock and undo_later else ""
         within = self.settings.wait_timeout if timeout is None else timeout
         with self.observing():
             led = self.recorder.cluster_state.leads(name)

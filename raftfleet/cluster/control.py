@@ -44,8 +44,8 @@ if TYPE_CHECKING:
     from .cluster import Cluster
     from .selection import RaftView
 
-    StopStore = Callable[["Control", int | None, float], tuple[str, ...]]
-    WatchStore = Callable[["Control"], AbstractContextManager[None]]
+    StopDcsMembers = Callable[["Control", int | None, float], tuple[str, ...]]
+    WatchDcs = Callable[["Control"], AbstractContextManager[None]]
 
 __all__ = ["Control"]
 
@@ -60,11 +60,11 @@ class Control:
     event ``stop`` interrupts the run, so that waits raise `InterruptedRun`. Neither prevents faults
     from being undone.
 
-    Patroni depends on a second cluster, its DCS (configuration store). The callback ``stop_store``
-    stops DCS members, and ``watch_store`` records the DCS leader. ``neighbour`` returns the
+    Patroni depends on a second cluster, its DCS (configuration store). The callback ``stop_dcs_members``
+    stops DCS members, and ``watch_dcs`` records the DCS leader. ``neighbour`` returns the
     `Control` of the DCS, or that of the Patroni cluster if this cluster is the DCS.
 
-    If a task declares the current drill inconclusive, the attribute ``given_up`` holds the reason.
+    If a task declares the current drill inconclusive, the attribute ``inconclusive_reason`` holds the reason.
     """
 
     def __init__(
@@ -74,8 +74,8 @@ class Control:
         *,
         limit: tuple[str, ...] | None = None,
         neighbour: Callable[[], Control | None] = lambda: None,
-        stop_store: StopStore | None = None,
-        watch_store: WatchStore | None = None,
+        stop_dcs_members: StopDcsMembers | None = None,
+        watch_dcs: WatchDcs | None = None,
     ) -> None:
         self.cluster = cluster
         self.waits = Waits(cluster, stop)
@@ -86,12 +86,12 @@ class Control:
         self.dependent_nodes = cluster.dependent_nodes = DependentNodes(self, neighbour)
         self.other_clusters: OtherClusters[Control] = OtherClusters(self)
         self.triggers = Triggers(cluster, self.waits, self.look)
-        self._stop_store = stop_store
-        self._watch_store = watch_store
+        self._stop_dcs_members = stop_dcs_members
+        self._watch_dcs = watch_dcs
         self._guarded = False
-        self._heals = False
+        self._undoes_faults = False
         self.limit = limit
-        self.given_up = ""
+        self.inconclusive_reason = ""
         self.unobservable = ""
         """Why the next drill cannot start, if running nodes are known to return no status."""
         self._stop = stop
@@ -108,44 +108,44 @@ class Control:
         return self._guarded
 
     @property
-    def heals(self) -> bool:
+    def undoes_faults(self) -> bool:
         """Whether a drill is running that undoes its faults when it ends.
 
         If so, the hosts store an undo script for each new fault, in case raftfleet crashes.
         """
-        return self._heals
+        return self._undoes_faults
 
     @contextmanager
-    def drill_safety(self, *, guarded: bool, heals: bool) -> Iterator[None]:
+    def drill_safety(self, *, guarded: bool, undoes_faults: bool) -> Iterator[None]:
         """Set a drill's safety measures for the duration of the `with` block.
 
-        If ``guarded`` is true, faults that would break the quorum are refused. If ``heals`` is
+        If ``guarded`` is true, faults that would break the quorum are refused. If ``undoes_faults`` is
         true, faults are undone when the drill ends, even if raftfleet crashes.
         """
-        self._guarded, self._heals = guarded, heals
+        self._guarded, self._undoes_faults = guarded, undoes_faults
         try:
             yield
         finally:
-            self._guarded = self._heals = False
+            self._guarded = self._undoes_faults = False
 
-    def stop_store(self, members: int | None, seconds: float) -> tuple[str, ...]:
+    def stop_dcs_members(self, members: int | None, seconds: float) -> tuple[str, ...]:
         """Stop members of the DCS (Patroni's configuration store) for ``seconds``.
 
         ``members`` is how many to stop. None means enough to break the quorum of the DCS. Returns
         the names of the members that were stopped.
         """
-        if self._stop_store is None:
+        if self._stop_dcs_members is None:
             raise UsageError(
                 f"no DCS (external configuration store) is configured for the cluster {self.cluster.name}"
             )
-        return self._stop_store(self, members, seconds)
+        return self._stop_dcs_members(self, members, seconds)
 
-    def watch_store(self) -> AbstractContextManager[None]:
+    def watch_dcs(self) -> AbstractContextManager[None]:
         """Return a context manager that records leader changes in the DCS (Patroni's store).
 
         It does nothing if the cluster has no DCS.
         """
-        return self._watch_store(self) if self._watch_store else nullcontext()
+        return self._watch_dcs(self) if self._watch_dcs else nullcontext()
 
     @property
     def nodes(self) -> tuple[Node, ...]:
@@ -216,20 +216,20 @@ class Control:
         self.waits.first_statuses(without=failed)
         return failed
 
-    def await_steady(self, foresee: Callable[[RaftView], None] | None = None) -> str | None:
+    def await_steady(self, precheck: Callable[[RaftView], None] | None = None) -> str | None:
         """Wait until the running nodes agree on the leader and the rest of the cluster state.
 
         Returns None on success, or a message that explains why they do not agree.
 
-        ``foresee`` is an optional check that raises an error if the drill cannot run on this
+        ``precheck`` is an optional check that raises an error if the drill cannot run on this
         cluster. It is called with the cluster state after the wait, and also before the wait if a
         node is down.
         """
         view = self.look()
         if not view.up:
             return f"{phrases.NO_NODE_UP}: {', '.join(view.down)} not running"
-        if foresee and view.down:
-            foresee(view)
+        if precheck and view.down:
+            precheck(view)
         # Without a quorum of running nodes, no election can complete.
         hopeless = len(view.up) < view.quorum or self._awaits_after_start()
         unsteady = self.waits.agreement(_WITHOUT_QUORUM if hopeless else None)
@@ -237,8 +237,8 @@ class Control:
             unsteady = describe_no_status(self.cluster, errors)
         elif unsteady and view.down:
             unsteady += f" ({', '.join(view.down)} not running)"
-        if foresee:
-            foresee(self.view)
+        if precheck:
+            precheck(self.view)
         return unsteady
 
     def _awaits_after_start(self) -> bool:
@@ -389,10 +389,12 @@ class Control:
     def change_member(self, name: str, to: MemberState, timeout: float | None) -> None:
         """Make a node a learner or a voter, or remove it. Raise `TaskError` on failure."""
         self.acquire_lock()
-        self.cluster.change_member(name, to, timeout=timeout, stop=self._stop, heals=self.heals)
+        self.cluster.change_member(
+            name, to, timeout=timeout, stop=self._stop, undo_later=self.undoes_faults
+        )
 
-    def give_up(self, reason: str) -> bool:
+    def declare_inconclusive(self, reason: str) -> bool:
         """Mark the current drill as inconclusive. Return False if no drill is running."""
-        if reason not in self.given_up:
-            self.given_up = "; ".join(filter(None, (self.given_up, reason)))
+        if reason not in self.inconclusive_reason:
+            self.inconclusive_reason = "; ".join(filter(None, (self.inconclusive_reason, reason)))
         return self.recorder.cluster_state.drill is not None

@@ -49,10 +49,10 @@ def stop_store_members(
     try:
         began = control.now
         for name in chosen:
-            store.cluster.stop(name, "TERM", _GRACE, heals=True)
+            store.cluster.stop(name, "TERM", _GRACE, undo_later=True)
         if count >= breaks_quorum:
             record(ev.FaultConfirmed(fault=fault, at=Interval(began, control.now)))
-        control.waits.let_pass(seconds, f"{', '.join(chosen)} to be started again")
+        control.waits.sleep_for(seconds, f"{', '.join(chosen)} to be started again")
     finally:
         began = control.now
         try:

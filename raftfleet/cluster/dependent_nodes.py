@@ -89,7 +89,7 @@ class DependentNodes:
             except TaskError as error:
                 raise with_cause(error, targets, names) from None
 
-    def before_stop(self, name: str, signal: str, *, heals: bool) -> None:
+    def before_stop(self, name: str, signal: str, *, undo_later: bool) -> None:
         """Stop the nodes whose systemd units depend on the unit of a node that is about to stop.
 
         systemd would stop them anyway, but an explicit stop is recorded in the journal and so is
@@ -108,7 +108,7 @@ class DependentNodes:
             for dependent in control.view.up:
                 if dependent in names and dependent not in control.dependent_nodes._signals:  # noqa: SLF001 - units may depend on each other
                     self._stopped_first.setdefault(name, []).append((control, dependent))
-                    control.cluster.stop(dependent, "TERM", _GRACE, heals=heals)
+                    control.cluster.stop(dependent, "TERM", _GRACE, undo_later=undo_later)
 
     def after_start(self, names: Sequence[str]) -> None:
         """Restart the dependent nodes that were stopped together with the nodes in ``names``."""

@@ -70,7 +70,7 @@ class DrillWrites:
         it.
         """
         before = self.traffic.acknowledged() if self.traffic else {}
-        self._waits.let_pass(seconds, "delayed effects of the faults")
+        self._waits.sleep_for(seconds, "delayed effects of the faults")
         if self.traffic and self.traffic.under_way:
             self.traffic.await_acknowledged(_BASELINE, _LAST_WRITES, before)
         self._waits.raise_if_interrupted()

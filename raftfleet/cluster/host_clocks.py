@@ -78,25 +78,25 @@ def _bound(reply: Reply, first: float, last: float, tick: float) -> HostClock:
     return HostClock(
         sent=reply.sent - tick,
         received=max(reply.received - (last - first), reply.sent),
-        theirs=first,
+        host_time=first,
     )
 
 
-def combined(samples: Iterable[HostClock], theirs: float) -> HostClock | None:
-    """Convert ``theirs``, a time on a host's clock, to an interval on the controller's clock.
+def combined(samples: Iterable[HostClock], host_time: float) -> HostClock | None:
+    """Convert ``host_time``, a time on a host's clock, to an interval on the controller's clock.
 
     ``samples`` are measurements of the offset between the two clocks. The interval allows for clock
     drift. Returns None if the measurements contradict each other.
     """
     lows, highs = [], []
     for sample in samples:
-        drift = abs(theirs - sample.theirs) * _DRIFT
-        lo, hi = sample.ours(theirs)
+        drift = abs(host_time - sample.host_time) * _DRIFT
+        lo, hi = sample.to_controller_time(host_time)
         lows.append(lo - drift)
         highs.append(hi + drift)
     if not lows or max(lows) > min(highs):
         return None
-    return HostClock(sent=max(lows), received=min(highs), theirs=theirs)
+    return HostClock(sent=max(lows), received=min(highs), host_time=host_time)
 
 
 class HostClocks:
@@ -131,7 +131,7 @@ class HostClocks:
                 host=shell.host,
                 sent=latest.sent,
                 received=latest.received,
-                monotonic=latest.theirs,
+                monotonic=latest.host_time,
                 host_wall=wall,
                 t=reply.received,
             )
@@ -151,15 +151,15 @@ class HostClocks:
                 samples.clear()
             samples.extend(new_samples)
 
-    def _at(self, host: str, theirs: float) -> HostClock:
+    def _at(self, host: str, host_time: float) -> HostClock:
         """Convert a host's time to the controller's clock, using that host's clock samples.
 
         If the samples contradict each other, only the one nearest in time is used.
         """
         with self._lock:
             samples = list(self._samples[host])
-        nearest = min(samples, key=lambda sample: abs(sample.theirs - theirs))
-        converted = combined(samples, theirs) or combined([nearest], theirs)
+        nearest = min(samples, key=lambda sample: abs(sample.host_time - host_time))
+        converted = combined(samples, host_time) or combined([nearest], host_time)
         assert converted is not None  # noqa: S101 - one sample does not contradict itself
         return converted
 
@@ -170,25 +170,25 @@ class HostClocks:
         if not known or self._clock.monotonic() - known[-1][0].received >= _FRESH:
             self.read(shell)
 
-    def ours(self, shell: HostShell, theirs: Interval) -> Interval:
+    def to_controller_time(self, shell: HostShell, host_time: Interval) -> Interval:
         """Convert an interval on a host's boot clock to the controller's clock."""
         self.fresh(shell)
         return Interval(
-            self._at(shell.host, theirs.lo).sent, self._at(shell.host, theirs.hi).received
+            self._at(shell.host, host_time.lo).sent, self._at(shell.host, host_time.hi).received
         )
 
-    def theirs(self, shell: HostShell, ours: float) -> float:
-        """Estimate what a host's boot clock shows when the controller's clock shows ``ours``."""
+    def to_host_time(self, shell: HostShell, controller_time: float) -> float:
+        """Estimate what a host's boot clock shows when the controller's clock shows ``controller_time``."""
         self.fresh(shell)
         with self._lock:
             latest = self._readings[shell.host][-1][0]
-        guess = latest.theirs + ours - latest.sent
+        guess = latest.host_time + controller_time - latest.sent
         mapped = self._at(shell.host, guess)
-        return guess + ours - (mapped.sent + mapped.received) / 2
+        return guess + controller_time - (mapped.sent + mapped.received) / 2
 
     def of_exit(self, shell: HostShell, ended: ExitRecord) -> Interval:
         """Convert a process's exit time, as its host recorded it, to the controller's clock."""
-        at = self.ours(shell, ended.at)
+        at = self.to_controller_time(shell, ended.at)
         by_wall = self.of_wall(shell.host, ended.wall) if ended.wall else None
         return meet(at, Interval(at.lo, by_wall.hi)) if by_wall and by_wall.hi >= at.lo else at
 
@@ -202,7 +202,7 @@ class HostClocks:
             known = [reading for reading in self._readings.get(host, ()) if reading[1] > 0]
         if not known:
             return None
-        placed = [_mapped(mapping, mapping.theirs + stamp - wall) for mapping, wall in known]
+        placed = [_mapped(mapping, mapping.host_time + stamp - wall) for mapping, wall in known]
         times = [float("-inf"), *(mapping.sent for mapping, _ in known), float("inf")]
         counting = [
             candidate
@@ -216,10 +216,10 @@ class HostClocks:
 
 def _booted(sample: HostClock) -> float:
     """Return the latest possible boot time of the host, on the controller's clock."""
-    return sample.received - sample.theirs
+    return sample.received - sample.host_time
 
 
-def _mapped(mapping: HostClock, theirs: float) -> Interval:
-    converted = combined([mapping], theirs)
+def _mapped(mapping: HostClock, host_time: float) -> Interval:
+    converted = combined([mapping], host_time)
     assert converted is not None  # noqa: S101 - one sample does not contradict itself
     return Interval(converted.sent, converted.received)

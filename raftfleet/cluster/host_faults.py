@@ -211,7 +211,9 @@ class HostFaults:
         for shell in shells.values():
             self._cluster.clocks.fresh(shell)
         moment = self._cluster.clock.monotonic() + seconds
-        return {node: self._cluster.clocks.theirs(shell, moment) for node, shell in shells.items()}
+        return {
+            node: self._cluster.clocks.to_host_time(shell, moment) for node, shell in shells.items()
+        }
 
     def _reboot(
         self, plan: FaultPlan, fault: str, moments: Mapping[str, float]
@@ -219,7 +221,9 @@ class HostFaults:
         """Reboot the target hosts forcibly, wait for them, and return when each went down."""
         processes = [self._cluster.process(node) for node in plan.targets]
         scheduled = {
-            node: self._cluster.clocks.ours(process.shell, Interval(moment, moment)).lo
+            node: self._cluster.clocks.to_controller_time(
+                process.shell, Interval(moment, moment)
+            ).lo
             for process, (node, moment) in zip(processes, moments.items(), strict=True)
         }
         for process in processes:
@@ -238,7 +242,7 @@ class HostFaults:
     def _injected_at(self, node: str, reply: Reply) -> Interval:
         """Return when a host injected the fault, on the controller's clock."""
         shell = self._cluster.process(node).shell
-        return self._cluster.clocks.ours(shell, Interval(*reply.pair("cut_at")))
+        return self._cluster.clocks.to_controller_time(shell, Interval(*reply.pair("cut_at")))
 
     def _on_each(
         self, plan: FaultPlan, act: str, fault: str = "", moments: Mapping[str, float] = _NO_MOMENTS
@@ -258,7 +262,9 @@ class HostFaults:
                 variables |= {"moment": f"{moments[node]:.6f}"}
                 variables |= self._cluster.process(node).start_again(by)
             if act == "arm":
-                variables |= shell.arming(f"{plan.functions}\nfault_undo", by, **variables)
+                variables |= shell.dead_man_scripts(
+                    f"{plan.functions}\nfault_undo", by, **variables
+                )
             ask = shell.ask if act in {"check", "holds"} else shell.change
             return ask("fault.sh", timeout=_TIMEOUT, act=act, functions=plan.functions, **variables)
 

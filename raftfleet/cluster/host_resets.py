@@ -49,7 +49,7 @@ def _await_boot(cluster: Cluster, node: str, after: float, deadline: Deadline) -
     while True:
         with suppress(UnreachableError):
             reading = cluster.clocks.read(shell)
-            if (booted := reading.received - reading.theirs) > after:
+            if (booted := reading.received - reading.host_time) > after:
                 return booted
         if deadline.passed:
             raise NodeError(

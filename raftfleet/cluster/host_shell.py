@@ -203,7 +203,7 @@ class HostShell(Record, frozen=True):
             given["root"] = self.fence.roots[self.host]
         return "\n".join([*self._preamble(given), host_script("fence.sh"), line])
 
-    def arming(self, undo: str, by: str, **variables: str | float) -> dict[str, str]:
+    def dead_man_scripts(self, undo: str, by: str, **variables: str | float) -> dict[str, str]:
         """Build the dead man's switch with which a host undoes a fault if raftfleet crashes.
 
         ``by`` identifies this run. Returns two shell scripts, under these keys:

@@ -71,7 +71,7 @@ class Members:
         """
         cluster, waits = self._cluster, Waits(self._cluster)
         with cluster.observing():
-            cluster.look_again()
+            cluster.await_fresh_status()
             if waits.leaders():
                 raise NodeError(
                     f"{name} cannot be added back to its cluster, which has no leader",
@@ -80,7 +80,7 @@ class Members:
             if cluster.system.rejoins_with_data:
                 cluster.launch(name)
                 waits.answers([name])
-                cluster.look_again()
+                cluster.await_fresh_status()
             elif (state := self.state(name)) is not MemberState.VOTER:
                 self._catch_up_as_learner(name, state, waits)
             cluster.change_member(name, MemberState.VOTER)
@@ -107,7 +107,7 @@ class Members:
                 hint="stop the node on its host, then run `raftfleet heal`",
             )
         if state is not MemberState.ABSENT:
-            cluster.change_member(name, MemberState.ABSENT, heals=True)
+            cluster.change_member(name, MemberState.ABSENT, undo_later=True)
         cluster.wipe([name])
         cluster.change_member(name, MemberState.LEARNER)
         cluster.launch(name)

@@ -248,7 +248,7 @@ class NodeProcess:
             if "begun" not in reply:
                 self._recorder.record(ev.NodeFound(node=self.name, incarnation=process.incarnation))
                 return False
-            at = self._clocks.ours(self.shell, process.began)
+            at = self._clocks.to_controller_time(self.shell, process.began)
             empty = {"nothing": True, "something": False}.get(reply.last("held"))
             self._started(process, meet(at, Interval(intent.t, reply.received)), empty=empty)
             return True
@@ -258,7 +258,9 @@ class NodeProcess:
         with self._lock:
             process = self._look()
             if process is not None and process.alive:
-                self._started(process, self._clocks.ours(self.shell, process.began), empty=None)
+                self._started(
+                    process, self._clocks.to_controller_time(self.shell, process.began), empty=None
+                )
 
     def _launch(self, *, begins: bool) -> tuple[Process, Reply]:
         try:
@@ -297,7 +299,7 @@ class NodeProcess:
 
     def _how_to_start(self) -> dict[str, Any]:
         """Return the variables that `start.sh` needs to start the node."""
-        if self.supervisor.foreign:
+        if self.supervisor.externally_managed:
             return {"home": ""}
         shell = self.shell
         known = {
@@ -438,17 +440,17 @@ class NodeProcess:
         known = self._recorder.cluster_state.node(self.name).incarnation
         if known is None or not undo:
             return {"undo": "", "start_again": ""}
-        armed = stopping.arming(self.shell, known, undo, self._how_to_start())
+        armed = stopping.dead_man_scripts(self.shell, known, undo, self._how_to_start())
         return {"undo": undo, "start_again": armed["undo_script"]}
 
-    def arming(self, undo: str, by: str, **variables: str) -> Mapping[str, str]:
+    def dead_man_scripts(self, undo: str, by: str, **variables: str) -> Mapping[str, str]:
         """Return the scripts with which the host undoes a fault by itself if raftfleet crashes.
 
-        The result is that of `HostShell.arming`, except that the shell code ``undo`` can also start
+        The result is that of `HostShell.dead_man_scripts`, except that the shell code ``undo`` can also start
         this node, by running `$start_script`. ``by`` identifies this run.
         """
         how = {"start_script": host_script("start.sh"), **self._how_to_start()}
-        return self.shell.arming(undo, by, **how, **variables)
+        return self.shell.dead_man_scripts(undo, by, **how, **variables)
 
     def keep_down(self) -> None:
         """Cancel the automatic restart that the host has scheduled for this stopped node.
@@ -473,7 +475,7 @@ class NodeProcess:
         Raises `NodeError` and removes nothing if the node is running or a directory does not have
         raftfleet's marker file.
         """
-        if self.supervisor.foreign:
+        if self.supervisor.externally_managed:
             raise NodeError(
                 f"{self.name} was not wiped: it is externally managed ({self.supervisor})",
                 hint="raftfleet removes only data of nodes that it deployed itself",

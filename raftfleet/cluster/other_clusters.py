@@ -188,7 +188,7 @@ class OtherClusters(Generic[ControlT]):
                 other.cluster.settings.compare()
                 other.cluster.describe()
             view = other.look()
-            other.cluster.look_again()
+            other.cluster.await_fresh_status()
             nodes = self._running.get(cluster, view.up)
 
             def unmet(state: ClusterState) -> str | None:

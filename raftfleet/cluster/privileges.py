@@ -16,7 +16,7 @@ from raftfleet.systems.protocol import OUTPUT
 from raftfleet.transport.passwords import SUDO_PASSWORD_VARIABLES, password_from
 from raftfleet.transport.sudo import SUDO_PASSWORD_HINT
 
-from .api.dialogue import INSTALL_PYTHON, NO_PYTHON
+from .api.helper_session import INSTALL_PYTHON, NO_PYTHON
 from .host_shell import HostShell, plain
 from .logs import parse_unreadable_log
 from .supervision import read_supervision

@@ -88,7 +88,7 @@ def latest_process(shell: HostShell, *, wait: float = 0.0) -> Process | None:
     `UsageError` if the host or its inventory group was renamed while the node was running.
     """
     turns = int(wait * 100)
-    home = "" if shell.supervisor and shell.supervisor.foreign else str(shell.node.home)
+    home = "" if shell.supervisor and shell.supervisor.externally_managed else str(shell.node.home)
     reply = shell.ask("record.sh", timeout=_TIMEOUT + wait, wait=turns, home=home)
     if "renamed" in reply:
         pid, _, names = plain(reply.last("renamed")).partition(" ")

@@ -146,7 +146,7 @@ def _is_hopeless(cluster: Cluster, name: str, error: AccessError) -> bool:
     now = cluster.clock.monotonic()
     if seen.process is None or not seen.process.alive or now - seen.asked_at > _BUSY_HOST:
         return False
-    age = cluster.clocks.theirs(shell, now) - seen.process.began.hi
+    age = cluster.clocks.to_host_time(shell, now) - seen.process.began.hi
     if age > (cluster.system.start_timeout(shell.node) or cluster.settings.wait_timeout):
         return True
     # The process has opened all of its ports, or ports other than the expected ones.

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from .host_clocks import HostClocks
     from .host_shell import HostShell, Reply
 
-__all__ = ["Ending", "Stopped", "arming", "signal_number", "stop"]
+__all__ = ["Ending", "Stopped", "dead_man_scripts", "signal_number", "stop"]
 
 _MARGIN = 15.0
 """Seconds beyond the grace period for connecting, starting interpreters and reading the result."""
@@ -132,7 +132,7 @@ def stop(
             methods=" ".join(methods),
             undo=undo,
             with_all="yes" if with_all else "",
-            **arming(shell, incarnation, undo, how_to_start or {}),
+            **dead_man_scripts(shell, incarnation, undo, how_to_start or {}),
             python=for_old_python(host_script("end_process.py")),
             perl=host_script("end_process.pl"),
         )
@@ -166,7 +166,7 @@ def stop(
     return replace(stopped, dependents=dependents)
 
 
-def arming(
+def dead_man_scripts(
     shell: HostShell, incarnation: Incarnation, undo: str, how_to_start: Mapping[str, str]
 ) -> dict[str, Any]:
     """Return the scripts with which the host restarts a stopped node if raftfleet crashes.
@@ -175,7 +175,7 @@ def arming(
     """
     if not undo:
         return {"undo_script": "", "deadman": ""}
-    return shell.arming(
+    return shell.dead_man_scripts(
         host_script("start_again.sh"),
         undo,
         stopped=str(incarnation.counter),
@@ -258,13 +258,13 @@ class _StopRecord(Record, frozen=True):
         self._write_gone(latency, status)
         return replace(stopped, ending=Ending.EXITED, latency=latency, status=status)
 
-    def _ours(self, theirs: Interval) -> Interval:
+    def _ours(self, host_time: Interval) -> Interval:
         """Convert an interval from the host's clock to the controller's clock.
 
         The result is narrowed to the time during which the stop script ran.
         """
         while_asking = Interval(self.reply.sent, self.reply.received)
-        return meet(self.clocks.ours(self.shell, theirs), while_asking)
+        return meet(self.clocks.to_controller_time(self.shell, host_time), while_asking)
 
     def _write_alive(self, sigign: str) -> None:
         ended = float(self.reply.last("ended"))

@@ -66,7 +66,7 @@ class Supervision(Record, frozen=True):
 
 def is_supervised(supervisor: Supervisor) -> bool:
     """Return whether systemd, a container engine or a kubelet runs the node."""
-    known_to_us = supervisor.foreign and not isinstance(supervisor, ExternalCommands)
+    known_to_us = supervisor.externally_managed and not isinstance(supervisor, ExternalCommands)
     return known_to_us or bool(unit_of(supervisor))
 
 
@@ -90,7 +90,7 @@ def read_supervision(shell: HostShell, system: System) -> Supervision:
         machine=reply.last("machine"),
         unit=plain(reply.last("unit")),
         # raftfleet signals the process of its own unit, which systemd treats like a crash.
-        stopped_by_stop=dependents if shell.supervisor.foreign else bound,
+        stopped_by_stop=dependents if shell.supervisor.externally_managed else bound,
         stopped_by_kill=bound,
         dependents=dependents,
         start_burst=int(number(reply.last("burst"))),

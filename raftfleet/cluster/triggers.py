@@ -86,7 +86,7 @@ class Trigger:
     def _seen(self, cluster_state: ClusterState) -> tuple[str, Interval] | None:
         if self._triggers.cancelled:
             return _NO_NODE
-        holds = self._condition.came_to(cluster_state)
+        holds = self._condition.met_since_start(cluster_state)
         selected = possible(view_of(self._triggers.cluster), self._selector) if holds else ()
         return min(
             ((node, at) for node, at in holds.items() if node in selected),
@@ -95,7 +95,7 @@ class Trigger:
         )
 
     def _describe_progress(self, cluster_state: ClusterState) -> str:
-        holds = self._condition.came_to(cluster_state)
+        holds = self._condition.met_since_start(cluster_state)
         return f"{' and '.join(holds) or 'no node'} was {self._awaits.condition}"
 
     def record_outcome(self, nodes: Collection[str], reason: str = "") -> None:
@@ -148,7 +148,7 @@ class Triggers:
         )
         return Trigger(self, self.cluster.recorder.record(awaits), who)
 
-    def beside(self, work: Callable[[], Any]) -> None:
+    def run_in_background(self, work: Callable[[], Any]) -> None:
         """Run ``work``, which waits for a node state and injects a fault, in a background thread.
 
         Call `results` to collect its return value. Raises `TaskError` if no drill is running.

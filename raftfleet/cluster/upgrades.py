@@ -53,7 +53,9 @@ class Upgrades:
         self._under_way: list[str] = []
         self._wants_way_back = False
 
-    def foresee(self, names: Collection[str], *, one_way: bool, same_version: bool) -> None:
+    def check_before_upgrade(
+        self, names: Collection[str], *, one_way: bool, same_version: bool
+    ) -> None:
         """Before upgrading these nodes, raise `TaskError` if that would be pointless or risky.
 
         The upgrade is refused if a node already runs the new version, unless ``same_version`` is
@@ -193,7 +195,7 @@ class Upgrades:
         if step == "keep":
             by = cluster.lock.holder.lines() if cluster.lock else ""
             undo = f"set -- {join(words)}\n{host_script('files_before.sh')}"
-            more = process.arming(undo, by, step="abandon")
+            more = process.dead_man_scripts(undo, by, step="abandon")
         reply = shell.change(
             "files_before.sh", *words, timeout=_TIMEOUT, home=home, step=step, **more
         )

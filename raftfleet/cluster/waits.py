@@ -181,7 +181,7 @@ class Waits:
             return "; ".join(f"{name}: {what}" for name, what in late.items()) or None
 
         with self._cluster.observing():
-            self._cluster.look_again()  # the last status may be older than the last write
+            self._cluster.await_fresh_status()  # the last status may be older than the last write
             description = "all live nodes" if nodes is None else ", ".join(nodes)
             met = self.until(unmet, f"{description} to catch up", timeout)
         return None if met else "a node is still behind its leader"
@@ -248,12 +248,12 @@ class Waits:
                 node.silent_since is not None
                 for node in self._recorder.cluster_state.nodes.values()
             ):
-                self._cluster.look_again()  # allow a first poll in flight to finish
+                self._cluster.await_fresh_status()  # allow a first poll in flight to finish
             self.until(unmet, "the first status of every running node", _FIRST_STATUS)
             if _misses_a_learner(self._recorder.cluster_state):
                 self.until(_misses_a_learner, "all nodes to list the learners", _LEARNERS_LISTED)
 
-    def let_pass(self, seconds: float, what: str) -> None:
+    def sleep_for(self, seconds: float, what: str) -> None:
         """Sleep for ``seconds``, or raise `InterruptedRun` if the run is interrupted meanwhile.
 
         ``what`` describes the purpose of the wait in the journal.

@@ -29,7 +29,7 @@ class DrillExtension:
     ``commanded`` holds the time limits (`max_failover`, `max_outage`) from the command line, and
     ``project`` holds the limits from raftfleet.toml.
 
-    ``foresee`` is called with the cluster state before each drill. It can raise an error to prevent
+    ``precheck`` is called with the cluster state before each drill. It can raise an error to prevent
     the drill.
     """
 
@@ -40,10 +40,10 @@ class DrillExtension:
         control: Callable[[], Control],
         commanded: Mapping[str, TimeLimit] | None = None,
         project: Mapping[str, TimeLimit] | None = None,
-        foresee: Callable[[RaftView], None] | None = None,
+        precheck: Callable[[RaftView], None] | None = None,
     ) -> None:
         self._control = control
-        self._foresee = foresee
+        self._precheck = precheck
         self._limits = (commanded or {}, project or {})
 
     def parse(self, value: Any, mark: Mark | None) -> Declaration:
@@ -63,7 +63,7 @@ class DrillExtension:
         from .run import run_drill  # noqa: PLC0415 - only for a drill
 
         declaration = self._completed(parsed, play)
-        run_drill(declaration, self._control(), proceed, self._foresee)
+        run_drill(declaration, self._control(), proceed, self._precheck)
 
     def _completed(self, parsed: Declaration, play: PlayInfo) -> Declaration:
         if not play.everyone:
@@ -73,10 +73,10 @@ class DrillExtension:
                 "`--cluster NAME`",
             )
         from .declaration import resolved, with_limits  # noqa: PLC0415 - only for a drill
-        from .short_outages import see_short_outages  # noqa: PLC0415 - as above
+        from .short_outages import with_sufficient_write_rate  # noqa: PLC0415 - as above
 
         variables = play.variables(play.everyone[0].name)
         declaration = resolved(parsed, Scope([variables]).template, variables)
         limited = with_limits(declaration, variables, *self._limits)
         control = self._control()
-        return see_short_outages(limited, control.system, len(control.nodes), variables)
+        return with_sufficient_write_rate(limited, control.system, len(control.nodes), variables)

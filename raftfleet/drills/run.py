@@ -27,13 +27,13 @@ def run_drill(
     declaration: Declaration,
     control: Control,
     run_tasks: Callable[[], None],
-    foresee: Callable[[RaftView], None] | None = None,
+    precheck: Callable[[RaftView], None] | None = None,
 ) -> None:
     """Run a drill: start the workload, run the tasks, undo the faults and collect the logs.
 
     The drill first undoes faults left by interrupted runs, and waits until the cluster is healthy
     and accepts writes. If that wait times out, no task runs and the verdict is inconclusive. An
-    error is raised if a node rejects the API credentials. ``foresee`` is called with the cluster
+    error is raised if a node rejects the API credentials. ``precheck`` is called with the cluster
     state before the tasks run, and can raise an error to prevent the drill.
 
     Cleanup runs even if a task fails. Stopped nodes are restarted (unless the drill declares
@@ -55,18 +55,18 @@ def run_drill(
     undo_first(control)
     control.cluster.supervision(fresh=True)
     with set_up(control, keep=declaration.keep_data), control.cluster.observing():
-        control.given_up = ""
-        unsteady = control.await_steady(foresee)
+        control.inconclusive_reason = ""
+        unsteady = control.await_steady(precheck)
         control.cluster.sample()  # observation coverage is measured from this sample
         control.recorder.record(_started(declaration, control))
         if unsteady:
             _end(control, declaration, f"{phrases.NO_STEADY_STATE}: {unsteady}")
             return
-        if control.given_up:
-            _end(control, declaration, control.given_up)
+        if control.inconclusive_reason:
+            _end(control, declaration, control.inconclusive_reason)
             return
         try:
-            with control.cluster.sampling(), control.watch_store(), using_api_servers(control):
+            with control.cluster.sampling(), control.watch_dcs(), using_api_servers(control):
                 _run_and_heal(declaration, control, run_tasks)
         finally:
             control.writes.forget(keep_data=declaration.keep_data)
@@ -111,13 +111,13 @@ def _write_and_run(
         if error:
             return f"the initial writes failed: {error}"
     with control.drill_safety(
-        guarded=not declaration.allow_quorum_loss, heals=declaration.leaves != "down"
+        guarded=not declaration.allow_quorum_loss, undoes_faults=declaration.leaves != "down"
     ):
         try:
             run_tasks()
         finally:
             control.triggers.cancel()  # a pending fault must not fire after the guard is off
-    return control.given_up
+    return control.inconclusive_reason
 
 
 def _started(declaration: Declaration, control: Control) -> DrillStarted:

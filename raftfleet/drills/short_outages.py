@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 
     from .declaration import Declaration
 
-__all__ = ["see_short_outages"]
+__all__ = ["with_sufficient_write_rate"]
 
 
-def see_short_outages(
+def with_sufficient_write_rate(
     drill: Declaration, system: System, nodes: int, variables: Mapping[str, Any]
 ) -> Declaration:
     """Return the drill's settings with a write rate high enough to check the `max_outage` limit.

@@ -180,7 +180,7 @@ class AcrossClusters:
         if control is self._control:
             yield control
             return
-        with control.drill_safety(guarded=False, heals=True):
+        with control.drill_safety(guarded=False, undoes_faults=True):
             yield control
 
     def _record(self, kind: str) -> None:

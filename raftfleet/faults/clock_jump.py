@@ -91,7 +91,7 @@ class ClockJump(HostFault):
                 return True
             if deadline.passed:
                 return False
-            control.waits.let_pass(_POLL_INTERVAL, f"{node} to show the new time")
+            control.waits.sleep_for(_POLL_INTERVAL, f"{node} to show the new time")
 
 
 def _ahead(control: Control, node: str) -> float | None:

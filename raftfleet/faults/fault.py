@@ -99,7 +99,7 @@ def inject(control: Control, fault: Fault) -> bool:
     if missing := fault.missing(control):
         hint = "set `leaves: down` under `drill:` if the node does not have to be restored"
         raise PrerequisiteError(missing, hint=None if isinstance(fault, HostFault) else hint)
-    if isinstance(fault, _RESTARTING) and control.heals:
+    if isinstance(fault, _RESTARTING) and control.undoes_faults:
         control.check_restart()
     if isinstance(fault, _STALLING):
         control.host_faults.check_watchdogs(fault.kind, fault.targets)

@@ -34,7 +34,7 @@ class FillDisk(HostFault):
         self.root_disk = root_disk
 
     @classmethod
-    def of_all(cls, nodes: Sequence[str]) -> Self:
+    def for_prerequisite_check(cls, nodes: Sequence[str]) -> Self:
         """Return a dummy fault, used only to check the prerequisites of the nodes' hosts.
 
         The dummy permits filling the root file system. The user's own `root_disk` setting is
@@ -49,7 +49,7 @@ class FillDisk(HostFault):
         A data directory on the root file system passes this check, because a task can permit
         filling that file system.
         """
-        return missing_for_disk_fault(control, cls.of_all([node]).plan(control))
+        return missing_for_disk_fault(control, cls.for_prerequisite_check([node]).plan(control))
 
     def missing(self, control: Control) -> str:
         """Return why the disks cannot be filled, for example because two nodes share a host."""

@@ -3,7 +3,7 @@
 # Inputs: $data (the data directory as the node sees it), $free (bytes to leave free), $root_disk (yes: allow filling
 # the root file system).
 count
-lives "$state/life-$counter"
+is_alive "$state/life-$counter"
 folder=$(on_host "$data")
 file=$folder/raftfleet-full-disk # a fixed name, so that a sudoers rule can match it
 

@@ -71,7 +71,7 @@ class HostFault:
     targets: tuple[str, ...]
 
     @classmethod
-    def of_all(cls, nodes: Sequence[str]) -> Self:
+    def for_prerequisite_check(cls, nodes: Sequence[str]) -> Self:
         """Return a dummy fault, used only to check the prerequisites of the nodes' hosts."""
         return cls(nodes)
 
@@ -85,7 +85,9 @@ class HostFault:
     @classmethod
     def why_unsupported(cls, control: Control, node: str) -> str:
         """Return why the node's host does not support this kind of fault, or "" if it does."""
-        return control.host_faults.missing_prerequisites(cls.of_all([node]).plan(control))
+        return control.host_faults.missing_prerequisites(
+            cls.for_prerequisite_check([node]).plan(control)
+        )
 
     def missing(self, control: Control) -> str:
         """Describe the tools or privileges missing on the target hosts, or return "" if none."""

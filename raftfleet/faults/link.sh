@@ -6,7 +6,7 @@
 PATH=$PATH:/usr/sbin:/sbin
 table=raftfleet_${fault##*-}
 count
-lives "$state/life-$counter"
+is_alive "$state/life-$counter"
 
 # A container can have a separate network namespace, but its traffic still passes through the host's. The rules are
 # therefore installed on the host, in the prerouting and postrouting hooks.

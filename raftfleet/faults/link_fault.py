@@ -48,7 +48,7 @@ class LinkFault(HostFault):
         self.before: list[float | None] = []
 
     @classmethod
-    def of_all(cls, nodes: Sequence[str]) -> Self:
+    def for_prerequisite_check(cls, nodes: Sequence[str]) -> Self:
         """Return a dummy fault, used only to check the prerequisites of the nodes' hosts."""
         return cls(nodes, nodes)
 

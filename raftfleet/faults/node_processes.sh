@@ -1,6 +1,6 @@
 # Shared functions of the faults that act on a node's processes.
 count
-lives "$state/life-$counter"
+is_alive "$state/life-$counter"
 
 # family PID: prints PID and the PIDs of all its descendants.
 family() {

@@ -73,7 +73,9 @@ class PowerOff(HostFault):
         led = {name: control.cluster.led.get(name, {}) for name in self.targets}
         failed = on_each(
             self.targets,
-            lambda name: control.cluster.stop(name, "KILL", _GRACE, heals=control.heals),
+            lambda name: control.cluster.stop(
+                name, "KILL", _GRACE, undo_later=control.undoes_faults
+            ),
         )
         control.cluster.led |= led  # keep the leadership as of the power loss, not as of the kill
         for error in failed.values():

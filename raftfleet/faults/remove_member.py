@@ -34,7 +34,7 @@ class RemoveMember:
 
         The check is skipped if the removal is meant to be permanent.
         """
-        return self.cannot_put_back(control, self.node) if control.heals else ""
+        return self.cannot_put_back(control, self.node) if control.undoes_faults else ""
 
     @staticmethod
     def cannot_put_back(control: Control, node: str) -> str:

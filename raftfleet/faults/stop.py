@@ -35,7 +35,7 @@ class Stop:
         """Return why the node cannot be stopped or could not be restarted, or "" if both work."""
         node, system = self.targets[0], control.system
         if (
-            control.heals
+            control.undoes_faults
             and system.deploy is None
             and not is_externally_managed(control.node(node).variables)
         ):
@@ -54,7 +54,7 @@ class Stop:
         """Stop the node and return whether its process has exited."""
         more = {"with_all": True} if self.with_all else {}
         stopped = control.cluster.stop(
-            self.targets[0], self.signal, self.grace, heals=control.heals, **more
+            self.targets[0], self.signal, self.grace, undo_later=control.undoes_faults, **more
         )
         return stopped.ending is not Ending.ALIVE
 

@@ -72,7 +72,7 @@ class Inventory:
         """Return the parts of a pattern or limit that match no host and no group."""
         return patterns.unmatched(self, split_limit(pattern))
 
-    def beside(self, playbook_dir: Path) -> Inventory:
+    def with_playbook_variables(self, playbook_dir: Path) -> Inventory:
         """Return this inventory extended with the `group_vars` and `host_vars` of a playbook."""
         return self.reload(playbook_dir)
 
@@ -102,6 +102,6 @@ class Inventory:
 
         The result shares data with this inventory, and the call modifies that data. Use only the
         result afterwards. If the original is still needed, call this on a copy from
-        `Inventory.beside`.
+        `Inventory.with_playbook_variables`.
         """
         return self.joined(self, name, groups, parents, variables)

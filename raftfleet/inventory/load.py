@@ -16,7 +16,7 @@ from .host import LOCALHOST
 from .host_ranges import expand, split_port
 from .ini_inventory import add_ini, looks_like_ini
 from .precedence import InventorySources
-from .vault import VAULT, NoVaultPasswordError, conceal_variables, quoting_nothing_of
+from .vault import VAULT, NoVaultPasswordError, conceal_variables, hiding_decrypted_text
 from .yaml_inventory import add_yaml
 from .yaml_loader import load_yaml, read_text
 
@@ -114,7 +114,7 @@ def _add_file(tree: Tree, path: Path) -> None:
         )
     if isinstance(text, DecryptedText):
         alone = Tree(combine=replaced)
-        with quoting_nothing_of(text):
+        with hiding_decrypted_text(text):
             _add_text(alone, path, text, start)
         groups = (group.variables for group in alone.groups.values())
         conceal_variables([*alone.hosts.values(), *groups])

@@ -61,7 +61,7 @@ class InventorySources(Record, frozen=True):
         """Build the inventory, merging each host's variables by Ansible's precedence rules."""
         return _Assembly(self).inventory()
 
-    def beside(self, playbook_dir: Path) -> Inventory:
+    def with_playbook_variables(self, playbook_dir: Path) -> Inventory:
         """Return the inventory including a playbook's `group_vars` and `host_vars`."""
         folders = (VarsFolder(playbook_dir, self.tree.combine),)
         return self.adjusted(playbook_folders=folders)
@@ -90,7 +90,7 @@ class _Assembly:
             groups={name: self._group(name) for name in self._group_names()},
             warnings=self._origin.warnings,
             implicit=self._implicit,
-            reload=self._origin.beside,
+            reload=self._origin.with_playbook_variables,
             joined=self._joined,
             adjusted=self._origin.adjusted,
         )

@@ -34,8 +34,8 @@ __all__ = [
     "Vault",
     "VaultPassword",
     "conceal_variables",
+    "hiding_decrypted_text",
     "is_from_vault",
-    "quoting_nothing_of",
 ]
 
 PASSWORD_HINT: Final = "pass `--vault-password-file FILE`, `--vault-id` or `--ask-vault-pass`"  # noqa: S105
@@ -211,7 +211,7 @@ VAULT: Final = Vault()
 
 
 @contextmanager
-def quoting_nothing_of(text: str) -> Iterator[None]:
+def hiding_decrypted_text(text: str) -> Iterator[None]:
     """Keep decrypted secrets out of syntax errors that are raised inside the `with` block.
 
     If ``text`` came from an ansible-vault file, a `SourceError` is replaced by an error that gives

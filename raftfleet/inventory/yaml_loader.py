@@ -30,7 +30,7 @@ from .marked import (
 )
 from .positions import mark_at
 from .size_limit import MAX_INPUT_BYTES, read_input
-from .vault import VAULT, NoVaultPasswordError, conceal_variables, quoting_nothing_of
+from .vault import VAULT, NoVaultPasswordError, conceal_variables, hiding_decrypted_text
 from .vault_format import is_encrypted
 from .yaml_errors import LOOKALIKE_SPACES, explain, tag_error, template_error
 
@@ -124,7 +124,7 @@ def load_yaml(path: Path | None = None, *, text: str | None = None, file: str | 
         if path is None:
             raise TypeError("load_yaml needs a path or a text")
         text = read_text(path, name)
-    with quoting_nothing_of(text):
+    with hiding_decrypted_text(text):
         return _Reader(name, text, json=_is_json(text)).document()
 
 

@@ -58,7 +58,7 @@ class Condition:
         self._before = dict(self._activities(cluster_state))
         self._marks: dict[tuple[str, float], Mapping[str, int]] = {}
 
-    def holds_of(self, cluster_state: ClusterState) -> dict[str, Interval]:
+    def met_now(self, cluster_state: ClusterState) -> dict[str, Interval]:
         """Return the nodes that now meet the fault's trigger condition, and since when."""
         if self.name == _ELECTED:
             return dict(self._elected(cluster_state))
@@ -74,7 +74,7 @@ class Condition:
             if activity.under_way
         }
 
-    def came_to(self, cluster_state: ClusterState) -> dict[str, Interval]:
+    def met_since_start(self, cluster_state: ClusterState) -> dict[str, Interval]:
         """Return the nodes that have met a fault's trigger, such as a snapshot, since the wait began.
 
         Each node is mapped to the time at which it began to meet the trigger. A node is included
@@ -86,7 +86,7 @@ class Condition:
             for name, activity in self._activities(cluster_state)
             if activity != self._before.get(name) and not activity.under_way
         }
-        return {**came, **self.holds_of(cluster_state)}
+        return {**came, **self.met_now(cluster_state)}
 
     def _activities(self, cluster_state: ClusterState) -> Iterator[tuple[str, Activity]]:
         for node in cluster_state.nodes.values():

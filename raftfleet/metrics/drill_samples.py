@@ -68,9 +68,9 @@ def drill_samples(
 def _outcome(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[Sample]:
     seconds = drill.end - drill.start
     for verdict in Verdict:
-        came_to = drill.verdict is verdict
-        yield Sample("raftfleet_drills", (*labels, str(verdict)), came_to)
-        yield Sample("raftfleet_drill_verdict", (*labels, str(verdict)), came_to)
+        met_since_start = drill.verdict is verdict
+        yield Sample("raftfleet_drills", (*labels, str(verdict)), met_since_start)
+        yield Sample("raftfleet_drill_verdict", (*labels, str(verdict)), met_since_start)
     yield Sample("raftfleet_drill_duration_seconds", labels, seconds, drill.ended_at)
     yield Sample("raftfleet_drill_last_duration_seconds", labels, seconds)
     began = drill.start + offset

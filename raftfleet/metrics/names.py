@@ -71,7 +71,7 @@ class Metric(Record, frozen=True):
     * ``buckets`` holds a histogram's bucket bounds.
     * ``kept`` makes a gauge keep its value if a later run of the drill does not measure it. By
       default, the gauge is then removed.
-    * ``first_of`` is set on a gauge that holds the time of a histogram's first observation, and is
+    * ``first_observation_of`` is set on a gauge that holds the time of a histogram's first observation, and is
       the name of that histogram. PromQL queries use the gauge to detect a new or reset histogram.
     """
 
@@ -81,7 +81,7 @@ class Metric(Record, frozen=True):
     help: str
     kept: bool = False
     buckets: tuple[float, ...] = BUCKETS
-    first_of: str = ""
+    first_observation_of: str = ""
 
     @property
     def bounds(self) -> tuple[float, ...]:
@@ -167,7 +167,7 @@ TABLE: dict[str, tuple[Metric, ...]] = {
         Metric("raftfleet_drill", I, (*_DRILL, "system", "build"),
                help="The product and build that the drill's latest run tested."),
         Metric("raftfleet_drill_first_timestamp_seconds", G, _DRILL, kept=True,
-               first_of="raftfleet_drill_duration_seconds",
+               first_observation_of="raftfleet_drill_duration_seconds",
                help="Unix time of the first run that the drill's counters include."),
         Metric("raftfleet_drills", C, (*_DRILL, "verdict"),
                help="Number of drills, by verdict."),
@@ -212,7 +212,7 @@ TABLE: dict[str, tuple[Metric, ...]] = {
                help="Time from the loss of a Raft group's leader to the election of the next "
                     "leader. Excludes failovers that did not complete or were not observed."),
         Metric("raftfleet_failover_first_timestamp_seconds", G, _FAILOVER, kept=True,
-               first_of="raftfleet_failover_seconds",
+               first_observation_of="raftfleet_failover_seconds",
                help="Unix time of the first observation in raftfleet_failover_seconds."),
         Metric("raftfleet_failover_last_seconds", G, _FAILOVER,
                help="Duration of the Raft group's latest failover (midpoint of the measured "
@@ -257,7 +257,7 @@ TABLE: dict[str, tuple[Metric, ...]] = {
                help="Duration of write outages, in which no node acknowledged a write. Excludes "
                     "outages that did not end or were not fully observed."),
         Metric("raftfleet_outage_first_timestamp_seconds", G, _DRILL, kept=True,
-               first_of="raftfleet_outage_seconds",
+               first_observation_of="raftfleet_outage_seconds",
                help="Unix time of the first observation in raftfleet_outage_seconds."),
         Metric("raftfleet_outage_last_seconds", G, _DRILL,
                help="Duration of the drill's latest write outage."),
@@ -289,7 +289,7 @@ TABLE: dict[str, tuple[Metric, ...]] = {
         Metric("raftfleet_exit_latency_seconds", H, _EXIT,
                help="Time from the signal to the exit of a node's process, by exit class."),
         Metric("raftfleet_exit_latency_first_timestamp_seconds", G, _EXIT, kept=True,
-               first_of="raftfleet_exit_latency_seconds",
+               first_observation_of="raftfleet_exit_latency_seconds",
                help="Unix time of the first observation in raftfleet_exit_latency_seconds."),
         Metric("raftfleet_exit_latency_last_seconds", G, _EXIT,
                help="Time from the signal to the latest process exit, by exit class (midpoint of "
@@ -302,7 +302,7 @@ TABLE: dict[str, tuple[Metric, ...]] = {
         Metric("raftfleet_rejoin_seconds", H, (*_DRILL, "cause"),
                help="Time from the start of a node until it was ready and had caught up."),
         Metric("raftfleet_rejoin_first_timestamp_seconds", G, (*_DRILL, "cause"), kept=True,
-               first_of="raftfleet_rejoin_seconds",
+               first_observation_of="raftfleet_rejoin_seconds",
                help="Unix time of the first observation in raftfleet_rejoin_seconds."),
         Metric("raftfleet_rejoin_last_seconds", G, (*_DRILL, "cause"),
                help="Time until the most recently started node was ready and had caught up "
@@ -398,5 +398,9 @@ TABLE: dict[str, tuple[Metric, ...]] = {
 METRICS = {metric.name: metric for metrics in TABLE.values() for metric in metrics}
 """All metrics, by name."""
 
-FIRST_OBSERVED = {metric.first_of: name for name, metric in METRICS.items() if metric.first_of}
+FIRST_OBSERVED = {
+    metric.first_observation_of: name
+    for name, metric in METRICS.items()
+    if metric.first_observation_of
+}
 """The name of the gauge that holds the time of a histogram's first observation, by histogram."""

@@ -109,7 +109,7 @@ class MetricsState:
             self._write(after, cluster, nodes, kept.runs)
             return self.metric_values()
 
-    def absorb(self, judgement: Judgement, journal: Journal) -> MetricValues:
+    def record_run(self, judgement: Judgement, journal: Journal) -> MetricValues:
         """Add a run's metrics to the file, and return the cluster's accumulated metrics.
 
         A run that was added before is not counted again.
@@ -275,8 +275,8 @@ def _values_to_add(
     metric, series = METRICS[name], run.values[name]
     if metric.kind is Kind.COUNTER:
         return dict(series)
-    if metric.first_of:
-        existing = before.histograms.get(metric.first_of, {})
+    if metric.first_observation_of:
+        existing = before.histograms.get(metric.first_observation_of, {})
         return {labels: value for labels, value in series.items() if labels not in existing}
     if metric.name.endswith("_timestamp_seconds"):
         known = before.values.get(name, {})

@@ -123,7 +123,7 @@ class DryRun(Record, frozen=True):
         skipped: The reason for each task that would be skipped as unsupported, by task name.
         refused: The error for the first fault that would break the quorum or reboot a host.
         one_way: The reason why an upgrade could not be rolled back.
-        given_up: The reasons why the drill would be inconclusive.
+        inconclusive_reasons: The reasons why the drill would be inconclusive.
         side_effects: What the nodes' supervisors, such as systemd, would do in response to faults.
         hashing: A description of how the replicas' data would be compared by hash. Empty if the
             product does not support hashing.
@@ -136,7 +136,7 @@ class DryRun(Record, frozen=True):
     skipped: Mapping[str, str] = {}
     refused: TaskError | None = None
     one_way: str = ""
-    given_up: Sequence[str] = ()
+    inconclusive_reasons: Sequence[str] = ()
     side_effects: Sequence[str] = ()
     hashing: str = ""
 
@@ -245,14 +245,14 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
     failures: list[str] = []
     names: dict[int, str] = {}
     skipped: dict[str, str] = {}
-    cluster.given_up, cluster.refused, cluster.upgrades.one_way = [], None, ""
+    cluster.inconclusive_reasons, cluster.refused, cluster.upgrades.one_way = [], None, ""
 
     def record(event: Event) -> None:
         if isinstance(event, TaskStarted):
             names[event.task] = event.name
         elif isinstance(event, TaskResult) and event.status == "skipped":
             why = str(event.result.get("msg", ""))
-            if any(given.endswith(f": {why}") for given in cluster.given_up):
+            if any(given.endswith(f": {why}") for given in cluster.inconclusive_reasons):
                 skipped[names[event.task]] = why
         elif isinstance(event, TaskResult) and event.status == "failed" and not event.ignored:
             failures.append(str(event.result.get("msg", "")))
@@ -270,7 +270,7 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
         extensions=extensions,
     )
     code = engine.run().exit_code
-    if cluster.given_up:
+    if cluster.inconclusive_reasons:
         code = worst([code, ExitCode.INCONCLUSIVE])
     return DryRun(
         step=step,
@@ -280,7 +280,7 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
         skipped=skipped,
         refused=cluster.refused if failures else None,
         one_way=cluster.upgrades.one_way,
-        given_up=cluster.given_up,
+        inconclusive_reasons=cluster.inconclusive_reasons,
         side_effects=cluster.supervision.take_effects(),
         hashing=cluster.hashing,
     )

@@ -138,7 +138,7 @@ class DryRunCluster:
         limit: The nodes that tasks are allowed to change, or None for all.
         unsupported: The reasons why faults cannot be injected, keyed by fault kind and node.
         refused: The error for the first fault that a safety check would refuse.
-        given_up: The reasons why the drill's verdict would be inconclusive.
+        inconclusive_reasons: The reasons why the drill's verdict would be inconclusive.
     """
 
     def __init__(
@@ -159,7 +159,7 @@ class DryRunCluster:
         self.limit = limit
         self.unsupported = unsupported or {}
         self.watchdogs: Mapping[str, Watchdog] = {}
-        self.given_up: list[str] = []
+        self.inconclusive_reasons: list[str] = []
         self.refused: TaskError | None = None
         self.steps: list[PlanStep] = []
         self._votes = system.votes(self.nodes[0])
@@ -173,7 +173,7 @@ class DryRunCluster:
             states = {name: seen.member_state(name) for name in self._members}
             self._members |= {name: state for name, state in states.items() if state}
         self._removed: set[str] = set()
-        self.heals = False
+        self.undoes_faults = False
         self.cluster = self.host_faults = self.members = self.writes = self
         self.other_clusters = OtherClusters(cast("Control", self))
         self.triggers = DryRunTriggers(self)
@@ -225,7 +225,7 @@ class DryRunCluster:
         """Record a drill's setup as dry-run steps: wait for a healthy cluster, start writing."""
         self.guarded = not drill.allow_quorum_loss
         self._verification = drill.verification
-        self.heals = drill.leaves == "running"
+        self.undoes_faults = drill.leaves == "running"
         self.note("all", "query the nodes, and wait until they agree", self.wait_timeout)
         if drill.writes and self.system.writes:
             entries = drill.rates.entries or (self.system.writes.log_keeps or 0) // 2
@@ -249,7 +249,7 @@ class DryRunCluster:
         self.note("all", "collect the logs", _COLLECT)
         if drill.writes and self.system.writes and not drill.keep_data:
             self.note("all", "remove the test keys", _WRITE)
-        self.guarded = self.heals = False
+        self.guarded = self.undoes_faults = False
         self.traffic.budget.room = None
 
     # --- queries -----------------------------------------------------------------------------
@@ -296,17 +296,20 @@ class DryRunCluster:
         return {}
 
     @contextmanager
-    def drill_safety(self, *, guarded: bool, heals: bool) -> Iterator[None]:
+    def drill_safety(self, *, guarded: bool, undoes_faults: bool) -> Iterator[None]:
         """Apply a drill's safety settings to the simulated faults inside a `with` block.
 
-        With ``guarded``, a fault that would break the quorum is refused. With ``heals``, faults are
+        With ``guarded``, a fault that would break the quorum is refused. With ``undoes_faults``, faults are
         undone when the drill ends.
         """
-        before, (self.guarded, self.heals) = (self.guarded, self.heals), (guarded, heals)
+        before, (self.guarded, self.undoes_faults) = (
+            (self.guarded, self.undoes_faults),
+            (guarded, undoes_faults),
+        )
         try:
             yield
         finally:
-            self.guarded, self.heals = before
+            self.guarded, self.undoes_faults = before
 
     def check_quorum(self, nodes: Sequence[str]) -> None:
         """Raise `TaskError` if losing these nodes would break the quorum during a drill.
@@ -356,17 +359,17 @@ class DryRunCluster:
         """Do nothing, because a dry run does not need to lock the cluster against other runs."""
 
     def stop(
-        self, name: str, signal: str, grace: float, *, heals: bool, with_all: bool = False
+        self, name: str, signal: str, grace: float, *, undo_later: bool, with_all: bool = False
     ) -> Stopped:
         """Simulate stopping a node: record the step and mark the node as down.
 
-        ``heals`` is true if the node is to be restarted at the end of the drill. ``with_all`` also
+        ``undo_later`` is true if the node is to be restarted at the end of the drill. ``with_all`` also
         stops the Kubernetes control plane on the node's host.
         """
         with self._noting_refusal():
-            units = self.supervision.before_stop(name, signal, heals=heals)
+            units = self.supervision.before_stop(name, signal, undo_later=undo_later)
         outage = self.take_away(name)
-        undo = f"{name} is {_HEAL}" if heals else _STAYS
+        undo = f"{name} is {_HEAL}" if undo_later else _STAYS
         default = f"kill -{signal} its process"
         does = self._external_command(name, "kill" if signal == "KILL" else "stop") or default
         if with_all:
@@ -381,7 +384,7 @@ class DryRunCluster:
         self.note(name, does, grace + _MARGIN, undo, harm=harm, outage=outage)
         return Stopped(name, Ending.EXITED)
 
-    def stop_store(self, members: int | None, seconds: float) -> tuple[str, ...]:
+    def stop_dcs_members(self, members: int | None, seconds: float) -> tuple[str, ...]:
         """Simulate stopping members of the DCS (Patroni's configuration store) for ``seconds``.
 
         By default a majority is stopped, and writes are then predicted to fail for that whole time.
@@ -575,7 +578,7 @@ class DryRunCluster:
             undo = f"{name} is added again at the end, or when the run is interrupted"
             leaders = {g: None if n == name else n for g, n in self.view.leaders.items()}
             self.view = replace(self.view, leaders=leaders)
-            if not self.heals:
+            if not self.undoes_faults:
                 undo = "none: it stays out of the cluster"
         worst = self.wait_timeout if timeout is None else timeout
         restores = to is MemberState.VOTER
@@ -625,13 +628,13 @@ class DryRunCluster:
         """Return the running nodes if the cluster has lost its quorum, and an empty list otherwise."""
         return list(self.view.up) if self.margin < 0 else []
 
-    def give_up(self, reason: str) -> bool:
+    def declare_inconclusive(self, reason: str) -> bool:
         """Record in the plan why the drill would be inconclusive.
 
         On a real cluster, the result says whether a drill is running. Here it is always True.
         """
         what, skipped, _ = reason.partition(phrases.SKIPPED)
-        self.given_up.append(reason)
+        self.inconclusive_reasons.append(reason)
         self.note("all", f"skip the {what}" if skipped else f"inconclusive: {reason}")
         return True
 

@@ -52,18 +52,18 @@ class DryRunSupervision:
         self._starts: Counter[str] = Counter()
         self._stopped_with: dict[str, list[tuple[_Cluster, str]]] = {}
 
-    def before_stop(self, name: str, signal: str, *, heals: bool) -> tuple[str, ...]:
+    def before_stop(self, name: str, signal: str, *, undo_later: bool) -> tuple[str, ...]:
         """Simulate systemd's reaction to stopping a node, and return the other units it would stop.
 
         Any cluster nodes that run in those units are marked as down. Raises `TaskError` if a real
         drill would refuse to stop the node, for example because the quorum would be lost.
         """
-        units = self.note_stop(name, signal, heals=heals)
+        units = self.note_stop(name, signal, undo_later=undo_later)
         if units:
             self._stop_dependent_nodes(name, signal)
         return units
 
-    def note_stop(self, name: str, signal: str, *, heals: bool) -> tuple[str, ...]:
+    def note_stop(self, name: str, signal: str, *, undo_later: bool) -> tuple[str, ...]:
         """Return the other systemd units that would stop with a node, and note them for `--plan`.
 
         The simulated cluster state is not changed.
@@ -74,7 +74,7 @@ class DryRunSupervision:
         target.check_stop(name)
         units = target.stopped_by(signal)
         if units:
-            undo = "restarted with the node" if heals else "down until raftfleet up"
+            undo = "restarted with the node" if undo_later else "down until raftfleet up"
             self._add(name, f"systemd also stops {', '.join(units)} ({undo})")
         if spared := [unit for unit in target.dependents if unit not in units]:
             self._add(name, f"not stopped, unless Restart= restarts the node: {', '.join(spared)}")
@@ -110,11 +110,11 @@ class DryRunSupervision:
             : members or len(voters) - majority(len(voters)) + 1
         ]
         for name in names:  # which members are stopped depends on the DCS's leader at that time
-            store.supervision.note_stop(name, "TERM", heals=True)
+            store.supervision.note_stop(name, "TERM", undo_later=True)
         down = self._cluster.view.down
         try:
             for name in chosen:
-                store.supervision.before_stop(name, "TERM", heals=True)
+                store.supervision.before_stop(name, "TERM", undo_later=True)
             yield self._cluster.view.down != down
         finally:
             for name in chosen:

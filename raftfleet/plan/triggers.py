@@ -92,7 +92,7 @@ class DryRunTriggers:
         self._armed = f"{fault} is injected in the background as soon as {trigger.what}"
         return trigger
 
-    def beside(self, work: Callable[[], Any]) -> None:
+    def run_in_background(self, work: Callable[[], Any]) -> None:
         """Queue a fault that a real drill would inject in the background, while later tasks run.
 
         The function ``work`` simulates the injection. It is called later, by the `results` method.

@@ -49,7 +49,9 @@ class DryRunUpgrades:
         self._under_way: dict[str, str] = {}
         self.one_way = ""
 
-    def foresee(self, names: Collection[str], *, one_way: bool, same_version: bool) -> None:
+    def check_before_upgrade(
+        self, names: Collection[str], *, one_way: bool, same_version: bool
+    ) -> None:
         """Prepare a warning for `--plan` if upgrading these nodes could not be rolled back.
 
         The warning is stored in ``self.one_way``. The argument ``one_way`` says whether the user

@@ -40,7 +40,7 @@ class DryRunWaits:
         worst = self._cluster.wait_timeout if timeout is None else timeout
         self._cluster.note("all", f"wait until {what}", worst, usual=usual)
 
-    def let_pass(self, seconds: float, what: str) -> None:
+    def sleep_for(self, seconds: float, what: str) -> None:
         """Record a dry-run step that waits for a fixed number of seconds."""
         self._cluster.note("all", f"wait for {what}", seconds, usual=seconds)
 

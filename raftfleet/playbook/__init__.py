@@ -9,7 +9,7 @@ The caller supplies the task modules, such as `copy` and `command`. Only include
 
 from __future__ import annotations
 
-from .engine import Engine, FactCache, Options, PlaybookResult, which_starts
+from .engine import Engine, FactCache, Options, PlaybookResult, index_of_start_playbook
 from .extension import PlayExtension, PlayInfo
 from .listing import list_plays
 from .module import Argument, Module, ModuleContext, Placement, Result, Status
@@ -43,9 +43,9 @@ __all__ = [
     "Status",
     "TemplatingError",
     "has_template",
+    "index_of_start_playbook",
     "list_plays",
     "load_playbook",
     "trust_as_template",
     "undefined",
-    "which_starts",
 ]

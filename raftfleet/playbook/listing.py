@@ -10,7 +10,7 @@ from raftfleet.record import Record
 from .engine.live_inventory import LiveInventory
 from .engine.options import Options
 from .engine.play import pattern_of
-from .engine.play_header import header_of
+from .engine.play_header import play_scope
 from .engine.play_vars import defaults_of
 from .engine.roles import roles_of
 from .engine.task_selection import Selection, evaluate_play_tags
@@ -78,7 +78,7 @@ def list_plays(
     listings = []
     for original in playbook.plays:
         play = defaults_of(original, variables.extra)
-        header = header_of(play, roles_of(play), variables, playbook.loader)
+        header = play_scope(play, roles_of(play), variables, playbook.loader)
         play = evaluate_play_tags(play, header)  # resolves templates in tags
         pattern = pattern_of(play, header)
         hosts = tuple(host.name for host in inventory.select(pattern, limit))

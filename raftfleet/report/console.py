@@ -121,7 +121,7 @@ class LiveConsole:
         if self._verbose:
             self._terminal.line(text, "dim")
         else:
-            self._terminal.passing(text)
+            self._terminal.progress_line(text)
 
     def _result(self, event: ev.TaskResult) -> None:
         if "include" in event.result and event.status == "ok":
@@ -298,7 +298,7 @@ class ClusterLines:
 
     def _began(self, event: ev.WaitBegan) -> None:
         self._waits[event.wait] = event
-        self._terminal.passing(f"  waiting for {event.what} (at most {event.timeout:.0f} s)")
+        self._terminal.progress_line(f"  waiting for {event.what} (at most {event.timeout:.0f} s)")
 
     def _ended(self, event: ev.WaitEnded) -> None:
         began = self._waits.pop(event.wait, None)

@@ -49,7 +49,7 @@ class LiveNodes:
             self._waits.pop(event.wait, None)
         if self._cluster_state.drill is None or self._may_prompt():
             self._terminal.clear()
-        elif self._terminal.covered or event.t - self._drawn > _REDRAW_INTERVAL:
+        elif self._terminal.needs_redraw or event.t - self._drawn > _REDRAW_INTERVAL:
             self._drawn = event.t
             self._terminal.below([*self._nodes(event.t), self._step(event.t)])
 

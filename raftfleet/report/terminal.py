@@ -67,7 +67,7 @@ class Terminal:
         return self.interactive and not (os.environ.get("NO_COLOR") or os.environ.get("CI"))
 
     @property
-    def covered(self) -> bool:
+    def needs_redraw(self) -> bool:
         """Whether no live display is on the screen, for example because other output has erased it."""
         return not self._below
 
@@ -91,7 +91,7 @@ class Terminal:
         stars = "*" * max(3, min(self.width, 100) - cells(plain(text)) - 1)
         self.line(f"{text} {stars}", "bold")
 
-    def passing(self, text: str) -> None:
+    def progress_line(self, text: str) -> None:
         """Show a temporary progress line until the next output. Do nothing if not on a terminal."""
         if not self.interactive:
             return

@@ -40,9 +40,9 @@ if TYPE_CHECKING:
 
     from .self_metrics import SelfMetrics
     from .serve_yml import Schedule
-    from .watch import Watch
+    from .watch import ClusterMonitor
 
-    Reload = Callable[[], tuple[Sequence[Schedule], Watch]]
+    Reload = Callable[[], tuple[Sequence[Schedule], ClusterMonitor]]
 
 __all__ = ["STOP_SIGNALS", "Daemon", "DrillResult", "Runner"]
 
@@ -106,7 +106,7 @@ class Daemon:
     def __init__(
         self,
         schedules: Sequence[Schedule],
-        watch: Watch,
+        watch: ClusterMonitor,
         runner: Runner,
         self_metrics: SelfMetrics,
         clock: Clock,
@@ -125,7 +125,7 @@ class Daemon:
         self._ended_drills: set[Labels] = set()
         self._use(schedules, watch, clock.wall())
 
-    def _use(self, schedules: Sequence[Schedule], watch: Watch, wall: float) -> None:
+    def _use(self, schedules: Sequence[Schedule], watch: ClusterMonitor, wall: float) -> None:
         """Replace the schedules and the cluster monitor, at startup or after a reload.
 
         The next due times are computed from the Unix time ``wall``.
@@ -288,7 +288,7 @@ class Daemon:
 
     def _obstacle(self) -> tuple[str, str]:
         """Return (reason, details) if the next drill must be skipped, otherwise ("", "")."""
-        problem = self._watch.unsteady()
+        problem = self._watch.health_problem()
         if problem is not None:
             return "unsteady", problem
         try:

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
     from raftfleet.transport import Transport
 
-    from .watch import Watch
+    from .watch import ClusterMonitor
 
 __all__ = ["ProbeResult", "Target", "Targets", "probe", "unconnected_transports"]
 
@@ -158,7 +158,7 @@ class Targets:
     nodes of that cluster. Otherwise the group is treated as a separate cluster.
     """
 
-    def __init__(self, session: Session, watch: Watch, connections: Connections) -> None:
+    def __init__(self, session: Session, watch: ClusterMonitor, connections: Connections) -> None:
         self._session = session
         self._watch = watch
         self._connections = connections

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from raftfleet.clock import Clock
 
-    from .watch import Watch
+    from .watch import ClusterMonitor
     from .web_server import WebServer
 
 __all__ = ["SKIPS", "SelfMetrics"]
@@ -48,7 +48,7 @@ class SelfMetrics:
         self.active: str | None = None
         self.state_readable = True
         self.http: WebServer | None = None
-        self.watch: Watch | None = None
+        self.watch: ClusterMonitor | None = None
 
     def answered(self, page: str, status: int) -> None:
         """Count an HTTP request by endpoint and status code."""
@@ -102,12 +102,12 @@ class SelfMetrics:
         if self.watch is None:
             return
         cluster = self.watch.cluster.display_name
-        steady = self.watch.unsteady() is None
+        steady = self.watch.health_problem() is None
         yield Sample("raftfleet_cluster_steady", (cluster,), steady)
         yield Sample("raftfleet_observer_age_seconds", (cluster,), self.watch.age)
-        trouble = dict(self.watch.trouble)
+        host_errors = dict(self.watch.host_errors)
         for name in self.watch.names if self.watch.ready else ():
-            yield Sample("raftfleet_host_reachable", (cluster, name), name not in trouble)
-            if name in trouble:
-                reason = trouble[name][0]
+            yield Sample("raftfleet_host_reachable", (cluster, name), name not in host_errors)
+            if name in host_errors:
+                reason = host_errors[name][0]
                 yield Sample("raftfleet_host_trouble", (cluster, name, reason), 1)

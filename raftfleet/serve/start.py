@@ -31,7 +31,7 @@ from .pages import Pages
 from .probe import Targets, unconnected_transports
 from .self_metrics import SelfMetrics
 from .serve_yml import Settings, read_settings
-from .watch import KEPT, Watch
+from .watch import KEPT, ClusterMonitor
 from .web_config import WebConfig, read_web_config
 from .web_server import WebServer
 
@@ -179,7 +179,7 @@ class _Monitor:
         self._connections = Connections(
             PROJECT / "known_hosts", recorder, session.clock, options.connection
         )
-        self.watch = Watch(
+        self.watch = ClusterMonitor(
             fleet.group,
             fleet.system,
             fleet.nodes,
@@ -259,7 +259,7 @@ class _Server:
         _log.info("ended", extra={"exit_code": int(code)})
         return code
 
-    def _reload(self) -> tuple[Sequence[Schedule], Watch]:
+    def _reload(self) -> tuple[Sequence[Schedule], ClusterMonitor]:
         """Reload the configuration files. Nothing changes unless all of them are valid."""
         web = _read_web_config(self._options)
         files = _read_files(self._options, web)

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from raftfleet.transport import Transport
 
 
-__all__ = ["Watch"]
+__all__ = ["ClusterMonitor"]
 
 _log = logging.getLogger(__name__)
 
@@ -47,7 +47,7 @@ _FORKS = 20
 _JOIN = 15.0
 
 
-class Watch:
+class ClusterMonitor:
     """A context manager that monitors a cluster's nodes in the background for `raftfleet serve`.
 
     It polls each node's status every ``period`` seconds. It also connects to each host periodically
@@ -56,7 +56,7 @@ class Watch:
 
     Attributes:
         paused: Set this event to suspend the process checks during a drill, which has its own.
-        trouble: The nodes whose hosts could not be checked, such as
+        host_errors: The nodes whose hosts could not be checked, such as
             ``{"n1": ("authentication", "ERROR MESSAGE")}``.
     """
 
@@ -76,7 +76,7 @@ class Watch:
         self.paused = threading.Event()
         self.recorder.subscribe(ClusterLog(self.recorder))
         self.live = Live(self.recorder, clock)
-        self.trouble: dict[str, tuple[str, str]] = {}
+        self.host_errors: dict[str, tuple[str, str]] = {}
         self._clock = clock
         self._transports = {
             name: RetryingTransport(transport, clock) for name, transport in transports.items()
@@ -138,7 +138,7 @@ class Watch:
 
     # --- preconditions for a drill ------------------------------------------------------------
 
-    def unsteady(self) -> str | None:
+    def health_problem(self) -> str | None:
         """Return why the cluster is unhealthy, such as a node that is down or lagging, or None."""
         return disagreement(self.cluster_state, nodes=self.names, now=self._clock.monotonic())
 
@@ -148,7 +148,7 @@ class Watch:
         A run locks the cluster so that two drills cannot run at the same time. Raises
         `UnreachableError` if a host does not respond now or failed its last periodic check.
         """
-        for _, message in list(self.trouble.values()):
+        for _, message in list(self.host_errors.values()):
             raise UnreachableError(message)
         lock = self.cluster.lock
         if not lock:
@@ -211,12 +211,12 @@ class Watch:
         except RaftfleetError as error:
             self._note_trouble(name, "failed", error)
         else:
-            if self.trouble.pop(name, None):
+            if self.host_errors.pop(name, None):
                 _log.info("host is back", extra={"node": name})
 
     def _note_trouble(self, name: str, reason: str, error: RaftfleetError) -> None:
-        previous = self.trouble.get(name)
-        self.trouble[name] = (reason, error.message)
+        previous = self.host_errors.get(name)
+        self.host_errors[name] = (reason, error.message)
         if previous is None or previous[0] != reason:
             hint = {"hint": error.hint} if error.hint else {}
             _log.warning(

@@ -139,7 +139,9 @@ def _on_every_node(
 
 def _why_incomplete(plan: DryRun) -> str:
     """Return why a dry run skipped or failed a task, or "" if it carried out all tasks."""
-    skipped = (reason.partition(phrases.SKIPPED)[2] or reason for reason in plan.given_up)
+    skipped = (
+        reason.partition(phrases.SKIPPED)[2] or reason for reason in plan.inconclusive_reasons
+    )
     reason = _first([*skipped, *plan.failures]).replace("\nhint: ", "; ")
     return "; ".join(dict.fromkeys(reason.split("; ")))  # a reason is repeated for each target node
 

@@ -130,7 +130,7 @@ class Exports:
         """
         from raftfleet.metrics.run_samples import cluster_of  # noqa: PLC0415 - slow
 
-        return self.state(cluster_of(journal)).absorb(judgement, journal)
+        return self.state(cluster_of(journal)).record_run(judgement, journal)
 
     def state(self, cluster: str) -> MetricsState:
         """Return the on-disk state in which a cluster's metrics accumulate from run to run."""

@@ -19,9 +19,9 @@ from raftfleet.modules.fabric import fabric_modules, planned_fabric_modules
 from raftfleet.modules.raft import raft_modules
 from raftfleet.playbook import load_playbook
 from raftfleet.playbook.chain import chain
-from raftfleet.playbook.syntax.check_includes import Reached
+from raftfleet.playbook.syntax.check_includes import RunCertainty
 from raftfleet.playbook.syntax.problems import MAY_BE_SKIPPED, ErrorCollector
-from raftfleet.playbook.templating.other_functions import use_others
+from raftfleet.playbook.templating.other_functions import set_ansible_fallback
 from raftfleet.shipped import shipped
 
 from .ansible_cfg import AnsibleSettings
@@ -173,7 +173,7 @@ def read_playbook(
     """
     modules = task_modules(control)
     plugins = PluginFolders(path.absolute().parent, ansible.plugin_folders)
-    use_others(AnsibleFunctions(plugins))
+    set_ansible_fallback(AnsibleFunctions(plugins))
     playbook = load_playbook(
         path,
         modules=modules,
@@ -188,7 +188,7 @@ def read_playbook(
         warn(warning)
     for use in playbook.uses:
         if use.reached and (error := use.blocking_error):
-            why = _ERRORS_IGNORED if use.reached is Reached.MAY_FAIL else MAY_BE_SKIPPED
+            why = _ERRORS_IGNORED if use.reached is RunCertainty.MAY_FAIL else MAY_BE_SKIPPED
             warn(f"{error.mark}: {error.message}; {why}")
     return playbook
 

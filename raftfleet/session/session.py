@@ -35,9 +35,9 @@ from raftfleet.errors import (
 )
 from raftfleet.journal import Recorder, make_run_folder, set_latest, write_summary
 from raftfleet.journal.events import DrillStarted, FindingMade, RunEnded, RunStarted, VerdictGiven
-from raftfleet.playbook import Engine, FactCache, Options, undefined, which_starts
+from raftfleet.playbook import Engine, FactCache, Options, index_of_start_playbook, undefined
 from raftfleet.playbook.syntax.problems import raise_together
-from raftfleet.playbook.templating.other_functions import close_others
+from raftfleet.playbook.templating.other_functions import close_ansible_fallback
 from raftfleet.redaction import without_secrets
 from raftfleet.shipped import shipped
 from raftfleet.transport import SILENT_HOST_TIMEOUT, add_defaults
@@ -183,7 +183,7 @@ class Session:
                 control.release()
                 control.cluster.close()
         self.connections.close()
-        close_others()
+        close_ansible_fallback()
         self.exports.close()
         self.recorder.close()
         for defect in self.recorder.broken:
@@ -255,7 +255,7 @@ class Session:
             warn(why)
         if not _begins_with_drill(playbooks) or self._is_observable():
             self.check_failover(playbooks)
-        start = which_starts(playbooks, self.options.play.start_at_task)
+        start = index_of_start_playbook(playbooks, self.options.play.start_at_task)
         for number, (step, playbook) in enumerate(prepared[start:]):
             self._playing = step, playbook
             code = self._play(playbook, step.extra_vars, first=number == 0, memory=memory)
@@ -508,10 +508,10 @@ class Session:
             self.signals.stop,
             limit=self.limited_nodes(),
             neighbour=related.neighbour,
-            stop_store=lambda control, count, seconds: stop_store_members(
+            stop_dcs_members=lambda control, count, seconds: stop_store_members(
                 control, dcs, count, seconds
             ),
-            watch_store=(lambda control: watching_dcs(control, dcs)) if uses_dcs else None,
+            watch_dcs=(lambda control: watching_dcs(control, dcs)) if uses_dcs else None,
         )
         control.other_clusters = OtherClusters(
             control, related.selected_name, related.topology, related.control_named
@@ -699,8 +699,8 @@ class Session:
         if plan.refused and (predictable or isinstance(plan.refused, HostResetError)):
             raise plan.refused
         if predictable and plan.skipped and not any(action.harm for action in plan.actions):
-            for reason in plan.given_up:
-                self.control().give_up(reason)
+            for reason in plan.inconclusive_reasons:
+                self.control().declare_inconclusive(reason)
 
     @cached_property
     def limits(self) -> tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]]:

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from .presets import Preset
     from .prometheus_metrics import GroupMeters
     from .raft_core import Leadership
-    from .raft_lines import RaftLines
+    from .raft_lines import RaftLogger
     from .state_machine import StateMachine
     from .storage import WalFile
     from .values import Entry, Json
@@ -64,7 +64,7 @@ class Group:
         random: Random,
         connections_to: Callable[[str, str], PeerConnections],
         machine: StateMachine,
-        raft_lines: RaftLines,
+        raft_lines: RaftLogger,
         meters: GroupMeters,
         acks_early: float = 0.0,
         skips_log: bool = False,

@@ -29,8 +29,8 @@ from .meta_client import MetaClient
 from .meta_service import MetaService
 from .prometheus_metrics import GroupMeters
 from .raft_core import LEADER
-from .raft_lines import RaftLines
-from .snapshot_lines import SnapshotLines
+from .raft_lines import RaftLogger
+from .snapshot_lines import SnapshotLogger
 from .snapshots import SnapshotFiles
 from .state_machine import StateMachine
 from .storage import WalFile
@@ -157,7 +157,7 @@ class Node:
             synced_every = SYNCED_EVERY if LATE_SYNCS in self.defects else 0.0
             wal = WalFile(self._directory / f"{name}.wal", synced_every)
             self._log_initial_state(wal)
-            snapshot_lines = SnapshotLines(node_log, name)
+            snapshot_lines = SnapshotLogger(node_log, name)
             machine = StateMachine(
                 name,
                 self.store,
@@ -175,7 +175,7 @@ class Node:
                 random=self.random(name),
                 connections_to=self.meta_client.connections_to,
                 machine=machine,
-                raft_lines=RaftLines(node_log, self.settings.node, snapshot_lines),
+                raft_lines=RaftLogger(node_log, self.settings.node, snapshot_lines),
                 meters=self.meters[name],
                 acks_early=self._acks_early(),
                 skips_log=SKIPPED_LOG in self.defects and self._restarted_recently,

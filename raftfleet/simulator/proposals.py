@@ -9,7 +9,7 @@ from .errors import NotLeaderError, RefusedError
 
 if TYPE_CHECKING:
     from .raft_core import Core
-    from .raft_lines import RaftLines
+    from .raft_lines import RaftLogger
     from .values import Json, LogId
 
 __all__ = ["Proposals"]
@@ -18,7 +18,7 @@ __all__ = ["Proposals"]
 class Proposals:
     """The pending proposals of one Raft group, each with a future for its result."""
 
-    def __init__(self, raft_lines: RaftLines) -> None:
+    def __init__(self, raft_lines: RaftLogger) -> None:
         self._raft_lines = raft_lines
         self._waiting: dict[int, tuple[LogId, asyncio.Future[Json]]] = {}
 

@@ -13,10 +13,10 @@ if TYPE_CHECKING:
     from .log_file import LogFile
     from .messages import VoteReply, VoteRequest
     from .raft_core import Core
-    from .snapshot_lines import SnapshotLines
+    from .snapshot_lines import SnapshotLogger
     from .values import LogId, Membership, Vote
 
-__all__ = ["RaftLines"]
+__all__ = ["RaftLogger"]
 
 CORE = "openraft::core::raft_core"
 ENGINE = "openraft::engine::engine_impl"
@@ -41,13 +41,13 @@ def moment() -> str:
     return time.strftime("%H:%M:%S", time.gmtime(now)) + f".{int(now % 1 * 1_000_000):06}"
 
 
-class RaftLines(Observer):
+class RaftLogger(Observer):
     """Writes the log messages for one Raft group's elections, replication and shutdown.
 
     As in the real broker, most messages do not name the Raft group.
     """
 
-    def __init__(self, node_log: LogFile, node: int, snapshots: SnapshotLines) -> None:
+    def __init__(self, node_log: LogFile, node: int, snapshots: SnapshotLogger) -> None:
         self._log = node_log
         self.snapshots = snapshots
         self._node = node

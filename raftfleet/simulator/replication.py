@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from .peer_calls import PeerConnections
     from .prometheus_metrics import GroupMeters
     from .raft_core import Core
-    from .raft_lines import RaftLines
+    from .raft_lines import RaftLogger
     from .values import Json, Snapshot
 
 __all__ = ["Replication"]
@@ -38,7 +38,7 @@ class Replication:
         self,
         core: Core,
         name: str,
-        raft_lines: RaftLines,
+        raft_lines: RaftLogger,
         meters: GroupMeters,
         *,
         connections_to: Callable[[str, str], PeerConnections],

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from .messages import SnapshotRequest
     from .values import LogId, Membership, Snapshot
 
-__all__ = ["SnapshotLines"]
+__all__ = ["SnapshotLogger"]
 
 BUILD = "meta_service::raft::snapshot::build"
 RECOVER = "meta_service::raft::snapshot::recover"
@@ -29,7 +29,7 @@ CHUNKED = (
 STREAM = "openraft::replication::ReplicationCore<_, _, _>::stream_snapshot"
 
 
-class SnapshotLines:
+class SnapshotLogger:
     """Writes the log messages for building, sending and installing one Raft group's snapshots."""
 
     def __init__(self, node_log: LogFile, group: str) -> None:

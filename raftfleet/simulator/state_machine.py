@@ -11,7 +11,7 @@ from .values import Snapshot
 if TYPE_CHECKING:
     from .messages import SnapshotRequest
     from .raft_log import Log
-    from .snapshot_lines import SnapshotLines
+    from .snapshot_lines import SnapshotLogger
     from .snapshots import SnapshotFiles
     from .storage import Saved
     from .store import Store
@@ -33,7 +33,7 @@ class StateMachine:
         group: str,
         store: Store,
         files: SnapshotFiles,
-        snapshot_lines: SnapshotLines,
+        snapshot_lines: SnapshotLogger,
         *,
         install: float = 0.0,
         imports_nothing: bool = False,

@@ -16,7 +16,7 @@ from .protocol import System
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from raftfleet.entry_points import Offer
+    from raftfleet.entry_points import PluginEntryPoint
 
 __all__ = ["GROUP", "installed_names", "installed_system"]
 
@@ -50,11 +50,11 @@ def installed_system(name: str, shipped: Collection[str]) -> System | None:
     return _instantiate(offer)
 
 
-def _hint(offer: Offer) -> str:
+def _hint(offer: PluginEntryPoint) -> str:
     return f"rename the entry point, or uninstall {offer.package}"
 
 
-def _instantiate(offer: Offer) -> System:
+def _instantiate(offer: PluginEntryPoint) -> System:
     adapter_class = offer.load()
     if not (inspect.isclass(adapter_class) and System in adapter_class.__mro__):
         raise offer.error(

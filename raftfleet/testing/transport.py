@@ -217,7 +217,7 @@ class FakeTransport:
         return self._answer(command, stdin)[0]
 
     def _answer(self, command: Command, stdin: bytes) -> tuple[Outcome, float]:
-        shell.inner(command)  # raises for commands that no host could run
+        shell.wrapper_script(command)  # raises for commands that no host could run
         if self.folders is not None and command.cwd not in {None, *self.folders}:
             complaint = f"cannot enter {command.cwd}: no such directory, or not allowed\n"
             return Exited(status=shell.CANNOT_ENTER, stderr=complaint.encode()), 0.0

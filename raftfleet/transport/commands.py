@@ -17,7 +17,7 @@ from raftfleet.transport.capture import Capture, Lines
 from raftfleet.transport.command_log import CommandLog
 from raftfleet.transport.passwords import Password
 from raftfleet.transport.protocol import Command, Exited, Lost, Outcome, Signalled, TimedOut
-from raftfleet.transport.running_command import Broken, BytesFeed, PrefixedFeed
+from raftfleet.transport.running_command import BytesFeed, ConnectionLostError, PrefixedFeed
 from raftfleet.transport.stream import CommandStream
 from raftfleet.transport.sudo import (
     ROOT_IF_PASSWORD,
@@ -70,7 +70,7 @@ class CommandTransport(abc.ABC):
         """Start a command on the host, with ``feed`` as its stdin and ``out`` receiving its stdout.
 
         If ``feed`` is None, stdin stays open so that the caller can write to it later. Raises
-        UnreachableError if the command has certainly not started. Raises TimeoutError or `Broken`
+        UnreachableError if the command has certainly not started. Raises TimeoutError or `ConnectionLostError`
         (connection lost) if it may have started.
         """
 
@@ -156,7 +156,7 @@ class CommandTransport(abc.ABC):
             running = self._start(command, _with_environment(command, feed), out, deadline)
         except TimeoutError:
             return TimedOut(after=timeout, began=began, ended=time.monotonic())
-        except Broken as error:
+        except ConnectionLostError as error:
             return Lost(reason=str(error), began=began, ended=time.monotonic())
         self._register(running)
         try:
@@ -220,7 +220,7 @@ class CommandTransport(abc.ABC):
         feed = None if command.keeps_input else _with_environment(command, BytesFeed(b""))
         try:
             running = self._start(command, feed, lines, deadline)
-        except (TimeoutError, Broken) as error:
+        except (TimeoutError, ConnectionLostError) as error:
             raise UnreachableError(f"{self._host} does not answer: {error}") from error
         try:
             self._wait_for_start(command, running, deadline)

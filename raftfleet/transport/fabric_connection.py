@@ -19,7 +19,7 @@ from raftfleet.transport.connect import connect
 from raftfleet.transport.options import LocalOptions
 from raftfleet.transport.passwords import PasswordWithheldError, password_attempt
 from raftfleet.transport.protocol import Command
-from raftfleet.transport.running_command import Broken, Refused
+from raftfleet.transport.running_command import ConnectionLostError, Refused
 from raftfleet.transport.shell import login_line
 from raftfleet.transport.ssh_config import resolve
 
@@ -136,7 +136,7 @@ class _SshConnection(_InventoryConnection):
         """Send SIGTERM to the commands that are running over this connection, if it is open."""
         link, deadline = self._link, Deadline.after(_TERMINATE_TIMEOUT, SystemClock())
         if link is not None:
-            with suppress(OSError, Broken, Refused):
+            with suppress(OSError, ConnectionLostError, Refused):
                 channel = link.session(deadline)
                 link.execute(channel, login_line(Command(_TERMINATE_OTHERS), "end"), deadline)
                 channel.status_event.wait(deadline.left)

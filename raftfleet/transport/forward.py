@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import UnreachableError
 from raftfleet.transport.protocol import Endpoint
-from raftfleet.transport.running_command import Broken, Refused
+from raftfleet.transport.running_command import ConnectionLostError, Refused
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -80,7 +80,7 @@ class Forwarder:
         """Relay one connection in both directions until both sides have closed it."""
         try:
             link, channel = self._tunnel()
-        except (UnreachableError, Broken, Refused, TimeoutError) as error:
+        except (UnreachableError, ConnectionLostError, Refused, TimeoutError) as error:
             _log.debug("cannot forward a connection through %s: %r", self._name, error)
             # Reset the connection, so that the client does not see an empty response.
             with contextlib.suppress(OSError):  # macOS refuses options after the client's reset

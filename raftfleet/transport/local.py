@@ -102,7 +102,7 @@ class _Process:
         self._sending = threading.Lock()
         self._closing = threading.Lock()
         self._closed = False
-        texts = (shell.inner(command, prelude), "sh", _with_gnu_tools(command.line))
+        texts = (shell.wrapper_script(command, prelude), "sh", _with_gnu_tools(command.line))
         self._child = subprocess.Popen(
             # Use UTF-8 regardless of the local locale, as the SSH transport does.
             ["/bin/sh", "-c", *(text.encode("utf-8", "surrogateescape") for text in texts)],

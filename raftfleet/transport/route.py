@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import UnreachableError, UsageError
 from raftfleet.transport.paramiko_fixes import close_channel
-from raftfleet.transport.running_command import Broken, Refused
+from raftfleet.transport.running_command import ConnectionLostError, Refused
 from raftfleet.transport.wire import Wire, dial
 
 if TYPE_CHECKING:
@@ -77,7 +77,7 @@ def _through(
         channel = link.tunnel(options.address, options.port, deadline)
     except BaseException as error:
         hop.release()
-        if isinstance(error, Broken):
+        if isinstance(error, ConnectionLostError):
             raise ConnectionError(f"the connection to {name} was lost: {error}") from error
         if isinstance(error, TimeoutError):
             raise TimeoutError(

@@ -12,8 +12,8 @@ if TYPE_CHECKING:
 
 __all__ = [
     "SILENCE",
-    "Broken",
     "BytesFeed",
+    "ConnectionLostError",
     "Feed",
     "OutcomeFields",
     "PrefixedFeed",
@@ -26,7 +26,7 @@ __all__ = [
 SILENCE = 1.0  # seconds without output after which background children are no longer waited for
 
 
-class Broken(Exception):  # noqa: N818 - internal; callers raise a public error
+class ConnectionLostError(Exception):
     """The connection was lost. The message gives the reason."""
 
 

@@ -27,13 +27,13 @@ __all__ = [
     "compare_script",
     "download_script",
     "environment_line",
-    "inner",
     "kill_script",
     "login_line",
     "mark",
     "script",
     "upload_script",
     "without_secrets_in_arguments",
+    "wrapper_script",
 ]
 
 CANNOT_ENTER = 125  # the exit status of env --chdir, timeout and chroot for their own failures
@@ -49,7 +49,7 @@ _RISKY = re.compile(r"[\\\n!]")
 _QUOTED_RISKY = re.compile(r"[\\\n!']")
 
 
-def inner(command: Command, prelude: str = "") -> str:
+def wrapper_script(command: Command, prelude: str = "") -> str:
     """Return a wrapper script that applies a command's user, environment and working directory.
 
     The script takes the command line as its argument $1 and runs it. The shell code in ``prelude``
@@ -164,7 +164,7 @@ def login_line(command: Command, token: str) -> bytes:
     # from two strings, so that a shell trace (set -x) cannot be mistaken for it.
     print_marker = f'echo "rf""-{token} ${{4:-$$}}"'
     prelude = f'read -r s </proc/$$/stat; set -- "$1" ${{s#*) }}; {print_marker}; {print_marker} >&2; set -- "$1"; unset s'
-    line = _for_any_shell(inner(command, prelude), command.line)
+    line = _for_any_shell(wrapper_script(command, prelude), command.line)
     encoded = line.encode("utf-8", "surrogateescape")
     if len(encoded) > MAX_COMMAND_BYTES:
         raise _too_long(line)

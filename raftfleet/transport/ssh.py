@@ -23,7 +23,7 @@ from raftfleet.transport.connect import connect
 from raftfleet.transport.forward import Forwarder
 from raftfleet.transport.resumable_command import ResumableRunner
 from raftfleet.transport.retry import CLOSED, NO_SESSION
-from raftfleet.transport.running_command import Broken, Prohibited, Refused
+from raftfleet.transport.running_command import ConnectionLostError, Prohibited, Refused
 from raftfleet.transport.ssh_command import SshCommand
 from raftfleet.transport.ssh_connection import GRACE
 
@@ -139,7 +139,7 @@ class SshTransport(CommandTransport):
                 return SshCommand(link, command, out, deadline)
             except Refused as error:
                 raise self._no_session(error) from error
-            except Broken as error:
+            except ConnectionLostError as error:
                 if deadline.passed:
                     raise TimeoutError(str(error)) from error
                 lost = str(error)
@@ -189,7 +189,7 @@ class SshTransport(CommandTransport):
         except Refused as error:
             _log.debug("%s: cannot open a tunnel to %s:%d: %s", self._host, host, port, error)
             raise ConnectionRefusedError(errno.ECONNREFUSED, str(error)) from error
-        except Broken as error:
+        except ConnectionLostError as error:
             raise UnreachableError(f"{self._host}: connection lost: {error}") from error
         _log.debug("%s: opened a tunnel to %s:%d", self._host, host, port)
         return ChannelTunnel(link, channel)

@@ -20,7 +20,13 @@ from raftfleet.errors import TaskError
 from raftfleet.transport import shell
 from raftfleet.transport.capture import Capture, StartMarkerFilter
 from raftfleet.transport.protocol import Command, Exited, Lost, Outcome, Signalled
-from raftfleet.transport.running_command import SILENCE, Broken, BytesFeed, OutcomeFields, Refused
+from raftfleet.transport.running_command import (
+    SILENCE,
+    BytesFeed,
+    ConnectionLostError,
+    OutcomeFields,
+    Refused,
+)
 from raftfleet.transport.ssh_connection import GRACE
 
 if TYPE_CHECKING:
@@ -75,7 +81,7 @@ class SshCommand:
         *,
         spare: bool = False,
     ) -> None:
-        """Open the command's SSH session, or raise `TimeoutError`, `Broken` or `Refused`."""
+        """Open the command's SSH session, or raise `TimeoutError`, `ConnectionLostError` or `Refused`."""
         token = secrets.token_hex(8)
         self._line = shell.login_line(command, token)
         self._become, self._sudo = command.become, command.sudo
@@ -100,7 +106,7 @@ class SshCommand:
     def start(self, feed: Feed | None, deadline: Deadline) -> None:
         """Start the command, with ``feed`` as its stdin. None keeps stdin open for later writes.
 
-        Raises `TimeoutError`, `Broken` (connection lost) or `Refused` (rejected by sshd).
+        Raises `TimeoutError`, `ConnectionLostError` (connection lost) or `Refused` (rejected by sshd).
         """
         self._link.execute(self._channel, self._line, deadline)
         self._feed = feed
@@ -276,7 +282,7 @@ class SshCommand:
         )
         try:
             self._run_ending(command, output)
-        except (Broken, Refused, TimeoutError) as error:
+        except (ConnectionLostError, Refused, TimeoutError) as error:
             self._link.wire.abort(str(error) or "the host did not answer in time")
         except (TaskError, OSError):  # sudo did not accept the password
             return False

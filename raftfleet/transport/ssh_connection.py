@@ -16,7 +16,7 @@ import paramiko
 
 from raftfleet.clock import Deadline
 from raftfleet.transport.paramiko_fixes import FixedTransport, close_channel, keep_alive
-from raftfleet.transport.running_command import Broken, Prohibited, Refused
+from raftfleet.transport.running_command import ConnectionLostError, Prohibited, Refused
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -124,7 +124,7 @@ class SshConnection:
         """Open an SSH session channel for one command. The caller must close it with `release`.
 
         If 8 sessions are already open, this waits for one to close. ``spare`` bypasses that limit,
-        for the script that kills a running command. Raises `TimeoutError` at the deadline, `Broken`
+        for the script that kills a running command. Raises `TimeoutError` at the deadline, `ConnectionLostError`
         if the connection is lost, and `Refused` if sshd rejects the session.
         """
         if not spare and not self._sessions.acquire(timeout=deadline.left):
@@ -180,7 +180,7 @@ class SshConnection:
     def tunnel(self, host: str, port: int, deadline: Deadline) -> paramiko.Channel:
         """Open an SSH channel that the server connects to the TCP address ``host:port``.
 
-        Raises `TimeoutError`, `Broken` (connection lost) or `Refused` (rejected by sshd).
+        Raises `TimeoutError`, `ConnectionLostError` (connection lost) or `Refused` (rejected by sshd).
         """
         return self._channel("direct-tcpip", (host, port), deadline)
 
@@ -195,7 +195,7 @@ class SshConnection:
     def execute(self, channel: paramiko.Channel, line: bytes, deadline: Deadline) -> None:
         """Start a command line in an open SSH session.
 
-        Raises `TimeoutError`, `Broken` (connection lost) or `Refused` (rejected by sshd).
+        Raises `TimeoutError`, `ConnectionLostError` (connection lost) or `Refused` (rejected by sshd).
         """
         with self._translated(deadline):
             channel.exec_command(line)
@@ -205,7 +205,7 @@ class SshConnection:
     ) -> paramiko.Channel:
         """Open an SSH channel for a command session or a TCP tunnel.
 
-        A healthy host confirms a session immediately, so 5 s without any data raises `Broken`
+        A healthy host confirms a session immediately, so 5 s without any data raises `ConnectionLostError`
         (connection lost). A tunnel is allowed to take until the deadline, because the host must
         first connect to the tunnel's target.
         """
@@ -227,7 +227,7 @@ class SshConnection:
                 if self.wire.last_received < sent:
                     reason = f"no data was received for {SILENCE:g} s"
                     self.wire.abort(reason)
-                    raise Broken(reason) from None
+                    raise ConnectionLostError(reason) from None
         raise AssertionError  # pragma: no cover - the last iteration returns or raises
 
     def answers(self) -> bool:
@@ -255,7 +255,7 @@ class SshConnection:
                 raise TimeoutError("the host did not answer in time") from error
             if self.alive and not isinstance(error, EOFError):
                 raise Refused(str(error)) from error
-            raise Broken(self.wire.reason or str(error) or self.reason) from error
+            raise ConnectionLostError(self.wire.reason or str(error) or self.reason) from error
 
     def close(self, reason: str = "the connection was closed") -> None:
         """Close the connection and wait for paramiko's transport thread to exit."""

@@ -31,7 +31,7 @@ class Keys(Protocol):
         """Return the next key and value to write, or None if every key has a write in flight."""
         ...
 
-    def give_back(self, key: str, outcome: str) -> None:
+    def release(self, key: str, outcome: str) -> None:
         """Report the outcome of a finished write, so that its key can be reused or retired."""
         ...
 
@@ -78,7 +78,7 @@ class Registers:
             self._values[key] += 1
             return key, str(self._values[key])
 
-    def give_back(self, key: str, outcome: str) -> None:
+    def release(self, key: str, outcome: str) -> None:
         """Release a key for the next write, or retire it if this write's outcome is unknown."""
         with self._lock:
             self._idle.append(self._new() if outcome == "unknown" else key)
@@ -117,7 +117,7 @@ class Creates:
             key = f"{self._prefix}{self._made:05}"
         return key, key
 
-    def give_back(self, key: str, outcome: str) -> None:
+    def release(self, key: str, outcome: str) -> None:
         """Ignore the outcome of a write, because write-once keys are never reused."""
 
 
@@ -191,7 +191,7 @@ class WrittenKeys:
             k for k, kind in self.left.items() if kind == _CREATE and k not in acknowledged
         )
 
-    def newer(self, key: str, value: str | None) -> int:
+    def count_lost_writes(self, key: str, value: str | None) -> int:
         """Count the acknowledged writes to ``key`` that are newer than the ``value`` read from a node.
 
         These are the writes that the node has lost. ``value`` is None if the node does not have the

@@ -123,7 +123,7 @@ class ReadBack:
                     stored if self._system.store else held.keys() & set(creates),
                 )
         return len(missing) + sum(
-            keys.newer(key, values[key]) for key in registers if key in values
+            keys.count_lost_writes(key, values[key]) for key in registers if key in values
         )
 
     def _values(

@@ -234,7 +234,7 @@ class Writer:
         )
         self.acknowledged += result.outcome == "ok"
         self._on_ended(self.kind, ended)
-        self._keys.give_back(key, result.outcome)
+        self._keys.release(key, result.outcome)
         return ended
 
     def _record_missed(self, missed: list[Missed]) -> None:

@@ -90,10 +90,10 @@ class Bench:
 
 def _mislead(cluster: Cluster, bias: float) -> None:
     """Add ``bias`` seconds to every host timestamp, to prove that the evaluation detects it."""
-    honest = cluster.clocks.ours
+    honest = cluster.clocks.to_controller_time
 
     def shifted(shell: HostShell, theirs: Interval) -> Interval:
         interval = honest(shell, theirs)
         return Interval(interval.lo + bias, interval.hi + bias)
 
-    cluster.clocks.ours = shifted  # type: ignore[method-assign]
+    cluster.clocks.to_controller_time = shifted  # type: ignore[method-assign]

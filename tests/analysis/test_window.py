@@ -143,9 +143,9 @@ def test_events_omitted_from_turns_and_notable_steps_do_not_affect_findings(
     file = Path(__file__).parents[1] / f"real_broker/journals/{run}.jsonl.xz"
     journal = parse_journal(lzma.decompress(file.read_bytes()), file)
     (facts,) = drills_of(Run(journal))
-    assert len(facts.turns) < len(facts.views) / 2
+    assert len(facts.status_changes) < len(facts.views) / 2
     assert len(facts.notable_steps) < len(facts.steps) / 2
     judged = judge(journal)
-    monkeypatch.setattr(Window, "turns", property(lambda window: window.views))
+    monkeypatch.setattr(Window, "status_changes", property(lambda window: window.views))
     monkeypatch.setattr(Window, "notable_steps", property(lambda window: window.steps))
     assert judge(journal) == judged

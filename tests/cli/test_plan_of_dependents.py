@@ -36,7 +36,7 @@ def database() -> DryRunCluster:
 
 
 def test_one_dcs_member_may_take_its_node_along(database: DryRunCluster) -> None:
-    database.stop_store(1, 5.0)
+    database.stop_dcs_members(1, 5.0)
     assert database.steps[-1].margin == 0
     assert database.view.down == ()
     assert "e1, e2, e3: systemd also stops db.service" in database.supervision.take_effects()[-1]
@@ -44,14 +44,14 @@ def test_one_dcs_member_may_take_its_node_along(database: DryRunCluster) -> None
 
 def test_two_dcs_members_would_cost_the_quorum_of_the_database(database: DryRunCluster) -> None:
     with pytest.raises(TaskError, match=r"would stop n2 together with e2.* cost the quorum"):
-        database.stop_store(2, 5.0)
+        database.stop_dcs_members(2, 5.0)
     assert database.refused is not None
 
 
 def test_a_kill_spares_the_nodes_that_only_require_the_target(database: DryRunCluster) -> None:
     dcs = database.supervision.neighbour()
     assert isinstance(dcs, DryRunCluster)
-    dcs.stop("e1", "KILL", 1.0, heals=True)
+    dcs.stop("e1", "KILL", 1.0, undo_later=True)
     assert database.view.down == ()
-    dcs.stop("e2", "TERM", 1.0, heals=True)
+    dcs.stop("e2", "TERM", 1.0, undo_later=True)
     assert database.view.down == ("n2",)

@@ -12,7 +12,7 @@ import pytest
 
 from raftfleet.clock import SystemClock
 from raftfleet.cluster import Cluster, Ending, Stopped
-from raftfleet.cluster.api.dialogue import EVERY
+from raftfleet.cluster.api.helper_session import EVERY
 from raftfleet.cluster.waits import Waits
 from raftfleet.errors import NodeError, UnreachableError, UsageError
 from raftfleet.journal import ProcessState, Recorder

@@ -35,7 +35,7 @@ def looking() -> Looking:
 
 @pytest.fixture
 def guarded(looking: Looking) -> Iterator[Looking]:
-    with looking.control.drill_safety(guarded=True, heals=False):
+    with looking.control.drill_safety(guarded=True, undoes_faults=False):
         yield looking
     assert not looking.control.guarded
 
@@ -129,7 +129,7 @@ def test_the_quorum_guard_does_not_wait_for_replicas_that_cannot_be_elected(
 def test_convergence_uses_a_fresh_status_of_the_leader(looking: Looking) -> None:
     """The last status may be older than the last write, which a follower may still lack."""
     indices = {"n1": 11, "n2": 11, "n3": 10}
-    looking.control.cluster.look_again = lambda: looking.scene.say("n1", 1, applied=indices)
+    looking.control.cluster.await_fresh_status = lambda: looking.scene.say("n1", 1, applied=indices)
     assert looking.control.waits.converged(5) == "a node is still behind its leader"
 
 
@@ -162,7 +162,7 @@ def test_nodes_are_not_unresponsive_just_after_polling_resumes(looking: Looking)
     looking.scene.recorder.record(DrillStarted(drill="next", expects=()))
     assert looking.control.view.leader is None
     looking.control.cluster.find = dict
-    looking.control.cluster.look_again = lambda: looking.scene.say("n1", 1)
+    looking.control.cluster.await_fresh_status = lambda: looking.scene.say("n1", 1)
     assert looking.control.look().leader == "n1"
 
 
@@ -174,7 +174,7 @@ def test_templates_never_treat_an_unresponsive_leader_as_a_follower(
         looking.scene.recorder.record(StatusMissed(node=name, since=0, reason="a busy machine"))
     looking.scene.clock.advance(1)
     assert set(looking.control.view.followers) == set(NAMES)
-    looking.control.cluster.look_again = lambda: looking.scene.say("n1", 1)
+    looking.control.cluster.await_fresh_status = lambda: looking.scene.say("n1", 1)
     assert looking.control.view_for_templates().leader == "n1"
 
 

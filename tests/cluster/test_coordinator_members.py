@@ -41,12 +41,12 @@ class Scene:
     def release(self) -> None:
         self.did.append("release")
 
-    def stop(self, name: str, signal: str, grace: float, *, heals: bool) -> None:
+    def stop(self, name: str, signal: str, grace: float, *, undo_later: bool) -> None:
         del grace
-        assert heals
+        assert undo_later
         self.did.append(f"{signal} {name}")
 
-    def let_pass(self, seconds: float, what: str) -> None:
+    def sleep_for(self, seconds: float, what: str) -> None:
         del what
         self.did.append(f"wait {seconds:g}")
         if self.interrupted:

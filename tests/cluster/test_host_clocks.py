@@ -65,8 +65,8 @@ def host(tmp_path: Path) -> FakeHost:
 
 def test_a_timestamp_is_placed_within_the_request(host: FakeHost) -> None:
     host.clocks.read(host.shell)
-    now, theirs = host.clock.monotonic(), host.boot
-    placed = host.clocks.ours(host.shell, Interval(theirs, theirs))
+    now, host_time = host.clock.monotonic(), host.boot
+    placed = host.clocks.to_controller_time(host.shell, Interval(host_time, host_time))
     assert now in placed
     assert placed.width == pytest.approx(0.012, abs=1e-4)
 
@@ -74,8 +74,8 @@ def test_a_timestamp_is_placed_within_the_request(host: FakeHost) -> None:
 def test_processing_time_on_the_host_adds_no_uncertainty(tmp_path: Path) -> None:
     slow = FakeHost(tmp_path, work=3.0)
     slow.clocks.read(slow.shell)
-    theirs = slow.boot
-    placed = slow.clocks.ours(slow.shell, Interval(theirs, theirs))
+    host_time = slow.boot
+    placed = slow.clocks.to_controller_time(slow.shell, Interval(host_time, host_time))
     assert slow.clock.monotonic() in placed
     assert placed.width < 0.02
 
@@ -88,8 +88,8 @@ def test_several_requests_bound_the_clock_better_than_the_best_single_one(tmp_pa
         host.clocks.learn(host.shell, host.shell.ask("clock.sh", timeout=9))
     host.there, host.back = 0.2, 0.2
     host.clocks.read(host.shell)
-    now, theirs = host.clock.monotonic(), host.boot
-    placed = host.clocks.ours(host.shell, Interval(theirs, theirs))
+    now, host_time = host.clock.monotonic(), host.boot
+    placed = host.clocks.to_controller_time(host.shell, Interval(host_time, host_time))
     assert now in placed
     assert placed.width < 0.01
 
@@ -108,8 +108,8 @@ def test_samples_that_contradict_each_other_leave_the_nearest(host: FakeHost) ->
     host.clock.advance(10)
     host.offset += 3600
     host.clocks.read(host.shell)
-    now, theirs = host.clock.monotonic(), host.boot
-    assert now in host.clocks.ours(host.shell, Interval(theirs, theirs))
+    now, host_time = host.clock.monotonic(), host.boot
+    assert now in host.clocks.to_controller_time(host.shell, Interval(host_time, host_time))
 
 
 def test_a_reading_is_journalled_with_both_clocks(host: FakeHost) -> None:
@@ -134,11 +134,11 @@ def test_a_reading_is_reused_for_some_seconds_and_then_renewed(host: FakeHost) -
 
 def test_an_old_stamp_is_placed_by_the_reading_of_its_time(host: FakeHost) -> None:
     host.clocks.read(host.shell)
-    now, theirs = host.clock.monotonic(), host.boot
+    now, host_time = host.clock.monotonic(), host.boot
     host.clock.advance(600)
     host.offset += 0.05  # the two clocks do not run alike: 83 ppm
     host.clocks.read(host.shell)
-    assert now in host.clocks.ours(host.shell, Interval(theirs, theirs))
+    assert now in host.clocks.to_controller_time(host.shell, Interval(host_time, host_time))
 
 
 def test_a_log_stamp_is_placed_by_the_wall_clock(host: FakeHost) -> None:
@@ -207,8 +207,8 @@ def test_every_method_of_reading_the_clock_brackets_the_true_time(bench: Bench, 
     clocks = HostClocks(bench.recorder, bench.clock, (way,))
     mapping = clocks.read(bench.shell())
     shift = time.clock_gettime(time.CLOCK_BOOTTIME) - time.monotonic()
-    lo, hi = mapping.ours(mapping.theirs)
-    assert lo - 0.001 <= mapping.theirs - shift <= hi + 0.011
+    lo, hi = mapping.to_controller_time(mapping.host_time)
+    assert lo - 0.001 <= mapping.host_time - shift <= hi + 0.011
     assert bench.all(HostClockRead)[0].host_wall == pytest.approx(time.time(), abs=60)
 
 
@@ -224,8 +224,8 @@ def test_hosts_with_clocks_months_away_are_placed_right(
         shell = HostShell(toy_node(host.name, host.index, tmp_path, 1), "c", ssh[host.name])
         clocks.read(shell)
         now = time.monotonic()
-        theirs = time.clock_gettime(time.CLOCK_BOOTTIME) + host.boottime_offset
-        placed = clocks.ours(shell, Interval(theirs, theirs))
+        host_time = time.clock_gettime(time.CLOCK_BOOTTIME) + host.boottime_offset
+        placed = clocks.to_controller_time(shell, Interval(host_time, host_time))
         assert placed.lo - 0.001 <= now <= placed.hi + 0.001
         assert placed.width < 1.0
     assert {event.host for event in events_of(recorder, HostClockRead)} == {"n1", "n2", "n3"}

@@ -65,7 +65,9 @@ class Hosts:
             collect_logs=lambda _: None,
             clock=SystemClock(),
             clocks=SimpleNamespace(
-                fresh=lambda _: None, theirs=lambda _, ours: ours, ours=lambda _, theirs: theirs
+                fresh=lambda _: None,
+                to_host_time=lambda _, ours: ours,
+                to_controller_time=lambda _, theirs: theirs,
             ),
         )
         self.faults = HostFaults(cast("Cluster", self.cluster))
@@ -78,11 +80,11 @@ class Hosts:
                 raise reply
             return Reply(reply, 1.0, 2.0, {reply.split(" ")[0]: [reply.partition(" ")[2]]})
 
-        arming = lambda *_, **__: {}  # noqa: E731
+        dead_man_scripts = lambda *_, **__: {}  # noqa: E731
         shell = SimpleNamespace(
             ask=take,
             change=take,
-            arming=arming,
+            dead_man_scripts=dead_man_scripts,
             node=self.nodes.get(node, SimpleNamespace(name=node, variables={})),
             transport=self.transports[node],
         )
@@ -271,8 +273,10 @@ def test_a_full_disk_has_room_again(bench: Bench, tmp_path: Path, end: str) -> N
 
 
 def _undo(bench: Bench, functions: str, fault: str, disk: dict[str, str]) -> str:
-    arming = bench.shell().arming(f"{functions}\nfault_undo", "", fault=fault, **disk)
-    return arming["undo_script"]
+    dead_man_scripts = bench.shell().dead_man_scripts(
+        f"{functions}\nfault_undo", "", fault=fault, **disk
+    )
+    return dead_man_scripts["undo_script"]
 
 
 def test_no_fault_is_reported_that_a_reboot_has_ended(bench: Bench) -> None:

@@ -123,7 +123,7 @@ def test_one_that_does_not_pass_is_the_reason_and_leaves_nothing_to_undo(
 ) -> None:
     system.answers_next = [Refused("only two voters are left")] * 99
     with pytest.raises(TaskError, match=r"n3 was not removed within 0\.2 s: only two"):
-        cluster.change_member("n3", ABSENT, timeout=0.2, heals=True)
+        cluster.change_member("n3", ABSENT, timeout=0.2, undo_later=True)
     assert bench.only(MemberChangeFailed).refused
     assert bench.recorder.cluster_state.removed == ()
     assert cluster.find_residue() == ([], {})
@@ -134,7 +134,7 @@ def test_what_may_have_been_done_is_to_be_undone(
 ) -> None:
     system.answers_next = [Unknown("timed out")]
     with pytest.raises(TaskError, match="timed out"):
-        cluster.change_member("n3", ABSENT, timeout=0.2, heals=True)
+        cluster.change_member("n3", ABSENT, timeout=0.2, undo_later=True)
     assert not bench.only(MemberChangeFailed).refused
     assert bench.recorder.cluster_state.removed == ("n3",)
     (left,), _ = cluster.find_residue()
@@ -152,9 +152,9 @@ def test_an_interruption_ends_the_wait(system: Members, cluster: Cluster) -> Non
 def test_a_node_is_put_back_from_any_state(bench: Bench, system: Members, cluster: Cluster) -> None:
     for down, state in product([False, True], MemberState):
         wiped, started = len(bench.all(NodeWiped)), len(bench.all(NodeStarted))
-        cluster.change_member("n3", ABSENT, heals=True)
+        cluster.change_member("n3", ABSENT, undo_later=True)
         if down:
-            cluster.stop("n3", heals=True)
+            cluster.stop("n3", undo_later=True)
         system.states["3"] = state
         rejoin(cluster, "n3")
         assert system.states["3"] is VOTER
@@ -170,7 +170,7 @@ def test_a_node_is_put_back_from_any_state(bench: Bench, system: Members, cluste
 def test_putting_back_can_be_repeated_after_it_failed_half_way(
     bench: Bench, system: Members, cluster: Cluster
 ) -> None:
-    cluster.change_member("n3", ABSENT, heals=True)
+    cluster.change_member("n3", ABSENT, undo_later=True)
     # Another run knows nothing but what the host has on record.
     bench.recorder.record(MemberChanged(node="n3", to=VOTER, at=Interval(0, 0)))
     system.refuses, cluster.settings.wait_timeout = VOTER, 1.0
@@ -211,7 +211,7 @@ def test_a_product_that_keeps_its_data_is_added_back_without_a_wipe(
     bench: Bench, system: Members, cluster: Cluster
 ) -> None:
     system.rejoins_with_data = True
-    cluster.change_member("n3", ABSENT, heals=True)
+    cluster.change_member("n3", ABSENT, undo_later=True)
     cluster.stop("n3")
     rejoin(cluster, "n3")
     assert [to for _, to in system.asked] == [ABSENT, VOTER]

@@ -47,7 +47,7 @@ def check(monkeypatch: pytest.MonkeyPatch, *errors: AccessError, **host: Any) ->
         find_residue=lambda: (host.get("residue", []), {}),
         recorder=SimpleNamespace(cluster_state=SimpleNamespace(faults={})),
         clock=SimpleNamespace(monotonic=lambda: NOW),
-        clocks=SimpleNamespace(theirs=lambda _, now: now),
+        clocks=SimpleNamespace(to_host_time=lambda _, now: now),
         settings=SimpleNamespace(wait_timeout=60.0),
     )
     return status_check.without_status(cast("Any", cluster))

@@ -64,7 +64,7 @@ def test_an_interruption_ends_the_wait_for_a_trigger(looking: Looking) -> None:
 
 def test_a_trigger_that_is_pending_after_the_last_task_injects_no_fault(looking: Looking) -> None:
     trigger = arm(looking, "any", 1e9)
-    looking.control.triggers.beside(trigger.wait)
+    looking.control.triggers.run_in_background(trigger.wait)
     looking.control.triggers.cancel()
     assert "before the tasks were over" in trigger.missed
     assert looking.control.triggers.results() == []
@@ -72,4 +72,4 @@ def test_a_trigger_that_is_pending_after_the_last_task_injects_no_fault(looking:
 
 def test_nothing_waits_in_the_background_outside_of_a_drill() -> None:
     with pytest.raises(TaskError, match="only during a drill"):
-        Looking().control.triggers.beside(lambda: None)
+        Looking().control.triggers.run_in_background(lambda: None)

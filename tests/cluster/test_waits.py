@@ -61,7 +61,7 @@ class Scene:
     def observing(self) -> Iterator[Callable[[], None]]:
         yield self._check
 
-    def look_again(self) -> None:
+    def await_fresh_status(self) -> None:
         """Everybody is heard all the time."""
 
     def _check(self) -> None:

@@ -42,15 +42,15 @@ class Scene:
     ) -> None:
         self.recorder = Recorder(None, FakeClock())
         self.did: list[str] = []
-        self.guarded = self.heals = False
+        self.guarded = self.undoes_faults = False
         self.guarded_while_running = False
-        self.given_up = ""
+        self.inconclusive_reason = ""
         self._unsteady = unsteady
         self._healing = healing
         self._refused = refused
         self.traffic: object = None
         self.triggers = SimpleNamespace(cancel=lambda: None)
-        self.watch_store = nullcontext
+        self.watch_dcs = nullcontext
         self.writes = self
         self.system = SimpleNamespace(
             check=lambda _: self.did.append("check"),
@@ -75,12 +75,12 @@ class Scene:
         )
 
     @contextmanager
-    def drill_safety(self, *, guarded: bool, heals: bool) -> Iterator[None]:
-        self.guarded, self.heals = guarded, heals
+    def drill_safety(self, *, guarded: bool, undoes_faults: bool) -> Iterator[None]:
+        self.guarded, self.undoes_faults = guarded, undoes_faults
         try:
             yield
         finally:
-            self.guarded = self.heals = False
+            self.guarded = self.undoes_faults = False
 
     @contextmanager
     def observing(self) -> Iterator[None]:
@@ -113,9 +113,9 @@ class Scene:
     def accesses(self) -> dict[str, object]:
         return {}
 
-    def await_steady(self, foresee: Any = None) -> str | None:
-        if foresee:
-            foresee("who is up")
+    def await_steady(self, precheck: Any = None) -> str | None:
+        if precheck:
+            precheck("who is up")
         return self._unsteady
 
     def restart(self, names: list[str]) -> None:
@@ -146,7 +146,7 @@ class Scene:
     def check_restart(self) -> None:
         """Accept every restart."""
 
-    heals = True
+    undoes_faults = True
     upgrades = SimpleNamespace(abandon=lambda: None)
     other_clusters = SimpleNamespace(restore_coordinators=lambda: None, restore=lambda: None)
     host_faults = SimpleNamespace(nodes_with=lambda _: (), undo=lambda *_: ())
@@ -175,7 +175,7 @@ def test_a_drill_that_a_task_gave_up_records_why_and_is_healed() -> None:
     scene = Scene()
 
     def tasks() -> None:
-        scene.given_up = "no single leader"
+        scene.inconclusive_reason = "no single leader"
 
     ended = scene.run_drill(DRILL, tasks)
     assert ended.aborted == "no single leader"

@@ -8,7 +8,7 @@ from typing import Any, cast
 import pytest
 
 from raftfleet.drills.declaration import Declaration
-from raftfleet.drills.short_outages import see_short_outages
+from raftfleet.drills.short_outages import with_sufficient_write_rate
 from raftfleet.errors import UsageError
 from raftfleet.workload.traffic import Rates
 
@@ -22,25 +22,25 @@ def limited(seconds: float, **rates: float) -> Declaration:
 
 @pytest.mark.parametrize(("seconds", "total"), [(40, 10), (0.75, 10), (0.5, 14), (0.25, 26)])
 def test_a_short_limit_takes_more_writes(seconds: float, total: float) -> None:
-    rates = see_short_outages(limited(seconds), SYSTEM, 3, {}).rates
+    rates = with_sufficient_write_rate(limited(seconds), SYSTEM, 3, {}).rates
     assert (rates.total, rates.creates) == (total, 2)
 
 
 def test_without_a_limit_nothing_changes() -> None:
     drill = Declaration("own", ())
-    assert see_short_outages(drill, SYSTEM, 3, {}) is drill
+    assert with_sufficient_write_rate(drill, SYSTEM, 3, {}) is drill
 
 
 def test_an_explicit_write_rate_is_kept_and_must_be_high_enough() -> None:
     with pytest.raises(
         UsageError, match=r"--max-outage 0\.5s: `write_rate=10` is too low"
     ) as caught:
-        see_short_outages(limited(0.5), SYSTEM, 3, {"write_rate": 10})
+        with_sufficient_write_rate(limited(0.5), SYSTEM, 3, {"write_rate": 10})
     assert "`write_rate=14`" in str(caught.value.hint)
     enough = limited(0.5, total=14.0)
-    assert see_short_outages(enough, SYSTEM, 3, {"write_rate": 14}) is enough
+    assert with_sufficient_write_rate(enough, SYSTEM, 3, {"write_rate": 14}) is enough
 
 
 def test_a_limit_too_short_for_any_rate_is_rejected() -> None:
     with pytest.raises(UsageError, match=r"shorter than 0\.25 s"):
-        see_short_outages(limited(0.1), SYSTEM, 3, {})
+        with_sufficient_write_rate(limited(0.1), SYSTEM, 3, {})

@@ -108,7 +108,7 @@ def main(inventory: str, *words: str) -> None:
     scene.hold()
     with (
         Session(RunOptions(name="killed", inventories=[Path(inventory)])) as session,
-        session.control().drill_safety(guarded=False, heals=True),
+        session.control().drill_safety(guarded=False, undoes_faults=True),
     ):
         control = session.control()
         control.look()

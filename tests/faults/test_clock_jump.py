@@ -108,7 +108,7 @@ class Dated:
         at = stamp - time.time() + time.monotonic()
         return Interval(at, at)
 
-    def let_pass(self, *_: object) -> None:
+    def sleep_for(self, *_: object) -> None:
         """Return without waiting."""
 
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 class Scene:
     """A fake `Control` that records the calls it receives."""
 
-    heals = True
+    undoes_faults = True
 
     def __init__(self, *, refused: bool = False, deploy: object = True) -> None:
         self.did: list[Any] = []
@@ -48,8 +48,8 @@ class Scene:
     def acquire_lock(self) -> None:
         self.did.append("lock")
 
-    def stop(self, name: str, signal: str, grace: float, *, heals: bool) -> Stopped:
-        assert heals
+    def stop(self, name: str, signal: str, grace: float, *, undo_later: bool) -> Stopped:
+        assert undo_later
         self.did.append((name, signal, grace))
         return Stopped(name, Ending.EXITED)
 

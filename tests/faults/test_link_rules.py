@@ -10,7 +10,7 @@ from raftfleet.faults.host_fault import functions_of
 
 ASK = """
 count() { :; }
-lives() { :; }
+is_alive() { :; }
 fault=partition-00000000 ports=1,2 peers=$1
 """
 

@@ -101,7 +101,7 @@ def steps(name: str, loss: float) -> dict[str, str]:
     given = {**plan.variables["n1"], "fault": f"{plan.kind}-{number:08x}"}
     for act in ("check", "inject", "holds", "undo"):
         shell.ask("fault.sh", timeout=9, act=act, functions=plan.functions, **given)
-    undo = shell.arming(f"{plan.functions}\nfault_undo", "", **given)["undo_script"]
+    undo = shell.dead_man_scripts(f"{plan.functions}\nfault_undo", "", **given)["undo_script"]
     return {**did, f"{name}-armed": undo, f"{name}-name": given["fault"]}
 
 

@@ -29,7 +29,7 @@ from raftfleet.faults import (
 from raftfleet.faults.fault import _KINDS
 from raftfleet.faults.link_fault import LinkFault
 from raftfleet.journal.values import Chooser, NodeIdentity, Port, Votes
-from raftfleet.modules.raft.for_a_while import for_a_while
+from raftfleet.modules.raft.for_a_while import inject_temporarily
 from raftfleet.playbook.module import ModuleContext, Status
 from raftfleet.systems import Node
 from raftfleet.testing.journal import Story
@@ -89,8 +89,8 @@ class Idle(Scene):
     def check_quorum(self, nodes: object) -> None:
         """Accept every fault."""
 
-    def give_up(self, reason: str) -> bool:
-        self.given_up = reason
+    def declare_inconclusive(self, reason: str) -> bool:
+        self.inconclusive_reason = reason
         return self.recorder.cluster_state.drill is not None
 
 
@@ -110,14 +110,14 @@ def test_a_host_fault_without_effect_is_inconclusive(kind: str) -> None:
     scene = Idle() if isinstance(fault, LinkFault) else Idle(holds_n1="")
 
     def tasks() -> None:
-        done.append(for_a_while(cast("Control", scene), ["n1"], fault, 0.0, CONTEXT))
+        done.append(inject_temporarily(cast("Control", scene), ["n1"], fault, 0.0, CONTEXT))
 
     scene.run_drill(Declaration(id="d", expects=("starts",)), tasks)
     assert done[0].status is not Status.FAILED
     judgement = judge(scene.recorder.journal())
     why = f"{kind} of n1: its effect was not seen, so it was undone"
     assert judgement.exit_code is ExitCode.INCONCLUSIVE
-    assert why in scene.given_up
+    assert why in scene.inconclusive_reason
     assert why in str(judgement.drills[0].findings)
 
 

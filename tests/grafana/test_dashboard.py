@@ -200,7 +200,7 @@ def shown(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shown]:
     promtool("tsdb", "create-blocks-from", "openmetrics", file, folder / "data")
     (folder / "textfile").mkdir()
     recent = renamed(journal, "recent", time.time() - journal.events[-1].wall)
-    metric_values = MetricsState(state_path(folder, "raft")).absorb(judge(recent), recent)
+    metric_values = MetricsState(state_path(folder, "raft")).record_run(judge(recent), recent)
     write_shared(metric_values, folder / "textfile", "raft")
     node, port = (base := free_ports(2)), base + 1
     config = f"""

@@ -175,7 +175,10 @@ def test_a_value_is_a_python_literal_or_text(tmp_path: Path, text: str, value: o
 
 def test_hosts_added_in_one_playbook_do_not_leak_into_another(tmp_path: Path) -> None:
     inventory = load(tmp_path, "[web]\nw1\n")
-    first, second = inventory.beside(tmp_path), inventory.beside(tmp_path)
+    first, second = (
+        inventory.with_playbook_variables(tmp_path),
+        inventory.with_playbook_variables(tmp_path),
+    )
     first.with_host("w2", ["web", "new"], [], {})
     again = second.with_host("w3", ["web"], [], {})
     assert again.groups["web"].hosts == ("w1", "w3")

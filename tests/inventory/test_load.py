@@ -284,4 +284,4 @@ class TestSources:
         assert len(inventory.hosts) == 1000
         first, last = inventory.hosts["n0001"], inventory.hosts["n1000"]
         assert first.variables["v"] is last.variables["v"]
-        assert inventory.beside(tmp_path).hosts["n0500"].variables == {"v": [1]}
+        assert inventory.with_playbook_variables(tmp_path).hosts["n0500"].variables == {"v": [1]}

@@ -65,7 +65,7 @@ def variables(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(json.dumps(content))
     inventory = load_inventory([root / "one/hosts.yml", root / "two"])
-    return dict(inventory.beside(root / "book").hosts["h"].variables)
+    return dict(inventory.with_playbook_variables(root / "book").hosts["h"].variables)
 
 
 @pytest.mark.parametrize(("low", "high"), PAIRS, ids=str)
@@ -80,9 +80,9 @@ def test_a_playbook_dir_has_the_same_effect_at_load_time_and_later(tmp_path: Pat
     concurrently = load_inventory([tmp_path / "hosts.yml"], playbook_dir=tmp_path / "book")
     later = load_inventory([tmp_path / "hosts.yml"])
     assert "v" not in later.hosts["n"].variables
-    assert later.beside(tmp_path / "book").hosts["n"].variables == {"v": "book"}
+    assert later.with_playbook_variables(tmp_path / "book").hosts["n"].variables == {"v": "book"}
     assert concurrently.hosts["n"].variables == {"v": "book"}
-    assert "v" not in concurrently.beside(tmp_path).hosts["n"].variables
+    assert "v" not in concurrently.with_playbook_variables(tmp_path).hosts["n"].variables
 
 
 class TestHostsThatJoin:
@@ -93,7 +93,7 @@ class TestHostsThatJoin:
         (tmp_path / "group_vars").mkdir()
         (tmp_path / "group_vars" / "child.yml").write_text("c: file\n")
         (tmp_path / "group_vars" / "above.yml").write_text("u: file\n")
-        before = load_inventory([tmp_path / "hosts.yml"]).beside(tmp_path)
+        before = load_inventory([tmp_path / "hosts.yml"]).with_playbook_variables(tmp_path)
         after = before.with_host("new", ("child", "fresh"), ("above",), {"c": "said", "x": 2})
         assert after.hosts["new"].variables == {
             "a": 1,
@@ -110,12 +110,12 @@ class TestHostsThatJoin:
     def test_a_run_leaves_nothing_behind_for_the_next_one(self, tmp_path: Path) -> None:
         (tmp_path / "hosts.yml").write_text("all: {hosts: {n: {}}}\n")
         loaded = load_inventory([tmp_path / "hosts.yml"])
-        loaded.beside(tmp_path).with_host("new", (), (), {})
-        assert list(loaded.beside(tmp_path).hosts) == ["n"]
+        loaded.with_playbook_variables(tmp_path).with_host("new", (), (), {})
+        assert list(loaded.with_playbook_variables(tmp_path).hosts) == ["n"]
 
     def test_a_host_without_a_group_is_ungrouped_until_it_joins_one(self, tmp_path: Path) -> None:
         (tmp_path / "hosts.yml").write_text("all: {hosts: {n: {}}}\n")
-        once = load_inventory([tmp_path / "hosts.yml"]).beside(tmp_path)
+        once = load_inventory([tmp_path / "hosts.yml"]).with_playbook_variables(tmp_path)
         once = once.with_host("new", (), (), {})
         assert once.groups["ungrouped"].hosts == ("n", "new")
         twice = once.with_host("new", ("g",), (), {})

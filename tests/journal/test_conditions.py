@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 def seen(name: str, cluster: Story) -> Callable[[], set[str]]:
     """Return a function that tells of which nodes a condition holds, looked at from now on."""
     condition = Condition(name, cluster.recorder.cluster_state)
-    return lambda: set(condition.holds_of(cluster.recorder.cluster_state))
+    return lambda: set(condition.met_now(cluster.recorder.cluster_state))
 
 
 def test_a_node_is_newly_elected_if_it_did_not_lead_in_this_term_before() -> None:
@@ -67,8 +67,8 @@ def test_an_activity_that_already_ended_still_triggers() -> None:
 
     takes()
     condition = Condition(name, cluster.recorder.cluster_state)
-    assert condition.came_to(cluster.recorder.cluster_state) == {}, "that was before"
+    assert condition.met_since_start(cluster.recorder.cluster_state) == {}, "that was before"
     at = Interval(cluster.now + 1, cluster.now + 1)
     takes()
-    assert condition.holds_of(cluster.recorder.cluster_state) == {}
-    assert condition.came_to(cluster.recorder.cluster_state) == {"n3": at}
+    assert condition.met_now(cluster.recorder.cluster_state) == {}
+    assert condition.met_since_start(cluster.recorder.cluster_state) == {"n3": at}

@@ -109,7 +109,7 @@ def test_fresh_directories_push_the_same_totals_as_one_directory(url: str, tmp_p
     one_directory = MetricsState(state_path(tmp_path / "kept", "raft"))
     for number, journal in enumerate(runs):
         export(tmp_path / str(number), url, journal)
-        one_directory.absorb(judge(journal), journal)
+        one_directory.record_run(judge(journal), journal)
     expected = write_textfile(one_directory.metric_values(), tmp_path / "expected.prom")
     assert failovers(url) == 4
     assert pushed(url) == pytest.approx(samples(expected.read_text()), rel=1e-12)
@@ -141,7 +141,7 @@ def test_concurrent_jobs_lose_no_run(options: tuple[str, ...], tmp_path: Path) -
 
     def job(number: int) -> None:
         journal, state = runs[number], MetricsState(state_path(tmp_path / str(number), "raft"))
-        state.absorb(judge(journal), journal)
+        state.record_run(judge(journal), journal)
         run = single_run(judge(journal), journal)
         barrier.wait(60)
         Pushgateway(url).add_runs(state, run, pytest.fail)
@@ -157,7 +157,7 @@ def test_a_lock_blocks_a_push_until_it_expires(
 ) -> None:
     put(f"{url}/metrics/job/raftfleet-lock/cluster/raft/holder/killed")
     journal, state = night(1), MetricsState(state_path(tmp_path, "raft"))
-    state.absorb(judge(journal), journal)
+    state.record_run(judge(journal), journal)
     gateway = Pushgateway(url, lock_timeout=0)
     with pytest.raises(UsageError, match="still locked by another raftfleet process"):
         gateway.add_runs(state, single_run(judge(journal), journal), pytest.fail)
@@ -202,7 +202,7 @@ def test_totals_that_an_older_version_pushed_are_continued(
 ) -> None:
     state = MetricsState(state_path(tmp_path / "old", "raft"))
     for journal in (night(1), night(2)):
-        Pushgateway(url).push(state.absorb(judge(journal), journal), "raft")
+        Pushgateway(url).push(state.record_run(judge(journal), journal), "raft")
     for number, expected in ((2, 2), (3, 3), (1, 3)):
         export(tmp_path / workspace, url, night(number))
         assert failovers(url) == expected

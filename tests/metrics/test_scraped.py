@@ -28,7 +28,7 @@ def test_the_last_failover_is_the_journals_whichever_way_it_comes(tmp_path: Path
     judgement = judge(journal)
     elected = judgement.failovers[0].elected
     assert elected is not None
-    metric_values = MetricsState(state_path(tmp_path, "raft")).absorb(judgement, journal)
+    metric_values = MetricsState(state_path(tmp_path, "raft")).record_run(judgement, journal)
     (tmp_path / "textfile").mkdir()
     write_shared(metric_values, tmp_path / "textfile", "raft")
     (tmp_path / "textfile" / "raftfleet-other.prom").write_text(

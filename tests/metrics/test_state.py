@@ -62,7 +62,7 @@ match os.environ.get("DIES", ""):
 state = MetricsState(Path(sys.argv[1]))
 for folder in sys.argv[2:]:
     journal = read_journal(Path(folder))
-    state.absorb(judge(journal), journal)
+    state.record_run(judge(journal), journal)
     print(folder, flush=True)
 """
 
@@ -86,8 +86,8 @@ def renamed(journal: Journal, name: str, later: float) -> Journal:
     return with_changes(journal, change)
 
 
-def absorb(state: MetricsState, journal: Journal) -> MetricValues:
-    return state.absorb(judge(journal), journal)
+def record_run(state: MetricsState, journal: Journal) -> MetricValues:
+    return state.record_run(judge(journal), journal)
 
 
 @pytest.fixture
@@ -114,8 +114,8 @@ def folders(path: Path, count: int) -> list[Path]:
 
 
 def test_runs_add_up(state: MetricsState) -> None:
-    absorb(state, journal_of_run("one", seconds=5))
-    metric_values = absorb(state, journal_of_run("two", seconds=6, later=100))
+    record_run(state, journal_of_run("one", seconds=5))
+    metric_values = record_run(state, journal_of_run("two", seconds=6, later=100))
     histogram = metric_values.histograms["raftfleet_failover_seconds"][FAILOVER]
     assert sum(histogram.counts.values()) == 2
     assert histogram.total == pytest.approx(11, abs=0.1)
@@ -127,23 +127,23 @@ def test_runs_add_up(state: MetricsState) -> None:
 
 
 def test_a_run_counts_once(state: MetricsState) -> None:
-    absorb(state, journal_of_run("one"))
+    record_run(state, journal_of_run("one"))
     before = state.path.read_bytes()
-    metric_values = absorb(state, journal_of_run("one"))
+    metric_values = record_run(state, journal_of_run("one"))
     assert metric_values.value("raftfleet_drills", *DRILL, "pass") == 1
     assert state.path.read_bytes() == before
 
 
 def test_what_is_read_is_what_was_written(state: MetricsState) -> None:
-    metric_values = absorb(state, journal_of_run("one"))
+    metric_values = record_run(state, journal_of_run("one"))
     again = MetricsState(state.path).metric_values()
     assert again == metric_values
     assert again.value("raftfleet_build", "0.1.0") == 1
 
 
 def test_gauges_are_removed_if_the_latest_run_has_no_value(state: MetricsState) -> None:
-    absorb(state, journal_of_run("one"))
-    metric_values = absorb(state, journal_of_run("two", stop="n3", later=100))
+    record_run(state, journal_of_run("one"))
+    metric_values = record_run(state, journal_of_run("two", stop="n3", later=100))
     assert metric_values.value("raftfleet_failover_last_seconds", *FAILOVER) is None
     assert (
         sum(metric_values.histograms["raftfleet_failover_seconds"][FAILOVER].counts.values()) == 1
@@ -154,16 +154,16 @@ def test_gauges_are_removed_if_the_latest_run_has_no_value(state: MetricsState) 
 
 def test_the_time_of_success_outlives_a_failure(state: MetricsState) -> None:
     name = "raftfleet_drill_last_success_timestamp_seconds"
-    passed = absorb(state, journal_of_run("one")).value(name, *DRILL)
-    failed = absorb(state, journal_of_run("two", seconds=30, later=100))
+    passed = record_run(state, journal_of_run("one")).value(name, *DRILL)
+    failed = record_run(state, journal_of_run("two", seconds=30, later=100))
     assert failed.value("raftfleet_drill_verdict", *DRILL, "fail") == 1
     assert passed is not None
     assert failed.value(name, *DRILL) == passed
 
 
 def test_a_run_that_is_counted_late_replaces_nothing_newer(state: MetricsState) -> None:
-    absorb(state, journal_of_run("new", seconds=6, later=100))
-    metric_values = absorb(state, journal_of_run("old", seconds=5))
+    record_run(state, journal_of_run("new", seconds=6, later=100))
+    metric_values = record_run(state, journal_of_run("old", seconds=5))
     assert metric_values.value("raftfleet_drills", *DRILL, "pass") == 2
     assert metric_values.value("raftfleet_failover_last_seconds", *FAILOVER) == pytest.approx(
         6, abs=0.1
@@ -171,27 +171,29 @@ def test_a_run_that_is_counted_late_replaces_nothing_newer(state: MetricsState) 
     assert metric_values.value("raftfleet_run", "raft", "new", "") == 1
     stamp = "raftfleet_drill_last_success_timestamp_seconds"
     newest = MetricsState(state.path.with_name("other.json"))
-    assert metric_values.value(stamp, *DRILL) == absorb(
+    assert metric_values.value(stamp, *DRILL) == record_run(
         newest, journal_of_run("new", later=100, seconds=6)
     ).value(stamp, *DRILL)
 
 
 def test_another_drill_of_the_cluster_keeps_its_figures(state: MetricsState) -> None:
-    absorb(state, journal_of_run("one"))
+    record_run(state, journal_of_run("one"))
 
     def other(event: ev.Event) -> ev.Event:
         if isinstance(event, ev.DrillStarted | ev.DrillEnded):
             return replace(event, drill="other")
         return event
 
-    metric_values = absorb(state, with_changes(journal_of_run("two", stop="n3", later=100), other))
+    metric_values = record_run(
+        state, with_changes(journal_of_run("two", stop="n3", later=100), other)
+    )
     assert metric_values.value("raftfleet_failover_last_seconds", *FAILOVER) is not None
     assert metric_values.value("raftfleet_drill_verdict", "raft", "other", "pass") == 1
 
 
 def test_a_node_that_left_the_cluster_takes_its_series_along(state: MetricsState) -> None:
     story = Story().running().drill("exits-graceful").stop("n3").end()
-    metric_values = absorb(state, renamed(story.journal(), "one", 0))
+    metric_values = record_run(state, renamed(story.journal(), "one", 0))
     assert metric_values.value("raftfleet_node_left_down", "raft", "n3") == 1
 
     def without(event: ev.Event) -> ev.Event | None:
@@ -199,7 +201,7 @@ def test_a_node_that_left_the_cluster_takes_its_series_along(state: MetricsState
             return replace(event, nodes=event.nodes[:2])
         return None if getattr(event, "node", "") == "n3" else event
 
-    metric_values = absorb(state, with_changes(journal_of_run("two", later=100), without))
+    metric_values = record_run(state, with_changes(journal_of_run("two", later=100), without))
     left = metric_values.values["raftfleet_node_left_down"]
     assert {node for _, node in left} == {"n1", "n2"}
 
@@ -208,31 +210,31 @@ def test_a_node_stays_reported_as_left_down_until_a_run_sees_it_running(
     state: MetricsState,
 ) -> None:
     gauge = ("raftfleet_node_left_down", "raft", "n3")
-    assert absorb(state, journal_of_run("one", stop="n3")).value(*gauge) == 1
+    assert record_run(state, journal_of_run("one", stop="n3")).value(*gauge) == 1
     n3_never_runs = with_changes(
         journal_of_run("two", later=100),
         lambda event: None if getattr(event, "node", "") == "n3" else event,
     )
-    assert absorb(state, n3_never_runs).value(*gauge) == 1
-    assert absorb(state, journal_of_run("three", later=200)).value(*gauge) == 0
+    assert record_run(state, n3_never_runs).value(*gauge) == 1
+    assert record_run(state, journal_of_run("three", later=200)).value(*gauge) == 0
 
 
 def test_the_time_of_the_first_observation_never_changes(state: MetricsState) -> None:
     gauge = ("raftfleet_failover_first_timestamp_seconds", *FAILOVER)
-    first = absorb(state, journal_of_run("two", later=100)).value(*gauge)
+    first = record_run(state, journal_of_run("two", later=100)).value(*gauge)
     assert first is not None
-    assert absorb(state, journal_of_run("three", later=200)).value(*gauge) == first
-    assert absorb(state, journal_of_run("one")).value(*gauge) == first
+    assert record_run(state, journal_of_run("three", later=200)).value(*gauge) == first
+    assert record_run(state, journal_of_run("one")).value(*gauge) == first
     stored = json.loads(state.path.read_text())
     stored["values"] = [row for row in stored["values"] if row["metric"] != gauge[0]]
     state.path.write_text(json.dumps(stored))  # as an older version wrote it
-    assert absorb(state, journal_of_run("four", later=300)).value(*gauge) is None
+    assert record_run(state, journal_of_run("four", later=300)).value(*gauge) is None
 
 
 def test_a_run_that_was_killed_tells_what_it_left_down(state: MetricsState) -> None:
-    absorb(state, journal_of_run("one", stop="n3"))
+    record_run(state, journal_of_run("one", stop="n3"))
     killed = Story().running().drill("leader-moves").stop("n1").journal(ended=False)
-    metric_values = absorb(state, renamed(killed, "two", 100))
+    metric_values = record_run(state, renamed(killed, "two", 100))
     assert metric_values.value("raftfleet_node_left_down", "raft", "n1") == 1
     assert metric_values.value("raftfleet_runs", "raft", "cut_short") == 1
     assert metric_values.value("raftfleet_run", "raft", "two", "") == 1
@@ -243,9 +245,9 @@ def test_the_names_of_runs_do_not_pile_up(
 ) -> None:
     monkeypatch.setattr("raftfleet.metrics.state.REMEMBERED", 3)
     for name in ("1", "2", "3", "4"):
-        absorb(state, journal_of_run(name, later=float(name)))
+        record_run(state, journal_of_run(name, later=float(name)))
     assert json.loads(state.path.read_text())["runs"] == ["2", "3", "4"]
-    metric_values = absorb(state, journal_of_run("1", later=1))
+    metric_values = record_run(state, journal_of_run("1", later=1))
     assert metric_values.value("raftfleet_drills", *DRILL, "pass") == 4
 
 
@@ -297,10 +299,10 @@ def _first(kept: dict[str, Any], metric: str, rows: str = "values") -> dict[str,
 def test_a_file_that_is_not_understood_is_refused_and_left_alone(
     state: MetricsState, damage: Callable[[bytes], bytes], says: str
 ) -> None:
-    absorb(state, journal_of_run("one"))
+    record_run(state, journal_of_run("one"))
     state.path.write_bytes(damage(state.path.read_bytes()))
     before = state.path.read_bytes()
-    for act in (state.metric_values, lambda: absorb(state, journal_of_run("two"))):
+    for act in (state.metric_values, lambda: record_run(state, journal_of_run("two"))):
         with pytest.raises(UsageError, match=says) as refused:
             act()
         assert str(state.path) in refused.value.message
@@ -309,11 +311,11 @@ def test_a_file_that_is_not_understood_is_refused_and_left_alone(
 
 
 def test_another_cluster_of_the_same_name_is_refused(state: MetricsState) -> None:
-    absorb(state, journal_of_run("one"))
+    record_run(state, journal_of_run("one"))
     before = state.path.read_bytes()
     story = Story(nodes=("m1", "m2", "m3")).running().drill("exits-graceful").stop("m1").let(1)
     with pytest.raises(UsageError, match=r"another cluster: raft .*n1, n2, n3"):
-        absorb(state, renamed(story.end().journal(), "two", 0))
+        record_run(state, renamed(story.end().journal(), "two", 0))
     assert state.path.read_bytes() == before
 
 
@@ -322,7 +324,7 @@ def test_a_run_without_a_cluster_is_not_counted(state: MetricsState) -> None:
         return None if isinstance(event, ev.ClusterDescribed) else event
 
     with pytest.raises(UsageError, match="does not record"):
-        absorb(state, with_changes(journal_of_run("one"), without))
+        record_run(state, with_changes(journal_of_run("one"), without))
     assert not state.path.exists()
 
 
@@ -382,24 +384,26 @@ def test_counters_match_the_listed_runs_after_a_writer_is_killed(tmp_path: Path)
 
 
 def test_the_temporary_file_of_a_killed_writer_is_removed(state: MetricsState) -> None:
-    absorb(state, journal_of_run("one"))
+    record_run(state, journal_of_run("one"))
     draft = state.path.with_name(f".{state.path.name}-0a1b2c3d")
     draft.write_bytes(b'{"half')
-    absorb(state, journal_of_run("two", later=1))
+    record_run(state, journal_of_run("two", later=1))
     assert not draft.exists()
 
 
 def test_a_lock_that_is_held_is_waited_for_and_named(state: MetricsState) -> None:
-    absorb(state, journal_of_run("one"))
+    record_run(state, journal_of_run("one"))
     lock = os.open(state.path.with_name(f".{state.path.name}.lock"), os.O_RDWR)
     fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
     with pytest.raises(UsageError, match="is still locked by another process"):
-        absorb(state, journal_of_run("two", later=1))
+        record_run(state, journal_of_run("two", later=1))
     release = threading.Timer(0.1, os.close, [lock])
     release.start()
     waiting = MetricsState(state.path, lock_timeout=30)
     assert (
-        absorb(waiting, journal_of_run("two", later=1)).value("raftfleet_drills", *DRILL, "pass")
+        record_run(waiting, journal_of_run("two", later=1)).value(
+            "raftfleet_drills", *DRILL, "pass"
+        )
         == 2
     )
     release.join()
@@ -409,7 +413,7 @@ def test_a_reader_sees_every_change(state: MetricsState) -> None:
     reader = MetricsState(state.path)
     seen = []
     for number in range(3):
-        absorb(state, journal_of_run(str(number), later=number))
+        record_run(state, journal_of_run(str(number), later=number))
         seen.append(reader.metric_values().value("raftfleet_drills", *DRILL, "pass"))
     assert seen == [1, 2, 3]
     assert all(a < b for a, b in itertools.pairwise(seen) if a is not None and b is not None)

@@ -75,7 +75,7 @@ def test_a_first_forced_exit_is_an_increase(state: MetricsState) -> None:
     assert began is not None
     assert began.value(*forced) == 0
     assert state.begin(described, "told") is None
-    assert state.absorb(judge(journal), journal).value(*forced) == 1
+    assert state.record_run(judge(journal), journal).value(*forced) == 1
     assert state.begin(described, "told") is None
     other = state.begin(described, "other")
     assert other is not None
@@ -84,7 +84,7 @@ def test_a_first_forced_exit_is_an_increase(state: MetricsState) -> None:
 
 def test_a_run_is_counted_without_prior_initialization(state: MetricsState) -> None:
     journal = eventful()
-    metric_values = state.absorb(judge(journal), journal)
+    metric_values = state.record_run(judge(journal), journal)
     assert (
         begun(journal).values["raftfleet_exits"].keys()
         <= metric_values.values["raftfleet_exits"].keys()

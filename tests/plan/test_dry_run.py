@@ -119,7 +119,7 @@ def test_a_removed_member_no_longer_counts_and_is_put_back_at_the_end(
 
 def test_a_plan_shows_what_a_fault_waits_for(cluster: DryRunCluster) -> None:
     cluster.begin(DRILL)
-    cluster.triggers.beside(lambda: None)
+    cluster.triggers.run_in_background(lambda: None)
     trigger = cluster.triggers.arm("raft_kill", "rejoining", "n3", 60.0)
     assert trigger.wait() == "n3"
     stop(cluster, "n3", "KILL")

@@ -53,7 +53,7 @@ def test_a_file_has_colours_only_when_asked(monkeypatch: pytest.MonkeyPatch) -> 
 
 def test_forced_colours_do_not_make_a_file_interactive() -> None:
     file = io.StringIO()
-    Terminal(file, colour=True).passing("waiting")
+    Terminal(file, colour=True).progress_line("waiting")
     assert file.getvalue() == ""
 
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     import io
     from collections.abc import Callable
 
-    from raftfleet.serve.watch import Watch
+    from raftfleet.serve.watch import ClusterMonitor
 
 HOUR = 3600.0
 
@@ -48,7 +48,7 @@ class Scene:
 
     every: dict[str, float] = field(default_factory=lambda: {"a": HOUR})
     clock: FakeClock = field(default_factory=FakeClock)
-    unsteady_: str | None = None
+    problem: str | None = None
     locked_: str | Exception | None = None
     paused: threading.Event = field(default_factory=threading.Event)
     ran: list[tuple[str, float]] = field(default_factory=list)
@@ -65,21 +65,21 @@ class Scene:
         self.self_metrics = SelfMetrics(self.clock, lambda: self.daemon.timetable.due)
         schedules = [Schedule(name, (name,), Every(s)) for name, s in self.every.items()]
         self.daemon = Daemon(
-            *(schedules, cast("Watch", self), self.run, self.self_metrics, self.clock),
+            *(schedules, cast("ClusterMonitor", self), self.run, self.self_metrics, self.clock),
             reload=self.reload,
         )
 
-    def reload(self) -> tuple[list[Schedule], Watch]:
+    def reload(self) -> tuple[list[Schedule], ClusterMonitor]:
         assert not self.paused.is_set(), "in the middle of a drill"
         self.read += 1
         if isinstance(self.files, Exception):
             raise self.files
         return [Schedule(name, (name,), Every(s)) for name, s in self.files.items()], cast(
-            "Watch", self
+            "ClusterMonitor", self
         )
 
-    def unsteady(self) -> str | None:
-        return self.unsteady_
+    def health_problem(self) -> str | None:
+        return self.problem
 
     def locked(self) -> str | None:
         if isinstance(self.locked_, Exception):
@@ -141,7 +141,7 @@ def test_a_schedule_runs_at_its_slots(lines: io.StringIO) -> None:
 @pytest.mark.parametrize(
     ("field_", "value", "reason"),
     [
-        ("unsteady_", "n2 is down", "unsteady"),
+        ("problem", "n2 is down", "unsteady"),
         ("locked_", "ann@desk (pid 7), run x", "locked"),
         ("locked_", UnreachableError("n1: no route"), "unreachable"),
     ],
@@ -158,12 +158,12 @@ def test_no_drill_runs_on_a_cluster_that_is_unsteady_locked_or_unreachable(
 
 
 def test_it_runs_again_once_the_cluster_is_steady() -> None:
-    scene = Scene(runs=1, unsteady_="n2 is down")
+    scene = Scene(runs=1, problem="n2 is down")
     real = scene.self_metrics.skipped
 
     def skipped(schedule: str, reason: str) -> None:
         real(schedule, reason)
-        scene.unsteady_ = None
+        scene.problem = None
 
     scene.self_metrics.skipped = skipped  # type: ignore[method-assign]
     scene.daemon.run()

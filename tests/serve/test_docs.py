@@ -18,7 +18,7 @@ from raftfleet.serve.self_metrics import RESULTS, SKIPS, SelfMetrics
 from tests.metrics.test_prometheus_files import unknown
 
 if TYPE_CHECKING:
-    from raftfleet.serve.watch import Watch
+    from raftfleet.serve.watch import ClusterMonitor
     from raftfleet.serve.web_server import WebServer
 
 REPOSITORY = Path(__file__).parents[2]
@@ -58,7 +58,7 @@ class Elsewhere:
     names = ("n1",)
     ready = True
     age = 0.5
-    trouble = {"n1": ("unreachable", "no route")}  # noqa: RUF012
+    host_errors = {"n1": ("unreachable", "no route")}  # noqa: RUF012
     open = 1
     unanswered = {"slow": 1}  # noqa: RUF012
 
@@ -68,13 +68,13 @@ class Elsewhere:
 
     display_name = "raft"
 
-    def unsteady(self) -> str | None:
+    def health_problem(self) -> str | None:
         return None
 
 
 def test_every_metric_of_serve_has_a_value() -> None:
     self_metrics = SelfMetrics(FakeClock(), lambda: {"nightly": 1.0})
-    self_metrics.watch = cast("Watch", Elsewhere())
+    self_metrics.watch = cast("ClusterMonitor", Elsewhere())
     self_metrics.http = cast("WebServer", Elsewhere())
     self_metrics.answered("/metrics", 200)
     metric_values = self_metrics.metric_values()

@@ -14,7 +14,7 @@ from raftfleet.errors import AuthenticationError, LockLostError, UnreachableErro
 from raftfleet.journal import ProcessState, Recorder
 from raftfleet.journal.events import StatusMissed
 from raftfleet.serve.self_metrics import SelfMetrics
-from raftfleet.serve.watch import KEPT, Watch
+from raftfleet.serve.watch import KEPT, ClusterMonitor
 from raftfleet.testing.system import FakeSystem
 from raftfleet.transport import LocalOptions, make_transport
 from tests.cluster.bench import Bench, end_lives, until
@@ -75,11 +75,11 @@ def gates(trio: Cluster) -> dict[str, Gate]:
 @pytest.fixture
 def watch(
     bench: Bench, trio: Cluster, gates: dict[str, Gate], monkeypatch: pytest.MonkeyPatch
-) -> Iterator[Watch]:
+) -> Iterator[ClusterMonitor]:
     monkeypatch.setattr("raftfleet.serve.watch._HOST_CHECK_SECONDS", 0.1)
     monkeypatch.setattr("raftfleet.serve.retry._FIRST_PAUSE", 0.05)
     monkeypatch.setattr("raftfleet.serve.retry._FIRST_AFTER_REFUSAL", 0.05)
-    with Watch(
+    with ClusterMonitor(
         "bench",
         trio.system,
         trio.nodes,
@@ -88,17 +88,17 @@ def watch(
         period=0.05,
         root=str(bench.state),
     ) as made:
-        until(lambda: made.ready and made.unsteady() is None, "a steady state")
+        until(lambda: made.ready and made.health_problem() is None, "a steady state")
         yield made
 
 
-def own_of(watch: Watch) -> SelfMetrics:
+def own_of(watch: ClusterMonitor) -> SelfMetrics:
     self_metrics = SelfMetrics(SystemClock(), dict)
     self_metrics.watch = watch
     return self_metrics
 
 
-def test_a_whole_cluster_is_steady_and_watched(watch: Watch) -> None:
+def test_a_whole_cluster_is_steady_and_watched(watch: ClusterMonitor) -> None:
     self_metrics, live = own_of(watch).metric_values(), watch.live.metric_values()
     assert self_metrics.value("raftfleet_cluster_steady", "bench") == 1
     assert self_metrics.value("raftfleet_host_reachable", "bench", "n2") == 1
@@ -109,27 +109,29 @@ def test_a_whole_cluster_is_steady_and_watched(watch: Watch) -> None:
 
 
 def test_a_host_check_waits_for_a_concurrent_check_of_the_same_node(
-    watch: Watch, gates: dict[str, Gate]
+    watch: ClusterMonitor, gates: dict[str, Gate]
 ) -> None:
     """A skipped check made the watch ready too early, and reported a lost host as recovered."""
     gates["n3"].shut = UnreachableError("n3: no route to host")
-    until(lambda: "n3" in watch.trouble, "the failed check")
+    until(lambda: "n3" in watch.host_errors, "the failed check")
     with ThreadPoolExecutor(1) as pool, watch.cluster.process("n3")._lock:
         check = pool.submit(watch._check_host, "n3")
         assert not wait([check], timeout=0.2).done
-    assert "n3" in watch.trouble
+    assert "n3" in watch.host_errors
 
 
-def test_a_node_that_dies_and_comes_back(watch: Watch, trio: Cluster, lines: io.StringIO) -> None:
+def test_a_node_that_dies_and_comes_back(
+    watch: ClusterMonitor, trio: Cluster, lines: io.StringIO
+) -> None:
     running = watch.cluster_state.node("n3").incarnation
     assert running is not None
     os.kill(running.pid, signal.SIGKILL)
     until(lambda: watch.cluster_state.process_state("n3") is ProcessState.DOWN, "the end of it")
     assert own_of(watch).metric_values().value("raftfleet_cluster_steady", "bench") == 0
     assert watch.live.metric_values().value("raftfleet_raft_term", "bench", "main", "n3") is None
-    assert "n3" in str(watch.unsteady())
+    assert "n3" in str(watch.health_problem())
     trio.start(["n3"])
-    until(lambda: watch.unsteady() is None, "its return")
+    until(lambda: watch.health_problem() is None, "its return")
     output = lines.getvalue()
     assert 'msg="node is not responding" node=n3' in output
     assert 'msg="node is responding again" node=n3' in output
@@ -147,27 +149,33 @@ def test_a_node_that_dies_and_comes_back(watch: Watch, trio: Cluster, lines: io.
     ],
 )
 def test_an_unreachable_host_is_reported_and_noticed_when_it_is_back(
-    watch: Watch, gates: dict[str, Gate], lines: io.StringIO, error: UnreachableError, reason: str
+    watch: ClusterMonitor,
+    gates: dict[str, Gate],
+    lines: io.StringIO,
+    error: UnreachableError,
+    reason: str,
 ) -> None:
     gates["n2"].shut = error
-    until(lambda: "n2" in watch.trouble, "the trouble")
+    until(lambda: "n2" in watch.host_errors, "the trouble")
     metric_values = own_of(watch).metric_values()
     assert metric_values.value("raftfleet_host_reachable", "bench", "n2") == 0
     assert metric_values.value("raftfleet_host_trouble", "bench", "n2", reason) == 1
     assert metric_values.value("raftfleet_host_reachable", "bench", "n1") == 1
-    assert watch.unsteady() is None  # its API answers all the same
+    assert watch.health_problem() is None  # its API answers all the same
     with pytest.raises(UnreachableError, match="n2"):
         watch.locked()
     until(lambda: "host check failed" in lines.getvalue(), "its line, which follows")
     assert error.message in lines.getvalue()
     assert lines.getvalue().count("host check failed") == 1
     gates["n2"].shut = None
-    until(lambda: not watch.trouble, "its return")
+    until(lambda: not watch.host_errors, "its return")
     until(lambda: "host is back" in lines.getvalue(), "its line, which follows")
     assert 'msg="host is back" node=n2' in lines.getvalue()
 
 
-def test_the_lock_of_another_controller_is_seen(watch: Watch, bench: Bench, trio: Cluster) -> None:
+def test_the_lock_of_another_controller_is_seen(
+    watch: ClusterMonitor, bench: Bench, trio: Cluster
+) -> None:
     from raftfleet.cluster import Cluster, Holder  # noqa: PLC0415
 
     transports = {name: make_transport(name, LocalOptions()) for name in trio.names}
@@ -190,19 +198,21 @@ def test_the_lock_of_another_controller_is_seen(watch: Watch, bench: Bench, trio
     assert watch.locked() is None
 
 
-def test_a_watch_cannot_change_anything(watch: Watch) -> None:
+def test_a_watch_cannot_change_anything(watch: ClusterMonitor) -> None:
     with pytest.raises(LockLostError):
         watch.cluster.stop("n1", "KILL", 1)
     assert watch.cluster_state.process_state("n1") is ProcessState.ALIVE
 
 
-def test_its_journal_keeps_only_the_newest(watch: Watch) -> None:
+def test_its_journal_keeps_only_the_newest(watch: ClusterMonitor) -> None:
     for number in range(2 * KEPT):
         watch.recorder.record(StatusMissed(node=f"x{number % 3}", since=0.0, reason="-"))
     assert len(watch.recorder.journal().events) == KEPT
 
 
-def test_hosts_are_not_checked_while_a_drill_runs(watch: Watch, gates: dict[str, Gate]) -> None:
+def test_hosts_are_not_checked_while_a_drill_runs(
+    watch: ClusterMonitor, gates: dict[str, Gate]
+) -> None:
     watch.paused.set()
     ticks = watch.recorder.cluster_state.t
     until(lambda: watch.recorder.cluster_state.t > ticks + 1, "a tick, after what was under way")

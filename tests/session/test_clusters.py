@@ -130,17 +130,21 @@ def test_a_host_in_two_clusters_gets_the_variables_of_the_selected_one(tmp_path:
     session = Session(options_for(tmp_path, SHARED, cluster="kv"))
     expected = {"raft_system": "etcd", "raft_service": "etcd", "ansible_user": "ops"}
     assert session.fleet.hosts["n1"].variables == expected
-    assert session.inventory.beside(tmp_path).hosts["n1"].variables == expected
+    assert session.inventory.with_playbook_variables(tmp_path).hosts["n1"].variables == expected
 
 
 def test_a_playbook_for_the_group_raft_runs_on_the_selected_cluster(tmp_path: Path) -> None:
     session = Session(options_for(tmp_path, STAGING, cluster="db"))
-    assert [host.name for host in session.inventory.beside(tmp_path).select("raft")] == ["p1", "p2"]
+    assert [
+        host.name for host in session.inventory.with_playbook_variables(tmp_path).select("raft")
+    ] == ["p1", "p2"]
 
 
 def test_a_mixed_group_raft_is_narrowed_to_the_selected_cluster(tmp_path: Path) -> None:
     groups = {"raft": {"children": {"etcd": ETCD, "redis": REDIS}, "vars": {"ansible_user": "ops"}}}
-    inventory = Session(options_for(tmp_path, groups, cluster="redis")).inventory.beside(tmp_path)
+    inventory = Session(
+        options_for(tmp_path, groups, cluster="redis")
+    ).inventory.with_playbook_variables(tmp_path)
     users = {host.name: host.variables["ansible_user"] for host in inventory.select("raft")}
     assert users == {"r1": "ops", "r2": "ops"}
 

@@ -17,7 +17,7 @@ from raftfleet.serve.address import Address, listen
 from raftfleet.serve.pages import Pages
 from raftfleet.serve.probe import Target
 from raftfleet.serve.self_metrics import SelfMetrics
-from raftfleet.serve.watch import Watch
+from raftfleet.serve.watch import ClusterMonitor
 from raftfleet.serve.web_config import Users
 from raftfleet.serve.web_server import WebServer
 from raftfleet.testing.system import FakeSystem
@@ -83,7 +83,7 @@ def served(bench: Bench, trio: Cluster) -> None:
     """Start a new watcher, as a reload does, and request every endpoint."""
     clock = SystemClock()
     transports = {name: make_transport(name, LocalOptions()) for name in trio.names}
-    watch = Watch(
+    watch = ClusterMonitor(
         "bench",
         trio.system,
         trio.nodes,
@@ -108,7 +108,7 @@ def served(bench: Bench, trio: Cluster) -> None:
     with listen(Address("127.0.0.1", 0)) as listener, WebServer(listener, pages) as server:
         host, port = listener.getsockname()
         with watch:
-            until(lambda: watch.ready and watch.unsteady() is None, "a steady state")
+            until(lambda: watch.ready and watch.health_problem() is None, "a steady state")
             for page in ("/metrics", "/probe?target=bench", "/no-such-page"):
                 get((host, port), page)
         until(lambda: server.open == 0, "the end of the connections")

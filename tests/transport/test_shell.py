@@ -76,13 +76,13 @@ def test_a_command_beyond_the_limit_is_refused_before_it_is_sent() -> None:
     with pytest.raises(UsageError, match="too long for one argument"):
         shell.login_line(Command("x" * 130_000), "token")
     with pytest.raises(UsageError, match="too long for one argument"):
-        shell.inner(Command("x" * 130_000))
+        shell.wrapper_script(Command("x" * 130_000))
 
 
 @pytest.mark.parametrize("command", [Command("a\0b"), Command("a", env={"A": "\0"})])
 def test_a_nul_character_is_refused(command: Command) -> None:
     with pytest.raises(UsageError, match="NUL"):
-        shell.inner(command)
+        shell.wrapper_script(command)
 
 
 @pytest.mark.parametrize("group", [-5, 0, 1])
@@ -167,7 +167,7 @@ def test_paths_are_never_taken_for_options(tmp_path: Path) -> None:
 def test_a_relative_folder_is_entered_as_it_is_written(tmp_path: Path) -> None:
     (tmp_path / "-").mkdir()
     command = Command("pwd", cwd=PurePosixPath("-"), env={"CDPATH": "/", "OLDPWD": "/"})
-    script = ["/bin/sh", "-c", shell.inner(command), "sh", command.line]
+    script = ["/bin/sh", "-c", shell.wrapper_script(command), "sh", command.line]
     first = shell.environment_line(command)
     done = subprocess.run(script, input=first, capture_output=True, check=True, cwd=tmp_path)
     assert done.stdout.decode() == f"{tmp_path}/-\n"
@@ -177,7 +177,7 @@ def test_a_relative_folder_is_entered_as_it_is_written(tmp_path: Path) -> None:
 def test_the_environment_is_not_visible_in_process_arguments(become: str | None) -> None:
     command = Command("true", env={"TOKEN": "canary"}, become=become)
     assert b"canary" not in shell.login_line(command, "token")
-    assert "canary" not in shell.inner(command)
+    assert "canary" not in shell.wrapper_script(command)
     assert b"canary" in shell.environment_line(command)
     assert shell.environment_line(Command("true")) == b""
 

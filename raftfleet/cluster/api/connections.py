@@ -16,7 +16,7 @@ from raftfleet.systems.protocol import AccessError, Answer, UnsentError
 from raftfleet.systems.queries import HttpQuery
 from raftfleet.transport.deadline_socket import left
 
-from .exchange import AnswerError, exchange, request
+from .exchange import HttpExchangeError, exchange, request
 from .routes import DirectRoute
 
 if TYPE_CHECKING:
@@ -91,7 +91,7 @@ class NodeAccess:
         except TimeoutError:
             self._drop(connection)
             raise connection.failure(f"no answer within {timeout:g} s") from None
-        except (OSError, AnswerError) as error:
+        except (OSError, HttpExchangeError) as error:
             self._drop(connection)
             raise connection.failure(_reason(error)) from None
         except (CertificateError, ForwardingError):

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from raftfleet.transport.protocol import Tunnel
 
-__all__ = ["AnswerError", "Exchanged", "exchange", "request"]
+__all__ = ["Exchanged", "HttpExchangeError", "exchange", "request"]
 
 _MAX_RESPONSE_SIZE = 64 * 1024 * 1024
 _READ_SIZE = 64 * 1024
@@ -29,14 +29,14 @@ _INVALID_IN_PATH: Final = re.compile(r"[\x00-\x20\x7f]")
 _INVALID_IN_HEADER: Final = re.compile(r"[\r\n\x00]")
 
 
-class AnswerError(Exception):
+class HttpExchangeError(Exception):
     """An HTTP request could not be serialized, or its response was missing or malformed."""
 
 
 def request(host: str, method: str, path: str, headers: Mapping[str, str], body: bytes) -> bytes:
-    """Serialize an HTTP request. Raise `AnswerError` if the path or a header is invalid."""
+    """Serialize an HTTP request. Raise `HttpExchangeError` if the path or a header is invalid."""
     if _INVALID_IN_PATH.search(path):
-        raise AnswerError(
+        raise HttpExchangeError(
             f"invalid HTTP request: a path cannot have spaces or control characters: {path!r}"
         )
     defaults = {"Host": host, "Accept-Encoding": "identity"}
@@ -44,7 +44,7 @@ def request(host: str, method: str, path: str, headers: Mapping[str, str], body:
         defaults["Content-Length"] = str(len(body))
     lines = [f"{name}: {value}" for name, value in {**defaults, **headers}.items()]
     if invalid := [line for line in lines if _INVALID_IN_HEADER.search(line)]:
-        raise AnswerError(
+        raise HttpExchangeError(
             f"invalid HTTP request: a header cannot have several lines: {invalid[0].partition(':')[0]}"
         )
     return "\r\n".join([f"{method} {path} HTTP/1.1", *lines, "", ""]).encode() + body
@@ -80,9 +80,9 @@ def exchange(tunnel: Tunnel, sent: bytes, until: float, before: Exchanged | None
             parser.feed_data(data)
         except (httptools.HttpParserError, httptools.HttpParserUpgrade):
             line = first.partition(b"\n")[0].strip()[:100]
-            raise AnswerError(f"invalid response: {line.decode(errors='replace')}") from None
+            raise HttpExchangeError(f"invalid response: {line.decode(errors='replace')}") from None
         if max(response.size, response.length or 0) > _MAX_RESPONSE_SIZE:
-            raise AnswerError(f"invalid response: larger than {_MAX_RESPONSE_SIZE} bytes")
+            raise HttpExchangeError(f"invalid response: larger than {_MAX_RESPONSE_SIZE} bytes")
         if response.complete:
             break
         data, whole = tunnel.recv(_READ_SIZE, timeout=left(until)), None
@@ -124,9 +124,9 @@ class _PartialResponse:
         self.complete = True
 
     def ends(self) -> None:
-        """Handle the end of the connection: raise `AnswerError` if the response is incomplete."""
+        """Handle the end of the connection: raise `HttpExchangeError` if the response is incomplete."""
         if not self._has_headers:
-            raise AnswerError("the connection was closed without an answer")
+            raise HttpExchangeError("the connection was closed without an answer")
         if self.length is not None or "transfer-encoding" in self.headers:
             of = "" if self.length is None else f" of {self.length}"
-            raise AnswerError(f"invalid response: it ends after {self.size}{of} bytes")
+            raise HttpExchangeError(f"invalid response: it ends after {self.size}{of} bytes")

@@ -1,4 +1,4 @@
-"""Runs HTTP, TCP and command-line queries against a node from its host (see `dialogue.py`).
+"""Runs HTTP, TCP and command-line queries against a node from its host (see `helper_session.py`).
 
 HTTP and TCP queries go to the node's API address. If ``api_via: ssh`` is set, they go to the host's
 loopback address. Client programs run where the node runs: on the host or in its container.
@@ -18,7 +18,7 @@ from raftfleet.errors import UsageError
 from raftfleet.journal.values import Port
 from raftfleet.systems.queries import HttpQuery, ProgramQuery, Query, TcpQuery
 
-from .dialogue import Dialogue
+from .helper_session import HelperSession
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.queries import Response
     from raftfleet.transport.protocol import Transport
 
-    from .dialogue import Watch
+    from .helper_session import Watch
     from .routes import Route
 
 __all__ = ["HostQueries"]
@@ -58,13 +58,13 @@ class HostQueries:
         self._tls = tls
         self._as_root = frozenset(as_root)
         self._lock = threading.Lock()
-        self._dialogues: dict[str, Dialogue] = {}
+        self._helpers: dict[str, HelperSession] = {}
         self._watches: dict[tuple[Query, ...], Watch] = {}
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Run a query once and return the response. Raises the errors of `Dialogue.ask`."""
+        """Run a query once and return the response. Raises the errors of `HelperSession.ask`."""
         question = self._in_container(question)
-        return self._dialogue([question]).ask(self._message(question), timeout=timeout)
+        return self._helper([question]).ask(self._message(question), timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
         """Wait for the next responses to queries that the node's host sends to the node in a loop.
@@ -77,7 +77,7 @@ class HostQueries:
             watch = self._watches.get(key)
         if watch is None or watch.over:
             messages = [self._message(query) for query in key]
-            watch = self._dialogue(key).watch(messages, timeout=timeout)
+            watch = self._helper(key).watch(messages, timeout=timeout)
             with self._lock:
                 self._watches[key] = watch
         return watch.next(max(0.0, until - time.monotonic()))
@@ -90,7 +90,7 @@ class HostQueries:
         user = user_with_sudo(self._transport.host, self._variables)
         return replace(question, program=program, user=user or "")
 
-    def _dialogue(self, questions: Sequence[Query]) -> Dialogue:
+    def _helper(self, questions: Sequence[Query]) -> HelperSession:
         """Return the connection to the host's helper process for these queries; start it if needed.
 
         Each operating system user that runs queries has a separate helper process.
@@ -106,13 +106,11 @@ class HostQueries:
                 hint="in the system description, set the same `user` for all commands under `status`",
             )
         with self._lock:
-            live = {
-                user: dialogue for user, dialogue in self._dialogues.items() if not dialogue.over
-            }
+            live = {user: helper for user, helper in self._helpers.items() if not helper.over}
             user = next(iter(users or live), "")
             if user not in live:
-                live[user] = Dialogue(self._transport, user or None)
-            self._dialogues = live
+                live[user] = HelperSession(self._transport, user or None)
+            self._helpers = live
             return live[user]
 
     def _message(self, question: Query) -> dict[str, object]:
@@ -158,14 +156,14 @@ class HostQueries:
     def renew(self) -> None:
         """Restart the command-line clients on the host, such as `psql`, after the node restarted."""
         with self._lock:
-            dialogues = [*self._dialogues.values()]
-        for dialogue in dialogues:
-            dialogue.renew()
+            helpers = [*self._helpers.values()]
+        for helper in helpers:
+            helper.renew()
 
     def close(self) -> None:
         """End all helper processes on the host. A later query starts a new one."""
         with self._lock:
-            dialogues, self._dialogues = self._dialogues, {}
+            helpers, self._helpers = self._helpers, {}
             self._watches.clear()
-        for dialogue in dialogues.values():
-            dialogue.close()
+        for helper in helpers.values():
+            helper.close()

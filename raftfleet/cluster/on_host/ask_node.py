@@ -64,7 +64,7 @@ class UnsentError(Exception):
     """The query certainly did not reach the node."""
 
 
-class SilentError(Exception):
+class NoResponseError(Exception):
     """The query may have reached the node, but no complete response arrived."""
 
 
@@ -102,7 +102,7 @@ class Wire:
         """Read exactly ``size`` bytes."""
         while len(self.buffer) < size:
             if not self.receive(until):
-                raise SilentError("the connection was closed before the end of the answer")
+                raise NoResponseError("the connection was closed before the end of the answer")
         taken, self.buffer = self.buffer[:size], self.buffer[size:]
         return taken
 
@@ -110,7 +110,7 @@ class Wire:
         """Read a line and return it without its line ending."""
         while b"\n" not in self.buffer:
             if not self.receive(until):
-                raise SilentError("the connection was closed without an answer")
+                raise NoResponseError("the connection was closed without an answer")
         line, _, self.buffer = self.buffer.partition(b"\n")
         return line.decode("latin-1").rstrip("\r")
 
@@ -274,13 +274,13 @@ class Tcp:
                 if not (wire.buffer and reason(error) == LATE):
                     raise
                 text = wire.buffer.decode("utf-8", "replace")
-                raise SilentError(f"{LATE}, only {text[-200:]!r}") from None
+                raise NoResponseError(f"{LATE}, only {text[-200:]!r}") from None
             text = wire.buffer.decode("utf-8", "replace")
             if ends_with(end, text) if end else not goes_on:
                 wire.buffer = b""
                 return text, 0
             if not goes_on:
-                raise SilentError(f"the connection was closed after {text[-200:]!r}")
+                raise NoResponseError(f"the connection was closed after {text[-200:]!r}")
 
 
 class Program:
@@ -306,7 +306,7 @@ class Program:
             # A client that cannot reach the node fails here, before it has a query that it could
             # send later.
             self.exchange(question["login"], question["mark"], until)
-        except SilentError as error:
+        except NoResponseError as error:
             self.close()
             raise UnsentError(str(error)) from None
         except BaseException:
@@ -337,7 +337,7 @@ class Program:
                     open_outputs.remove(output)
                 elif not piece:
                     last = [text + unread(descriptor)[0] for descriptor, text in outputs.items()]
-                    raise SilentError(printed(*last) or "the program ended")
+                    raise NoResponseError(printed(*last) or "the program ended")
                 elif output == self.err:
                     give_up = min(until, now() + STDERR_GRACE)
             at = outputs[self.out].find(token.encode())
@@ -346,14 +346,14 @@ class Program:
                 return printed(answer, outputs[self.err] + unread(self.err)[0])
         text = printed(*outputs.values())
         if give_up < until:
-            raise SilentError(text)
-        raise SilentError(f"{LATE}, only {text[-200:]!r}" if text else LATE)
+            raise NoResponseError(text)
+        raise NoResponseError(f"{LATE}, only {text[-200:]!r}" if text else LATE)
 
     def send(self, data: bytes, until: float) -> None:
         """Write to the client program's standard input. Do nothing if the program has exited."""
         while data:
             if not select.select([], [self.input], [], max(0.0, until - now()))[1]:
-                raise SilentError(LATE)
+                raise NoResponseError(LATE)
             try:
                 data = data[os.write(self.input, data) :]
             except BrokenPipeError:

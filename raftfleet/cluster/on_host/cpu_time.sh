@@ -4,7 +4,7 @@ hertz=$(getconf CLK_TCK 2>/dev/null) || hertz=100
 echo "hertz $hertz"
 while :; do
   count
-  if lives "$state/life-$counter"; then
+  if is_alive "$state/life-$counter"; then
     if { read -r stat <"/proc/$life_pid/stat"; } 2>/dev/null; then
       set -- ${stat##*) }
       waited=0

@@ -2,7 +2,7 @@
 # writing.
 # Output: `folder`, or nothing if there is no such file or the open files cannot be listed.
 count
-lives "$state/life-$counter" || exit 0
+is_alive "$state/life-$counter" || exit 0
 most=-1 folder=
 for process in "$life_pid" $(cat "/proc/$life_pid/task"/*/children 2>/dev/null); do
   for open in "/proc/$process/fd"/*; do

@@ -3,7 +3,7 @@
 # include unit.sh
 record_dependents "$@"
 count
-if lives "$state/life-$counter"; then
+if is_alive "$state/life-$counter"; then
   start_dependents
   ! confirm_dependents "$wait" || rm -f "$state/undo"
 else

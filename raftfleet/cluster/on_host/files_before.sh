@@ -35,7 +35,7 @@ case $step in
   abandon)
     [ -e before/unfinished ] || exit 0
     count
-    if ! lives "$state/life-$counter"; then
+    if ! is_alive "$state/life-$counter"; then
       restore "$@" || exit 1
       (
         set --

@@ -1,7 +1,7 @@
 # Prints a node's latest process, and the listening sockets of its network namespace.
 count
 print_record life "$state/life-$counter"
-if lives "$state/life-$counter"; then
+if is_alive "$state/life-$counter"; then
   echo "alive yes"
   pid=$life_pid
 else

@@ -11,7 +11,7 @@ flock -w 5 9 || { echo "refused another start of $node is in progress"; exit 0; 
 [ -z "$home" ] || [ -d "$home" ] || { echo "refused there is no $home: it was never deployed"; exit 0; }
 
 count
-if lives "$state/life-$counter"; then
+if is_alive "$state/life-$counter"; then
   echo found
   node_is_back
   print_record life "$state/life-$counter"
@@ -44,7 +44,7 @@ old=$((counter - 32))
 rm -f -- "$state/life-$old" "$state/exit-$old" "$state/hold"
 start_process || exit 1
 
-started_or_not() { ended || [ -f "$state/life-$counter" ] || turned_away; }
+started_or_not() { ended || [ -f "$state/life-$counter" ] || start_rejected; }
 within "${start_wait:-800}" started_or_not
 if [ -f "$state/life-$counter" ]; then
   echo begun

@@ -4,14 +4,14 @@
 # include unit.sh
 count
 if [ "$counter" = "$stopped" ] && [ ! -f "$home/config/removed" ]; then
-  lives "$state/life-$counter" || (
+  is_alive "$state/life-$counter" || (
     [ -z "$home" ] || exec <"$state/waiter"
     eval "$start_script"
   ) >/dev/null
   count
   [ "$counter" != "$stopped" ] || exit 1
 fi
-if lives "$state/life-$counter"; then
+if is_alive "$state/life-$counter"; then
   start_dependents >/dev/null
   confirm_dependents 1000 >/dev/null || exit 0 # the record stays for `raftfleet heal`
 fi

@@ -86,9 +86,9 @@ print_record() {
   while read -r key field_value; do echo "$1.$key $field_value"; done <"$2"
 }
 
-# lives RECORD: tests whether the recorded process is running, and sets $life_pid and $life_start. A record from
+# is_alive RECORD: tests whether the recorded process is running, and sets $life_pid and $life_start. A record from
 # before a reboot never matches.
-lives() {
+is_alive() {
   life_pid=0 life_start= life_boot=
   [ -f "$1" ] || return 1
   while read -r key field_value; do

@@ -94,6 +94,6 @@ if ! same_process "$pid" "$start"; then
   within "$patience" held_down || {
     stopped=$counter
     count
-    [ "$counter" = "$stopped" ] || ! lives "$state/life-$counter" || echo "again $life_pid"
+    [ "$counter" = "$stopped" ] || ! is_alive "$state/life-$counter" || echo "again $life_pid"
   }
 fi

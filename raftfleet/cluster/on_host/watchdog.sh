@@ -3,7 +3,7 @@
 # Out: `running`, `holds PATH` for each open watchdog device, and `config BASE64` for each readable configuration file.
 # With $device: `permissions MODE UID GID` and `acl` for the device, and `uid` and `groups` for the process.
 count
-lives "$state/life-$counter" || exit 0
+is_alive "$state/life-$counter" || exit 0
 pid=$(behind "$life_pid")
 echo "running yes"
 

@@ -1,7 +1,7 @@
 # Empties the directories "$@" if all of them contain the file $marker, and prints those that had content.
 # It also removes $joins, a file that applies only to the old data.
 count
-if lives "$state/life-$counter"; then
+if is_alive "$state/life-$counter"; then
   echo "refused it still runs (pid $life_pid)"
   exit 0
 fi

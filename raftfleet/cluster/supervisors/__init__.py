@@ -57,7 +57,7 @@ class Supervisor(Protocol):
 
     * ``can_start`` fails and prints ``refused`` with a reason if the node cannot be started.
     * ``start_process`` starts the node in the background.
-    * ``turned_away`` tests whether the service rejected that start.
+    * ``start_rejected`` tests whether the service rejected that start.
     * ``explain`` prints ``refused`` with the reason for a failed start.
 
     The host keeps two files for the node's Nth process: `life-N` (PID, start time, boot ID) and
@@ -65,7 +65,7 @@ class Supervisor(Protocol):
     at each start and exit. Otherwise the script defines ``update_record``, which writes them on
     demand.
 
-    ``foreign`` is true if raftfleet did not deploy the node. The script then defines two more
+    ``externally_managed`` is true if raftfleet did not deploy the node. The script then defines two more
     functions:
 
     * ``how_to_end SIGNAL`` sets the commands ``send`` (ends the process) and ``hold`` (keeps it
@@ -76,7 +76,7 @@ class Supervisor(Protocol):
     functions: str
     variables: Mapping[str, str]
     keeps_records: bool
-    foreign: bool
+    externally_managed: bool
 
     def __init__(self, system: System, node: Node, cluster: str, root: str = "") -> None: ...
 

@@ -82,7 +82,7 @@ class ExternalSupervisor:
         starts_within: The seconds that the node's process can take to appear after a start.
     """
 
-    foreign = True
+    externally_managed = True
     only_root = False
     root_commands: Mapping[str, str] = MappingProxyType({})
     no_output = "docs/attach.md lists the required privileges"

@@ -18,7 +18,7 @@ find_main() {
 
 update_record() {
   latest
-  ! lives "$state/life-$number" || return 0
+  ! is_alive "$state/life-$number" || return 0
   life_pid=
   find_main
   [ -z "$main" ] || record_life "$main" "$main_start"
@@ -43,14 +43,14 @@ start_process() {
   setsid -f sh -c "$sudo$start_command; echo \$? >'$state/started'" </dev/null >/dev/null 2>&1 7>&- 9>&-
 }
 
-turned_away() {
+start_rejected() {
   started=0
   { read -r started <"$state/started"; } 2>/dev/null
   case $started in 0 | '') false ;; esac
 }
 
 explain() {
-  if turned_away; then
+  if start_rejected; then
     echo "refused \`start\` of raft_commands ended with status $started"
     echo "hint run it on the host to see why"
   elif [ -f "$state/started" ]; then

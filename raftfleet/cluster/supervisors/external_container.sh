@@ -59,7 +59,7 @@ seconds() { printf '%d.%02d' $(($1 / 100)) $(($1 % 100)); }
 update_record() { record_container; }
 record_container() {
   latest
-  ! lives "$state/life-$number" || return 0 # faster than querying the engine
+  ! is_alive "$state/life-$number" || return 0 # faster than querying the engine
   life_pid=
   container_says || return 0
   if [ "$main" != 0 ] && its_start=$(start_time "$main"); then
@@ -135,7 +135,7 @@ start_process() {
   eval "as_root $start_command" </dev/null >/dev/null 2>"$state/start.err" 7>&- 9>&- || rejected=yes
 }
 
-turned_away() { [ -n "$rejected" ]; }
+start_rejected() { [ -n "$rejected" ]; }
 
 explain() {
   echo "refused $engine did not start $container: $(tail -n 1 "$state/start.err")"

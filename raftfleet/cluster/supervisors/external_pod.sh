@@ -27,7 +27,7 @@ find_main() {
 
 update_record() {
   latest
-  ! lives "$state/life-$number" || return 0
+  ! is_alive "$state/life-$number" || return 0
   life_pid=
   find_main || return 0
   record_life "$main" "$main_start"
@@ -72,10 +72,10 @@ start_process() {
   moved=$?
 }
 
-turned_away() { [ "$moved" != 0 ]; }
+start_rejected() { [ "$moved" != 0 ]; }
 
 explain() {
-  if turned_away; then
+  if start_rejected; then
     echo "refused its manifest could not be restored: $(tail -n 1 "$state/start.err")"
   else
     echo "refused the kubelet has not started it since its manifest was restored"

@@ -1,5 +1,5 @@
 # Controls the externally managed systemd unit $unit.
-unit_says() {
+read_unit_state() {
   main=0 began=0 main_ended=0 code=0 status=0 active= job= last=0
   while IFS='=' read -r key unit_text; do
     case $key in
@@ -18,7 +18,7 @@ END
 }
 
 update_record() {
-  unit_says
+  read_unit_state
   if [ "$main" != 0 ] && start=$(start_time "$main"); then
     record_life "$main" "$start"
     return
@@ -63,9 +63,9 @@ start_process() {
   :
 }
 
-turned_away() {
+start_rejected() {
   [ -z "$begins" ] || [ -f "$state/started" ] || return 1
-  unit_says
+  read_unit_state
   case $active in inactive | failed) [ -z "$job" ] ;; *) false ;; esac
 }
 
@@ -92,7 +92,7 @@ stop_unit() {
 }
 
 held_down() {
-  unit_says
+  read_unit_state
   case $active in inactive | failed) [ "$main" = 0 ] && [ -z "$job" ] ;; *) false ;; esac
 }
 

@@ -4,10 +4,10 @@
 update_record() {
   record_container
   [ -z "$life_pid" ] || return 0
-  [ "$number" != 0 ] && [ ! -f "$state/exit-$number" ] && ! lives "$state/life-$number" || return 0
+  [ "$number" != 0 ] && [ ! -f "$state/exit-$number" ] && ! is_alive "$state/life-$number" || return 0
   life_pid=
   # The container has been removed. The unit's process passes on its exit status, but ends later.
-  unit_says
+  read_unit_state
   [ "$main" = 0 ] && [ "$code" = 1 ] && ! container_says || return 0
   read -r uptime _ </proc/uptime
   printf '%s\n' "counter $number" "status $status" "uptime $uptime" "at 0 $uptime" | put "exit-$number"

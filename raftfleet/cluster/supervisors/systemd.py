@@ -40,7 +40,7 @@ class SystemdUnit:
 
     functions = Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
     keeps_records = True
-    foreign = False
+    externally_managed = False
 
     def __init__(self, system: System, node: Node, cluster: str, root: str = "") -> None:
         self.name = _ODD.sub("-", f"{system.name}-{node.name}") + ".service"

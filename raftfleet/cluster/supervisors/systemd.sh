@@ -13,7 +13,7 @@ start_process() {
 }
 
 # systemd leaves no record of a start that it rejected.
-turned_away() {
+start_rejected() {
   case $(systemctl show --property=ActiveState --value -- "$unit") in inactive | failed) ;; *) false ;; esac
 }
 

@@ -27,7 +27,7 @@ os.execvp(sys.argv[1], sys.argv[1:])'
   fi
 }
 
-turned_away() { false; }
+start_rejected() { false; }
 
 explain() {
   echo "refused the waiter did not start $node: $(tail -n 3 "$state/start.err" "$console" | tr '\n' ' ')"

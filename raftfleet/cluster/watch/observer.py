@@ -138,7 +138,7 @@ class Observer:
                 raise error
             raise RuntimeError(f"observing {where} failed: {error!r}") from error
 
-    def look_again(self) -> None:
+    def await_fresh_status(self) -> None:
         """Wait until every responsive node has responded to a poll sent after this call."""
         called = self._clock.monotonic()
         deadline = called + 2 * self._timeout  # a poll may already be in flight

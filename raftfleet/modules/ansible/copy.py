@@ -116,7 +116,7 @@ def _copy_local(host: OnHost, arguments: Mapping[str, Any]) -> Result:
         }
         return copy_tree(host, replace(tree, files=files), arguments)
     content = decrypted(source, decrypt=arguments["decrypt"])
-    wanted = {**arguments, **_mode_of(Attributes.of(arguments).like(source))}
+    wanted = {**arguments, **_mode_of(Attributes.of(arguments).with_local_mode(source))}
     return _with_source(_write(host, content, source.name, wanted), str(source))
 
 
@@ -135,7 +135,7 @@ def _copy_remote(host: OnHost, arguments: Mapping[str, Any]) -> Result:
             hint="check the type and permissions of `src` on the host",
         )
     content = HostFile(path, source.checksum, source.size)
-    wanted = {**arguments, **_mode_of(Attributes.of(arguments).as_of(source))}
+    wanted = {**arguments, **_mode_of(Attributes.of(arguments).with_remote_mode(source))}
     return _with_source(_write(host, content, path.rpartition("/")[2], wanted), path)
 
 

@@ -114,7 +114,7 @@ class Template(TaskModule):
             OnHost(context),
             Plaintext(content) if is_encrypted_file(source) else content,
             arguments["dest"],
-            Attributes.of(arguments).like(source),
+            Attributes.of(arguments).with_local_mode(source),
             name=source.name,
             force=arguments["force"],
             follow=arguments["follow"],

@@ -39,7 +39,7 @@ class RaftModule(TaskModule):
         """
         return self._control()
 
-    def control_as(self, context: ModuleContext) -> Control:
+    def checked_control(self, context: ModuleContext) -> Control:
         """Return the `Control` object, through which a task queries the cluster and injects faults.
 
         Raise `TaskError` if the task's `become` user differs from the Unix user that the inventory
@@ -61,14 +61,14 @@ class RaftModule(TaskModule):
             )
         return control
 
-    def deployable(self, context: ModuleContext) -> Control:
+    def control_for_deployment(self, context: ModuleContext) -> Control:
         """Check that this task is allowed to change the nodes' files, such as binaries or settings.
 
         Return the `Control` object, through which the task acts on the cluster. Raise `TaskError`
         if another tool deployed a node, or if the task's `become` user differs from the Unix user
         that the inventory sets for the nodes.
         """
-        control = self.control_as(context)
+        control = self.checked_control(context)
         for node in control.nodes:
             if supervisor := external_supervisor(control.system, node, ""):
                 raise TaskError(
@@ -79,7 +79,7 @@ class RaftModule(TaskModule):
                 )
         return control
 
-    def without(self, part: str) -> Result:
+    def skip_unsupported(self, part: str) -> Result:
         """Return a "skipped" result because raftfleet does not support a feature for this product.
 
         ``part`` names the feature, such as `writes` or `membership`. A running drill gets the
@@ -94,7 +94,7 @@ class RaftModule(TaskModule):
 
         A running drill gets the verdict INCONCLUSIVE, because one of its tasks did not run.
         """
-        self.control.give_up(f"{self.name}: {reason}")
+        self.control.declare_inconclusive(f"{self.name}: {reason}")
         return Result(Status.SKIPPED, reason)
 
     def within_limit(self, nodes: Iterable[str]) -> list[str]:

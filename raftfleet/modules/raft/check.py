@@ -37,7 +37,7 @@ class RaftCheck(RaftModule):
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Check the node settings and hosts, and fail the task with a list of any problems."""
         del arguments
-        return check_cluster(self.deployable(context))
+        return check_cluster(self.control_for_deployment(context))
 
 
 def check_cluster(control: Control) -> Result:

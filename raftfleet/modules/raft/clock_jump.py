@@ -10,7 +10,7 @@ from raftfleet.faults import ClockJump
 from raftfleet.playbook.module import Argument
 
 from .fault_module import FaultModule, fault_arguments
-from .for_a_while import SECONDS, for_a_while
+from .for_a_while import SECONDS, inject_temporarily
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -58,4 +58,4 @@ class RaftClockJump(FaultModule):
         """Shift the clocks of the selected nodes."""
         nodes = self.within_limit(select(view, arguments["node"]))
         fault = ClockJump(nodes, arguments["ahead"])
-        return for_a_while(self.control, nodes, fault, arguments["seconds"], context)
+        return inject_temporarily(self.control, nodes, fault, arguments["seconds"], context)

@@ -42,7 +42,7 @@ class RaftConfig(RaftModule):
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Write the configuration files whose contents differ from those on the host."""
         del arguments
-        control = self.deployable(context)
+        control = self.control_for_deployment(context)
         node = control.node(context.host.name)
         deploy = needed(control.system.deploy, "deploy", control.system)
         files = deploy.files(node, control.nodes)

@@ -10,7 +10,7 @@ from raftfleet.faults import CpuLoad
 from raftfleet.playbook.module import Argument
 
 from .fault_module import FaultModule, fault_arguments
-from .for_a_while import SECONDS, for_a_while
+from .for_a_while import SECONDS, inject_temporarily
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -69,4 +69,4 @@ class RaftCpuLoad(FaultModule):
         """Start the CPU load on the hosts of the selected nodes."""
         nodes = self.within_limit(select(view, arguments["node"]))
         fault = CpuLoad(nodes, arguments["percent"], arguments["cores"])
-        return for_a_while(self.control, nodes, fault, arguments["seconds"], context)
+        return inject_temporarily(self.control, nodes, fault, arguments["seconds"], context)

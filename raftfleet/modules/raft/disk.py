@@ -11,7 +11,7 @@ from raftfleet.faults.disk import DiskEffect
 from raftfleet.playbook.module import Argument
 
 from .fault_module import FaultModule, fault_arguments
-from .for_a_while import SECONDS, for_a_while
+from .for_a_while import SECONDS, inject_temporarily
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -62,4 +62,4 @@ class RaftDisk(FaultModule):
         """Make the disk syncs of the selected nodes hang, slow down or fail."""
         nodes = self.within_limit(select(view, arguments["node"]))
         fault = Disk(nodes, arguments["effect"], arguments["delay"])
-        return for_a_while(self.control, nodes, fault, arguments["seconds"], context)
+        return inject_temporarily(self.control, nodes, fault, arguments["seconds"], context)

@@ -68,7 +68,7 @@ class FaultModule(RaftModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Inject the fault. If the task has a `while` argument, first wait for that condition."""
-        control, condition = self.control_as(context), arguments["while"]
+        control, condition = self.checked_control(context), arguments["while"]
         self.check(arguments)
         if condition is None:
             self._reject_wait_options(arguments, context)
@@ -82,7 +82,7 @@ class FaultModule(RaftModule):
         work = partial(self._inject_when_triggered, trigger, arguments, context)
         if context.leave_after is None:
             return work()
-        control.triggers.beside(work)
+        control.triggers.run_in_background(work)
         return Result(msg="waiting in the background while the next tasks run")
 
     def _inject_now(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
@@ -141,7 +141,7 @@ class FaultModule(RaftModule):
     ) -> Result:
         node = trigger.wait()
         if not node:
-            in_drill = self.control.give_up(f"{self.name}: {trigger.missed}")
+            in_drill = self.control.declare_inconclusive(f"{self.name}: {trigger.missed}")
             status = Status.SKIPPED if in_drill else Status.FAILED
             return Result(status, trigger.missed, {"node": "", "nodes": [], "groups": []})
         chosen = {**arguments, "node": node} if arguments["who"] is None else arguments

@@ -10,7 +10,7 @@ from raftfleet.faults import FillDisk
 from raftfleet.playbook.module import Argument
 
 from .fault_module import FaultModule, fault_arguments
-from .for_a_while import SECONDS, for_a_while
+from .for_a_while import SECONDS, inject_temporarily
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -60,4 +60,4 @@ class RaftFillDisk(FaultModule):
         """Fill the data disks of the selected nodes."""
         nodes = self.within_limit(select(view, arguments["node"]))
         fault = FillDisk(nodes, arguments["free_mb"], root_disk=arguments["root_disk"])
-        return for_a_while(self.control, nodes, fault, arguments["seconds"], context)
+        return inject_temporarily(self.control, nodes, fault, arguments["seconds"], context)

@@ -16,12 +16,12 @@ if TYPE_CHECKING:
     from raftfleet.faults import Fault
     from raftfleet.playbook.module import ModuleContext
 
-__all__ = ["SECONDS", "for_a_while"]
+__all__ = ["SECONDS", "inject_temporarily"]
 
 SECONDS: Final = Argument("float")
 
 
-def for_a_while(
+def inject_temporarily(
     control: Control,
     nodes: Sequence[str],
     fault: Fault,
@@ -49,17 +49,17 @@ def for_a_while(
         try:
             seen = inject(control, fault)
         except PrerequisiteError as error:
-            if not control.give_up(f"{what}{phrases.SKIPPED}{error.message}"):
+            if not control.declare_inconclusive(f"{what}{phrases.SKIPPED}{error.message}"):
                 raise
             return Result(Status.SKIPPED, error.message, values=values)
         if not seen:
             why = f"{what}: {phrases.EFFECT_NOT_SEEN}, so it was undone"
-            in_drill = control.give_up(why)
+            in_drill = control.declare_inconclusive(why)
             status = Status.OK if in_drill else Status.FAILED
             return Result(status, why, values=values, timed_out=in_drill)
         if seconds is not None:
             try:
-                control.waits.let_pass(seconds, f"the {fault.kind} to end")
+                control.waits.sleep_for(seconds, f"the {fault.kind} to end")
             finally:
                 fault.undo(control, nodes)
     return Result(Status.CHANGED, values=values, acted_on=tuple(nodes))

@@ -57,7 +57,7 @@ class RaftGather(RaftModule):
         If that does not succeed, the drill is marked as inconclusive.
         """
         restarted: list[str] = []
-        self.control_as(context)
+        self.checked_control(context)
         tries = 0 if context.check_mode else arguments["tries"]
         choose: Callable[..., str] = min
         while (scattered := _describe_split_leadership(self.control.look())) and len(
@@ -77,7 +77,7 @@ class RaftGather(RaftModule):
             better = most > max(counts.values())
             choose = min if better or choose is max else max
         if scattered and not context.check_mode:
-            self.control.give_up(f"no node is leader of every Raft group: {scattered}")
+            self.control.declare_inconclusive(f"no node is leader of every Raft group: {scattered}")
         return Result(
             Status.CHANGED if restarted else Status.OK,
             msg=f"no node is leader of every Raft group: {scattered}" if scattered else "",

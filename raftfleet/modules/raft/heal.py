@@ -40,7 +40,7 @@ class RaftHeal(RaftModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Undo the faults on the selected nodes."""
-        control, wanted = self.control_as(context), arguments["node"]
+        control, wanted = self.checked_control(context), arguments["node"]
         if context.check_mode:
             return Result(values={"nodes": [], "left": 0})
         nodes = undo(control, only=None if wanted is None else select(control.look(), wanted))

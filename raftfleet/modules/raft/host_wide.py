@@ -39,7 +39,7 @@ class HostWideModule(FaultModule):
         """Inject the fault into nodes of the cluster under test only, and return the result."""
         raise NotImplementedError
 
-    def inject_across(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
+    def inject_across_clusters(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
         """Inject a fault whose targets can span clusters, as with `node: zone NAME`.
 
         Subclasses call the method of ``fault`` for their kind of fault, such as `stop`, and return
@@ -69,7 +69,7 @@ class HostWideModule(FaultModule):
                 fault = AcrossClusters(self.control, placements, selection)
                 return self._inject(fault, view, arguments, context)
         except PrerequisiteError as error:
-            if not self.control.give_up(
+            if not self.control.declare_inconclusive(
                 f"{self._kind} of {selection}{phrases.SKIPPED}{error.message}"
             ):
                 raise
@@ -90,7 +90,7 @@ class HostWideModule(FaultModule):
                     f"{self.name}: `{name}` cannot be used when `node` selects a host, a zone or another cluster",
                     hint=f"remove `{name}`",
                 )
-        if not (self.control.heals or context.check_mode):
+        if not (self.control.undoes_faults or context.check_mode):
             raise TaskError(
                 f"{self.name}: `node` can select a host, a zone or another cluster only in a drill that undoes its faults",
                 hint="add `drill:` to the play. Do not set `leaves: down` in it, which leaves nodes stopped after the drill",
@@ -132,15 +132,15 @@ class HostWideModule(FaultModule):
             return Result(Status.CHANGED, values=values)
         context.progress(f"{self._kind}: {', '.join(everyone)}")
         before = injected(control)
-        values["exited"] = self.inject_across(fault, arguments)
+        values["exited"] = self.inject_across_clusters(fault, arguments)
         if not values["exited"]:
             undo(control, keep=before)
             why = f"{self._kind} of {', '.join(everyone)}: {phrases.EFFECT_NOT_SEEN}, so it was undone"
-            control.give_up(why)
+            control.declare_inconclusive(why)
             return Result(Status.OK, why, values=values, timed_out=True)
         if (seconds := arguments.get("seconds")) is not None:
             try:
-                control.waits.let_pass(seconds, f"the {self._kind} to end")
+                control.waits.sleep_for(seconds, f"the {self._kind} to end")
             finally:
                 undo(control, keep=before)
         return Result(Status.CHANGED, values=values, acted_on=everyone)

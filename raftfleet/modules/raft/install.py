@@ -39,7 +39,7 @@ class RaftInstall(RaftModule):
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Create the node's directories, and upload each binary that is missing or outdated."""
         del arguments
-        control = self.deployable(context)
+        control = self.control_for_deployment(context)
         node = control.node(context.host.name)
         deploy = needed(control.system.deploy, "deploy", control.system)
         changed = False

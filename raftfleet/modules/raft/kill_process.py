@@ -10,7 +10,7 @@ from raftfleet.faults import KillProcess
 from raftfleet.playbook.module import Argument
 
 from .fault_module import FaultModule, fault_arguments
-from .for_a_while import for_a_while
+from .for_a_while import inject_temporarily
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -67,4 +67,4 @@ class RaftKillProcess(FaultModule):
         """Kill the process on each selected node that is up."""
         nodes = self.within_limit(n for n in select(view, arguments["node"]) if n in view.up)
         fault = KillProcess(nodes, arguments["process"] or "")
-        return for_a_while(self.control, nodes, fault, None, context)
+        return inject_temporarily(self.control, nodes, fault, None, context)

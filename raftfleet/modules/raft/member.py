@@ -55,9 +55,9 @@ class RaftMember(RaftModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Add, promote or remove each selected node that is not yet in the requested `state`."""
-        control, to = self.control_as(context), MemberState(arguments["state"])
+        control, to = self.checked_control(context), MemberState(arguments["state"])
         if control.system.membership is None:
-            return self.without("membership")
+            return self.skip_unsupported("membership")
         view = control.look()
         chosen = select(view, arguments["node"])
         wanted = self.within_limit(node for node in chosen if control.members.state(node) is not to)
@@ -65,7 +65,7 @@ class RaftMember(RaftModule):
             fault = RemoveMember(node, arguments["timeout"])
             if to is MemberState.ABSENT:
                 if why := fault.missing(control):
-                    control.give_up(f"{self.name}: {why}")
+                    control.declare_inconclusive(f"{self.name}: {why}")
                     return Result(Status.SKIPPED, why)
                 control.members.check_removal(node)
             else:

@@ -10,7 +10,7 @@ from raftfleet.faults import Partition
 from raftfleet.playbook.module import Argument
 
 from .fault_module import fault_arguments
-from .for_a_while import SECONDS, for_a_while
+from .for_a_while import SECONDS, inject_temporarily
 from .host_wide import HostWideModule
 
 if TYPE_CHECKING:
@@ -49,7 +49,7 @@ class RaftPartition(HostWideModule):
         seconds=SECONDS,
     )
 
-    def inject_across(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
+    def inject_across_clusters(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
         """Partition whole hosts from all other hosts, as for `node: zone NAME`.
 
         This affects every cluster with a node on those hosts. Return whether it took effect.
@@ -69,4 +69,4 @@ class RaftPartition(HostWideModule):
                 hint="select fewer nodes in `node`, or different nodes in `others`",
             )
         fault = Partition(nodes, others, arguments["direction"])
-        return for_a_while(self.control, nodes, fault, arguments["seconds"], context)
+        return inject_temporarily(self.control, nodes, fault, arguments["seconds"], context)

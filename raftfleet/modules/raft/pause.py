@@ -8,7 +8,7 @@ from raftfleet.cluster import select
 from raftfleet.faults import Pause
 
 from .fault_module import FaultModule, fault_arguments
-from .for_a_while import SECONDS, for_a_while
+from .for_a_while import SECONDS, inject_temporarily
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -43,4 +43,4 @@ class RaftPause(FaultModule):
     ) -> Result:
         """Pause the selected nodes that are up."""
         nodes = self.within_limit(n for n in select(view, arguments["node"]) if n in view.up)
-        return for_a_while(self.control, nodes, Pause(nodes), arguments["seconds"], context)
+        return inject_temporarily(self.control, nodes, Pause(nodes), arguments["seconds"], context)

@@ -38,9 +38,9 @@ class RaftReadBack(RaftModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Count the acknowledged writes that are missing from each node's local data."""
-        control = self.control_as(context)
+        control = self.checked_control(context)
         if control.system.writes is None:
-            return self.without("writes")
+            return self.skip_unsupported("writes")
         if context.check_mode:
             return Result(values={"lacks": {}, "at_rest": True})
         alone = control.writes.without_quorum()

@@ -8,7 +8,7 @@ from raftfleet.cluster import select
 from raftfleet.faults import ResetHost
 
 from .fault_module import FaultModule, fault_arguments
-from .for_a_while import for_a_while
+from .for_a_while import inject_temporarily
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -42,4 +42,4 @@ class RaftResetHost(FaultModule):
     ) -> Result:
         """Reset the hosts of the selected nodes that are up."""
         nodes = self.within_limit(n for n in select(view, arguments["node"]) if n in view.up)
-        return for_a_while(self.control, nodes, ResetHost(nodes), None, context)
+        return inject_temporarily(self.control, nodes, ResetHost(nodes), None, context)

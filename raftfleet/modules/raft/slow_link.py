@@ -10,7 +10,7 @@ from raftfleet.faults import SlowLink
 from raftfleet.playbook.module import Argument
 
 from .fault_module import FaultModule, fault_arguments
-from .for_a_while import SECONDS, for_a_while
+from .for_a_while import SECONDS, inject_temporarily
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -73,4 +73,4 @@ class RaftSlowLink(FaultModule):
                 hint="select fewer nodes in `node`, or different nodes in `others`",
             )
         fault = SlowLink(nodes, others, delay, jitter, loss)
-        return for_a_while(self.control, nodes, fault, arguments["seconds"], context)
+        return inject_temporarily(self.control, nodes, fault, arguments["seconds"], context)

@@ -51,7 +51,7 @@ class RaftStart(RaftModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Start the selected nodes that are down."""
-        control = self.control_as(context)
+        control = self.checked_control(context)
         view = control.look()
         down = (node for node in select(view, arguments["node"]) if node in view.down)
         wanted = self.within_limit(down)

@@ -29,4 +29,4 @@ class RaftStatus(RaftModule):
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Return the status of the cluster."""
         del arguments
-        return Result(values=self.control_as(context).look().variables())
+        return Result(values=self.checked_control(context).look().variables())

@@ -58,7 +58,7 @@ class RaftStop(HostWideModule):
         """
         return self.control.look() if self.control.guarded else self.control.view
 
-    def inject_across(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
+    def inject_across_clusters(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
         """Stop nodes that can belong to several clusters, as for `node: zone NAME`.
 
         Return whether their processes exited.
@@ -73,7 +73,7 @@ class RaftStop(HostWideModule):
         silent = {} if control.guarded else control.look_at_reachable()
         view = view if control.guarded else control.view
         chosen = set(select(view, arguments["node"]))
-        if not (control.heals or context.check_mode) and control.keep_down(
+        if not (control.undoes_faults or context.check_mode) and control.keep_down(
             chosen.intersection(view.down)
         ):
             control.look_at_reachable()  # a host may have just restarted its node automatically
@@ -93,7 +93,9 @@ class RaftStop(HostWideModule):
                 if not inject(control, Stop(node, signal, grace, with_all=with_all)):
                     alive.append(node)
             except PrerequisiteError as error:
-                if not control.give_up(f"stop of {node}{phrases.SKIPPED}{error.message}"):
+                if not control.declare_inconclusive(
+                    f"stop of {node}{phrases.SKIPPED}{error.message}"
+                ):
                     raise
                 wanted.remove(node)
                 if not wanted:

@@ -40,7 +40,7 @@ class RaftStopStore(RaftModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Stop members of the DCS (Patroni's configuration store), and restart them after ``seconds``."""
-        control = self.control_as(context)
+        control = self.checked_control(context)
         if not control.system.votes(control.nodes[0]).elsewhere:
             name = control.system.name
             return self.skipped(
@@ -53,5 +53,5 @@ class RaftStopStore(RaftModule):
             )
         if context.check_mode:
             return Result(Status.CHANGED, values={"stopped": []})
-        stopped = control.stop_store(arguments["members"], arguments["seconds"])
+        stopped = control.stop_dcs_members(arguments["members"], arguments["seconds"])
         return Result(Status.CHANGED, values={"stopped": list(stopped)}, acted_on=stopped)

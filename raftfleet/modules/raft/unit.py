@@ -44,7 +44,7 @@ class RaftUnit(RaftModule):
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Install or update the node's systemd unit file and the files that the unit needs."""
         del arguments
-        control = self.deployable(context)
+        control = self.control_for_deployment(context)
         node = control.node(context.host.name)
         process = control.cluster.process(node.name)
         unit = process.supervisor

@@ -59,12 +59,12 @@ class RaftUpgrade(RaftModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Carry out the upgrade phase that the `state` argument names, for each selected node."""
-        control, state = self.control_as(context), arguments["state"]
+        control, state = self.checked_control(context), arguments["state"]
         nodes = self.within_limit(select(control.view, arguments["node"]))
         if state == "planned":
             warnings = _check_procedures(control, arguments["ways"], back=arguments["back"])
             accepted = {name: arguments[name] for name in ("one_way", "same_version")}
-            control.upgrades.foresee(nodes, **accepted)
+            control.upgrades.check_before_upgrade(nodes, **accepted)
             return Result(values={"nodes": nodes, "warnings": warnings})
         versions = []
         for node in nodes if not context.check_mode else ():

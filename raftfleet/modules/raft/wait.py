@@ -69,7 +69,7 @@ class RaftWait(RaftModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Wait until the cluster meets the condition that the task's `for` argument names."""
-        control, timeout = self.control_as(context), arguments["timeout"]
+        control, timeout = self.checked_control(context), arguments["timeout"]
         if context.check_mode:
             return Result(values={"met": True, "last_seen": ""})
         if arguments["for"] == "fault":

@@ -38,7 +38,7 @@ class RaftWipe(RaftModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Delete the data of the selected nodes, which must be stopped."""
-        control = self.deployable(context)
+        control = self.control_for_deployment(context)
         wanted = self.within_limit(select(control.look(), arguments["node"]))
         self._check_members(wanted)
         changed = bool(wanted) if context.check_mode else control.wipe(wanted)

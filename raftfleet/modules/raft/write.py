@@ -48,10 +48,10 @@ class RaftWrite(RaftModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Send `count` writes to the cluster. The task fails if none of them is acknowledged."""
-        control, count = self.control_as(context), arguments["count"]
+        control, count = self.checked_control(context), arguments["count"]
         writes = control.system.writes
         if writes is None:
-            return self.without("writes")
+            return self.skip_unsupported("writes")
         if count < 1:
             raise TaskError(f"`count` must be at least 1, not {count}")
         view = control.view

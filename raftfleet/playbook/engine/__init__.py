@@ -5,6 +5,13 @@ from __future__ import annotations
 from .engine import Engine, PlaybookResult
 from .facts import FactCache
 from .options import Options
-from .task_selection import Selection, which_starts
+from .task_selection import Selection, index_of_start_playbook
 
-__all__ = ["Engine", "FactCache", "Options", "PlaybookResult", "Selection", "which_starts"]
+__all__ = [
+    "Engine",
+    "FactCache",
+    "Options",
+    "PlaybookResult",
+    "Selection",
+    "index_of_start_playbook",
+]

@@ -16,7 +16,7 @@ from .options import Options
 from .play import PlayRun
 from .recorder import Recorder
 from .run_state import RunState, Services
-from .task_selection import which_starts
+from .task_selection import index_of_start_playbook
 from .thread_pool import Pool
 from .variables import Variables
 
@@ -115,7 +115,7 @@ class Engine:
         """
         options = self._services.options
         self._services.variables.live_inventory.inventory.check_limit(options.limit)
-        which_starts([self.playbook], options.start_at_task)
+        index_of_start_playbook([self.playbook], options.start_at_task)
         pool = Pool(options.forks, self._stop)
         run = RunState(self._services, pool, options.start_at_task)
         try:

@@ -21,7 +21,7 @@ from . import connection
 from .handlers import add_role_handlers
 from .loops import ends, items_of, iterations
 from .outcome import Outcome, plain_data
-from .play_header import header_of
+from .play_header import play_scope
 from .roles import imported_by
 from .task import TaskRun, result_hosts
 from .task_selection import evaluate_own_tags, evaluate_tags
@@ -145,7 +145,7 @@ class Includes:
         if not hosts:
             return set()
         counted_failures = self._run_nodes(nodes, hosts, inner)
-        self._state.leave_block(counted_failures)
+        self._state.pop_run_once_failures(counted_failures)
         return counted_failures
 
     def _nodes(
@@ -160,7 +160,9 @@ class Includes:
             apply = evaluate_own_tags(apply, job.scope(inclusion.hosts[0]).over(inclusion.passed))
         inner = inherited.including(passed, apply)
         state, within = self._state, job.inherited.including(inclusion.passed, None)
-        header = partial(header_of, state.play, state.roles, job.services.variables, loader, within)
+        header = partial(
+            play_scope, state.play, state.roles, job.services.variables, loader, within
+        )
         role = inherited.role.path if inherited.role else None
         location = Location(task.directory, self._state.play.file.parent, role)
         if task.action == "include_tasks":

@@ -29,7 +29,7 @@ class LiveInventory:
         self._use(inventory)
 
     def _use(self, inventory: Inventory) -> None:
-        self.inventory = inventory.beside(self._playbook_dir)
+        self.inventory = inventory.with_playbook_variables(self._playbook_dir)
         self.groups = _members(self.inventory)
 
     def refresh(self, placements: Iterable[Placement]) -> None:

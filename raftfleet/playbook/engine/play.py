@@ -15,7 +15,7 @@ from raftfleet.playbook.syntax.model import Settings, Task
 
 from .handlers import add_handlers, add_role_handlers
 from .inheritance import Inherited
-from .play_header import evaluated, header_of
+from .play_header import evaluated, play_scope
 from .play_state import PlayState
 from .play_vars import answered, read_known_vars_files, read_vars_files
 from .roles import roles_of, used_roles
@@ -54,7 +54,7 @@ class PlayRun:
         self._play = evaluated(play, self._header)
 
     def _header_of(self, play: Play) -> Scope:
-        return header_of(play, roles_of(play), self._services.variables, self._services.loader)
+        return play_scope(play, roles_of(play), self._services.variables, self._services.loader)
 
     def run(self) -> None:
         """Run the play on all its hosts.

@@ -29,14 +29,14 @@ if TYPE_CHECKING:
     from .inheritance import Inherited
     from .variables import Variables
 
-__all__ = ["evaluated", "header_of"]
+__all__ = ["evaluated", "play_scope"]
 
 _HOST_SPECIFIC: Final = frozenset(
     {"inventory_hostname", "inventory_hostname_short", "group_names", "ansible_facts"}
 )
 
 
-def header_of(
+def play_scope(
     play: Play,
     uses: Sequence[RoleUse],
     variables: Variables,

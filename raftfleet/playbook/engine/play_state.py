@@ -112,7 +112,7 @@ class PlayState(Record):
         """
         self.active.setdefault(role.path, set()).add(name)
 
-    def leave_block(self, failed: set[str]) -> set[str]:
+    def pop_run_once_failures(self, failed: set[str]) -> set[str]:
         """Return and forget the hosts in ``failed`` that failed only because of a `run_once` task.
 
         If a `run_once` task fails on one host, the other hosts fail too. Those other hosts skip the

@@ -54,7 +54,7 @@ class LinearStrategy:
         state.failed |= failed - state.errors_cleared
         if not state.force_handlers:  # they do not rejoin the play even after `clear_host_errors`
             state.left_play |= failed & state.errors_cleared
-        state.leave_block(state.failed)
+        state.pop_run_once_failures(state.failed)
         if self._always_runs(state.inherited):
             hosts = [host for host in state.batch if host.name not in before]
             state.failed |= self.flush(hosts)
@@ -135,7 +135,7 @@ class LinearStrategy:
         )
         body = inner.in_block(rescue=rescuing, always=always)
         failed = self.body(block.body, hosts, body)
-        failed_run_once = self.state.leave_block(failed)
+        failed_run_once = self.state.pop_run_once_failures(failed)
         without_always = set() if rescuing else failed_run_once
         if rescuing and failed - failed_run_once:
             to_rescue = [
@@ -145,11 +145,11 @@ class LinearStrategy:
             ]
             rescue = inner.in_block(rescue=False, always=always)
             failed = failed & failed_run_once | self.body(block.rescue, to_rescue, rescue)
-            without_always = self.state.leave_block(failed)
+            without_always = self.state.pop_run_once_failures(failed)
         if always:
             left = [host for host in self.state.remaining(hosts) if host.name not in without_always]
             failed |= self.body(block.always, left, inner) if left else set()
-            self.state.leave_block(failed)
+            self.state.pop_run_once_failures(failed)
             failed -= self.state.errors_cleared
         return failed
 
@@ -172,7 +172,7 @@ class LinearStrategy:
         if self._always_runs(inner):
             done |= {host.name for host in running if host.name in active} - failed
         active |= before
-        self.state.leave_block(failed)
+        self.state.pop_run_once_failures(failed)
         return failed
 
     def flush(self, among: Sequence[Host], *, has_rescue: bool = False) -> set[str]:

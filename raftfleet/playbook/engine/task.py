@@ -18,7 +18,7 @@ from .outcome import Outcome
 from .run_state import Job
 from .shared_call import SharedCall
 from .task_on_host import HostResult, HostTask
-from .variables import Provided
+from .variables import RaftfleetVariables
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,7 +46,7 @@ def make_job(run: RunState, state: PlayState, task: Task, inherited: Inherited) 
         inherited=inherited,
         state=state,
         hosts=tuple(state.active_hosts()),
-        provided=Provided(run.services.options.providers),
+        provided=RaftfleetVariables(run.services.options.providers),
         services=run.services,
     )
 

@@ -26,8 +26,8 @@ __all__ = [
     "evaluate_play_tags",
     "evaluate_tags",
     "has_task",
+    "index_of_start_playbook",
     "starts_at",
-    "which_starts",
 ]
 
 
@@ -157,7 +157,7 @@ def has_task(play: Play, wanted: str) -> bool:
     return any(starts_at(wanted, title, role) for role, title in _titles(play))
 
 
-def which_starts(playbooks: Sequence[Playbook], title: str | None) -> int:
+def index_of_start_playbook(playbooks: Sequence[Playbook], title: str | None) -> int:
     """Return the index of the first playbook with a task matching `--start-at-task` (``title``).
 
     Return 0 if ``title`` is None. Raise `UsageError` if no playbook has the task, because a run

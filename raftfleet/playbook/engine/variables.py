@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from .play_state import PlayState
     from .search_path import SearchPath
 
-__all__ = ["Lazy", "Provided", "Variables", "magic_of_host", "magic_of_play"]
+__all__ = ["Lazy", "RaftfleetVariables", "Variables", "magic_of_host", "magic_of_play"]
 
 
 # The Ansible version to report. Playbooks check it before they use newer features.
@@ -168,7 +168,7 @@ def magic_of_play(state: PlayState, inherited: Inherited) -> dict[str, Callable[
     return magic
 
 
-class Provided(Lazy):
+class RaftfleetVariables(Lazy):
     """The template variables that raftfleet adds to Ansible's, such as `raft` (the cluster state).
 
     This mapping is thread-safe and computes each variable on first access. All hosts of a task

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "ModuleUse",
-    "Reached",
+    "RunCertainty",
     "check_includes",
     "check_vars_files",
 ]
@@ -43,7 +43,7 @@ __all__ = [
 _INCLUDES: Final = ("include_tasks", "include_role")
 
 
-class Reached(enum.IntEnum):
+class RunCertainty(enum.IntEnum):
     """Whether a task is certain to run, which decides if an error in it is fatal at load time.
 
     An invalid task that always runs stops the playbook before it starts. An invalid task that has
@@ -61,7 +61,7 @@ class ModuleUse(Record, frozen=True):
 
     module: Module
     mark: Mark
-    reached: Reached
+    reached: RunCertainty
 
     @property
     def blocking_error(self) -> SourceError | None:
@@ -91,9 +91,11 @@ def check_includes(
         _warn_of_broken_templates(play.settings.variables, loader.warnings)
         nodes = (node for section in play.sections for node in section)
         handlers = (handler.task for handler in play.handlers)
-        reached = _reachability(play.settings, Reached.SURELY)
+        reached = _reachability(play.settings, RunCertainty.SURELY)
         check.all(_Place(node, None, reached) for node in nodes)
-        check.all(_Place(task, None, max(reached, Reached.AFTER_AN_EVENT)) for task in handlers)
+        check.all(
+            _Place(task, None, max(reached, RunCertainty.AFTER_AN_EVENT)) for task in handlers
+        )
     _raise_argument_errors(check.uses)
     return tuple(check.uses)
 
@@ -109,15 +111,17 @@ def _raise_argument_errors(uses: Iterable[ModuleUse]) -> None:
         if isinstance(use.module, InvalidCall):
             error = use.module.error
             tolerated_from = (
-                Reached.AFTER_AN_EVENT if error.unsupported else Reached.IF_A_CONDITION_HOLDS
+                RunCertainty.AFTER_AN_EVENT
+                if error.unsupported
+                else RunCertainty.IF_A_CONDITION_HOLDS
             )
             if use.reached < tolerated_from:
                 errors[str(error)] = error
     raise_together([*errors.values()])
 
 
-def _reachability(settings: Settings, outer: Reached) -> Reached:
-    return Reached.IF_A_CONDITION_HOLDS if settings.conditions else outer
+def _reachability(settings: Settings, outer: RunCertainty) -> RunCertainty:
+    return RunCertainty.IF_A_CONDITION_HOLDS if settings.conditions else outer
 
 
 def _ignores_errors(task: Task) -> bool:
@@ -149,7 +153,7 @@ def check_vars_files(play: Play, warnings: PlaybookWarnings) -> None:
 class _Place(Record, frozen=True):
     node: Node
     role_path: Path | None
-    reached: Reached
+    reached: RunCertainty
 
 
 class _Check:
@@ -175,12 +179,12 @@ class _Check:
             for inner in (*node.body, *node.always):
                 yield _Place(inner, role_path, reached)
             for inner in node.rescue:
-                yield _Place(inner, role_path, max(reached, Reached.AFTER_AN_EVENT))
+                yield _Place(inner, role_path, max(reached, RunCertainty.AFTER_AN_EVENT))
         elif isinstance(node, RoleUse):
             yield from self._role(node, reached)
         elif node.module is not None:
             may_fail = isinstance(node.module, InvalidCall) and _ignores_errors(node)
-            use = ModuleUse(node.module, node.mark, Reached.MAY_FAIL if may_fail else reached)
+            use = ModuleUse(node.module, node.mark, RunCertainty.MAY_FAIL if may_fail else reached)
             self.uses.append(use)
         elif node.action in _INCLUDES and not has_template(node.arguments):
             location = Location(node.directory, self._playbook_dir, role_path)
@@ -192,7 +196,7 @@ class _Check:
                     raise
                 self._loader.warnings.add(f"{error.message}; {MAY_BE_SKIPPED}", error.mark)
 
-    def _role(self, use: RoleUse, reached: Reached) -> Iterator[_Place]:
+    def _role(self, use: RoleUse, reached: RunCertainty) -> Iterator[_Place]:
         role = use.role
         _warn_of_broken_templates(use.variables, self._loader.warnings)
         if (id(role), reached) in self._seen:
@@ -203,11 +207,11 @@ class _Check:
         for inner in role.tasks:
             yield _Place(inner, role.path, reached)
         for handler in role.handlers:
-            yield _Place(handler.task, role.path, max(reached, Reached.AFTER_AN_EVENT))
+            yield _Place(handler.task, role.path, max(reached, RunCertainty.AFTER_AN_EVENT))
         for dependency in role.dependencies:
             yield _Place(dependency, None, reached)
 
-    def _included(self, task: Task, location: Location, reached: Reached) -> tuple[Node, ...]:
+    def _included(self, task: Task, location: Location, reached: RunCertainty) -> tuple[Node, ...]:
         """Load the tasks or role that an include task names.
 
         Return an empty tuple if the file or role does not exist, or if the file was already

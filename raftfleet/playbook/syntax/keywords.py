@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from raftfleet.playbook.spelling import nearest_spelling
-from raftfleet.playbook.templating.other_functions import known_elsewhere
+from raftfleet.playbook.templating.other_functions import ansible_may_have
 
 __all__ = [
     "BLOCK",
@@ -94,7 +94,7 @@ def is_loop(word: object) -> bool:
     if word in LOOPS or not isinstance(word, str) or not word.startswith("with_"):
         return word in LOOPS
     name = word.removeprefix("with_")
-    return short_loop(word) in LOOPS or known_elsewhere("lookup", name)
+    return short_loop(word) in LOOPS or ansible_may_have("lookup", name)
 
 
 def short_loop(word: str) -> str:

@@ -138,7 +138,7 @@ def _imported(
 ) -> list[Play]:
     """Return the plays of an `import_playbook`, with its `vars`, `when` and `tags` applied."""
     entry.what = "import_playbook"
-    entry.only(IMPORT_PLAYBOOK, also=[key])
+    entry.reject_unknown_keys(IMPORT_PLAYBOOK, also=[key])
     name = entry.text(key) or ""
     mark = entry.at(key)
     hint = "import each playbook by its literal name, and select one with `when`"

@@ -62,7 +62,7 @@ class PlayReader:
             self._tasks.nodes(reader.data.get(key), location, reader.at(key))
             for key in ("pre_tasks", "tasks", "post_tasks")
         )
-        reader.only(PLAY, also=self._extensions)
+        reader.reject_unknown_keys(PLAY, also=self._extensions)
         check_keywords(reader.data, but=_INSIDE)
         return Play(
             name=reader.text("name"),
@@ -150,7 +150,7 @@ def _vars_files(reader: Reader) -> tuple[Any, ...]:
 
 def _prompt(item: Any, mark: Mark | None) -> Prompt:
     reader = Reader(item, "an entry of vars_prompt", mark)
-    reader.only(PROMPT)
+    reader.reject_unknown_keys(PROMPT)
     name = reader.word("name")
     if not name:
         raise SourceError("an entry of vars_prompt needs name: VARIABLE", reader.mark)

@@ -106,7 +106,7 @@ class Reader:
         values = {names[name]: mark for name in data if (mark := data.value_mark(name))}
         return Reader(MarkedDict(given, data.mark, keys, values), self.what, self.mark)
 
-    def only(self, known: Iterable[str], *, also: Iterable[str] = ()) -> None:
+    def reject_unknown_keys(self, known: Iterable[str], *, also: Iterable[str] = ()) -> None:
         """Raise `SourceError` if the YAML mapping has a key that is not allowed.
 
         The keys in ``known`` and ``also`` are allowed, but the error's hint suggests only

@@ -251,7 +251,7 @@ class RoleReader:
         value = self._document(file) if file else None
         mark = start_of_file(file) if file else None
         meta = Reader(value if value is not None else MarkedDict(), "the meta of a role", mark)
-        meta.only(META)
+        meta.reject_unknown_keys(META)
         return meta
 
     def _validation(

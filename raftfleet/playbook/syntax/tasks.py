@@ -66,7 +66,7 @@ def _read_loop(reader: Reader) -> Loop | None:
 
 def _controlled(reader: Reader, form: str, mark: Mark | None) -> Loop:
     control = Reader(reader.mapping("loop_control"), "loop_control", reader.mark)
-    control.only(LOOP_CONTROL)
+    control.reject_unknown_keys(LOOP_CONTROL)
     return Loop(
         items=reader.data[form],
         form=short_loop(form),
@@ -286,7 +286,7 @@ def check_block_keywords(reader: Reader) -> None:
                 reader.key_at(word),
                 hint="put it on the tasks in the block; to loop over several tasks, loop over include_tasks",
             )
-    reader.only(BLOCK)
+    reader.reject_unknown_keys(BLOCK)
     check_keywords(reader.data, but=PARTS)
 
 
@@ -305,5 +305,5 @@ def _apply(arguments: MarkedDict) -> Settings | None:
     if arguments.get("apply") is None:
         return None
     reader = Reader(arguments["apply"], "apply", arguments.value_mark("apply"))
-    reader.only(BLOCK - set(PARTS))
+    reader.reject_unknown_keys(BLOCK - set(PARTS))
     return read_settings(reader)

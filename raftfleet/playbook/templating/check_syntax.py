@@ -17,7 +17,7 @@ from .environment import with_full_names, with_literal_backslashes
 from .errors import TemplatingError
 from .filters import FILTERS, NOT_SUPPORTED
 from .lookups import GLOBALS
-from .other_functions import known_elsewhere
+from .other_functions import ansible_may_have
 from .tests import TESTS
 
 if TYPE_CHECKING:
@@ -193,7 +193,7 @@ def _unknown_name(parsed: nodes.Template, text: str) -> _Problem | None:
     for node in parsed.find_all((nodes.Filter, nodes.Test)):
         kind = "filter" if isinstance(node, nodes.Filter) else "test"
         known = environment.filters if kind == "filter" else environment.tests
-        if node.name not in known and not known_elsewhere(kind, node.name):
+        if node.name not in known and not ansible_may_have(kind, node.name):
             at = max(
                 text.find(node.name, node.lineno), node.lineno
             )  # a test's position is its `is`

@@ -28,7 +28,7 @@ from raftfleet.inventory.yaml_loader import MarkedStr, read_text
 from .filters import FILTERS
 from .finalize import joined
 from .lookups import GLOBALS
-from .other_functions import WithOthers
+from .other_functions import PluginsWithFallback
 from .tests import TESTS
 from .undefined import Missing, MissingUsedError, TemplateLine, first_missing
 from .values import is_text_template
@@ -177,7 +177,7 @@ class _LazyTemplate(Template):
         The context has the including template's variables only if ``shared`` is true.
         """
         scope, _ = RENDERING.get()
-        parent: Any = vars if shared else scope.nothing()
+        parent: Any = vars if shared else scope.without_variables()
         context = LazyContext(self.environment, parent, self.name, self.blocks)
         context.vars = {key: value for key, value in (locals or {}).items() if value is not missing}
         return context
@@ -337,7 +337,7 @@ def _raising_on_error(work: Callable[..., Any]) -> Callable[..., Any]:
 
     @functools.wraps(work)
     def checked(value: Any, *arguments: Any, **options: Any) -> Any:
-        if isinstance(value, Missing) and value.broken:
+        if isinstance(value, Missing) and value.has_template_error:
             value.raise_error()
         return work(value, *arguments, **options)
 
@@ -362,8 +362,8 @@ def _prepared(environment: _Environment) -> _Environment:
         named.update(with_full_names(named))
     environment.filters[_EVALUATOR] = evaluated
     tables: Any = environment  # Jinja types them as plain dicts
-    tables.filters = WithOthers("filter", tables.filters, _propagating_undefined)
-    tables.tests = WithOthers("test", tables.tests, _propagating_undefined)
+    tables.filters = PluginsWithFallback("filter", tables.filters, _propagating_undefined)
+    tables.tests = PluginsWithFallback("test", tables.tests, _propagating_undefined)
     return environment
 
 

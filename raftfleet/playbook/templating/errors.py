@@ -38,7 +38,7 @@ class TemplatingError(SourceError):
     def __str__(self) -> str:
         return "\n".join([super().__str__(), *map(_link, self.chain)])
 
-    def through(self, name: str, mark: Mark | None) -> Self:
+    def in_variable(self, name: str, mark: Mark | None) -> Self:
         """Return a copy of this error that notes that it occurred in the variable ``name``.
 
         ``mark`` is the file position at which that variable is defined.

@@ -30,7 +30,7 @@ from raftfleet.redaction import conceal
 from .errors import TemplatingError
 from .filters.lists import FILTERS as COLLECTIONS
 from .filters.numbers import to_bool
-from .other_functions import call_other, known_elsewhere
+from .other_functions import ansible_may_have, call_ansible_plugin
 from .template_file import TemplateFile, with_line_ends
 from .undefined import deferred
 
@@ -593,7 +593,7 @@ def look_up(
     bare = _bare(name)
     if bare in LOOKUPS:
         return LOOKUPS[bare](scope, terms, options)
-    results: list[Any] = call_other("lookup", bare, terms, options)
+    results: list[Any] = call_ansible_plugin("lookup", bare, terms, options)
     return results
 
 
@@ -602,7 +602,7 @@ def _run(
 ) -> list[Any] | None:
     """Run a lookup. With `errors='ignore'` or `errors='warn'`, a failure returns None."""
     bare = _bare(str(name))
-    if bare not in LOOKUPS and not known_elsewhere("lookup", bare):
+    if bare not in LOOKUPS and not ansible_may_have("lookup", bare):
         close = nearest(bare, LOOKUPS)
         hint = _NOT_SUPPORTED.get(bare) or (f"did you mean {close}?" if close else None)
         known = ", ".join(sorted(LOOKUPS))

@@ -9,17 +9,17 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 __all__ = [
-    "OtherFunctions",
-    "WithOthers",
+    "AnsiblePlugins",
+    "PluginsWithFallback",
     "add_plugins",
-    "call_other",
-    "close_others",
-    "known_elsewhere",
-    "use_others",
+    "ansible_may_have",
+    "call_ansible_plugin",
+    "close_ansible_fallback",
+    "set_ansible_fallback",
 ]
 
 
-class OtherFunctions(Protocol):
+class AnsiblePlugins(Protocol):
     """The interface for calling Jinja plugins that raftfleet delegates to the installed Ansible.
 
     In all methods, ``kind`` is `filter`, `test` or `lookup`.
@@ -44,18 +44,18 @@ class OtherFunctions(Protocol):
         ...
 
 
-_others: list[OtherFunctions] = []
+_others: list[AnsiblePlugins] = []
 
 
-def use_others(others: OtherFunctions) -> None:
-    """Register ``others`` as the fallback for filters, tests and lookups that are not built in.
+def set_ansible_fallback(plugins: AnsiblePlugins) -> None:
+    """Register ``plugins`` as the fallback for filters, tests and lookups that are not built in.
 
     The fallback runs them in the installed Ansible. It applies to all templates in this process.
     """
-    _others[:] = [others]
+    _others[:] = [plugins]
 
 
-def close_others() -> None:
+def close_ansible_fallback() -> None:
     """Stop the Ansible process that evaluates Jinja plugins. It restarts on the next call."""
     for provider in _others:
         provider.close()
@@ -70,7 +70,7 @@ def add_plugins(folder: Path) -> None:
         provider.add_folder(folder)
 
 
-def known_elsewhere(kind: str, name: str) -> bool:
+def ansible_may_have(kind: str, name: str) -> bool:
     """Return whether the installed Ansible might have a plugin that raftfleet does not implement.
 
     ``kind`` is `filter`, `test` or `lookup`. Calling the plugin can still fail if it is missing.
@@ -78,12 +78,14 @@ def known_elsewhere(kind: str, name: str) -> bool:
     return any(provider.knows(kind, name) for provider in _others)
 
 
-def call_other(kind: str, name: str, arguments: Sequence[Any], options: Mapping[str, Any]) -> Any:
+def call_ansible_plugin(
+    kind: str, name: str, arguments: Sequence[Any], options: Mapping[str, Any]
+) -> Any:
     """Call a filter, test or lookup in the installed Ansible, and return its result."""
     return _others[0].call(kind, name, arguments, options)
 
 
-class WithOthers(dict[str, "Callable[..., Any]"]):
+class PluginsWithFallback(dict[str, "Callable[..., Any]"]):
     """A dict of Jinja filters or tests that falls back to the installed Ansible for unknown names.
 
     ``builtin`` holds raftfleet's own filters or tests. ``prepare`` is a decorator for the functions
@@ -101,14 +103,14 @@ class WithOthers(dict[str, "Callable[..., Any]"]):
         self._prepare = prepare
 
     def __contains__(self, name: object) -> bool:
-        return super().__contains__(name) or known_elsewhere(self._kind, str(name))
+        return super().__contains__(name) or ansible_may_have(self._kind, str(name))
 
     def __missing__(self, name: str) -> Callable[..., Any]:
-        if not known_elsewhere(self._kind, name):
+        if not ansible_may_have(self._kind, name):
             raise KeyError(name)
 
         def other(*arguments: Any, **options: Any) -> Any:
-            return call_other(self._kind, name, arguments, options)
+            return call_ansible_plugin(self._kind, name, arguments, options)
 
         return self._prepare(other)
 

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from .values import TemplateVariables
 
-__all__ = ["finished", "render"]
+__all__ = ["render", "render_final"]
 
 _SHOWN = 60  # the longest list of dict keys to show in a hint, in characters
 
@@ -51,7 +51,7 @@ def render(text: str, scope: TemplateVariables) -> Any:
     return value
 
 
-def finished(
+def render_final(
     text: str, scope: TemplateVariables, *, of_file: bool = False, condition: bool = False
 ) -> Any:
     """Render a template to its final value, which contains no undefined items.

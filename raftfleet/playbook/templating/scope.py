@@ -62,7 +62,7 @@ class Scope(TemplateVariables):
         """Return a new scope in which the given dicts override the current variables."""
         return Scope((*layers, *self._layers), find=self.find)
 
-    def nothing(self) -> Scope:
+    def without_variables(self) -> Scope:
         """Return a copy of this scope with no variables, for `{% include ... without context %}`.
 
         Lookups in the copy still search the same directories for files.
@@ -92,7 +92,7 @@ class Scope(TemplateVariables):
         try:
             value = _resolved(raw, self)
         except TemplatingError as failure:
-            value = _deferred(failure.through(name, mark_of(raw)))
+            value = _deferred(failure.in_variable(name, mark_of(raw)))
         finally:
             self._open.pop()
         self._known[name] = value
@@ -124,7 +124,7 @@ class Scope(TemplateVariables):
             return self.template(raw) if has_template(raw) else raw
         except TemplatingError as error:
             if isinstance(error, EncryptedValueError) or (error.undefined and VAULT.skipped):
-                return Unavailable(error.through(name, mark_of(raw)))
+                return Unavailable(error.in_variable(name, mark_of(raw)))
             raise
 
     def evaluate(self, text: str, *, of_file: bool = False, condition: bool = False) -> Any:
@@ -134,9 +134,9 @@ class Scope(TemplateVariables):
         string literals. Set ``condition`` for a condition such as `when`, so that `{{ }}` inside
         string literals is evaluated.
         """
-        from .render import finished  # noqa: PLC0415 - import Jinja lazily
+        from .render import render_final  # noqa: PLC0415 - import Jinja lazily
 
-        return finished(text, self, of_file=of_file, condition=condition)
+        return render_final(text, self, of_file=of_file, condition=condition)
 
     def __getitem__(self, name: str) -> Any:
         return self.read(name)

@@ -87,7 +87,7 @@ class Missing(StrictUndefined):
         return self._failure
 
     @property
-    def broken(self) -> bool:
+    def has_template_error(self) -> bool:
         """Whether the variable exists but its template has an error, such as a division by zero.
 
         The `default()` filter must not hide such an error. Using an undefined variable does not

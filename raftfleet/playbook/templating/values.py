@@ -81,7 +81,7 @@ class TemplateVariables(Mapping[str, Any]):
         """Return a new set of variables in which the given dicts override the current variables."""
 
     @abstractmethod
-    def nothing(self) -> TemplateVariables:
+    def without_variables(self) -> TemplateVariables:
         """Return a copy of this object with no variables, for `{% include ... without context %}`.
 
         Lookups in the copy still search the same directories for files.

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.clock import HostClock
-from raftfleet.cluster.api import dialogue
+from raftfleet.cluster.api import helper_session
 from raftfleet.cluster.api.host_queries import HostQueries
 from raftfleet.cluster.api.routes import DirectRoute
 from raftfleet.errors import TaskError
@@ -401,10 +401,10 @@ def test_a_hanging_node_is_distinguished_from_an_unresponsive_host(
 
 def test_asymmetric_network_delay_does_not_widen_intervals() -> None:
     """The host's clock is 500 s ahead. Each exchange alone leaves 0.3 s open, both together 2 ms."""
-    clock = dialogue._Clock()
+    clock = helper_session._Clock()
     for sent, there, received in ((10.0, 10.3, 10.301), (11.0, 11.001, 11.301)):
-        clock.learn(HostClock(sent=sent, received=received, theirs=500 + there))
-    asked, answered = clock.ours(512.0, 512.01, received=12.6)
+        clock.learn(HostClock(sent=sent, received=received, host_time=500 + there))
+    asked, answered = clock.to_controller_time(512.0, 512.01, received=12.6)
     assert asked <= 12.0
     assert answered >= 12.01
     assert answered - asked < 0.01 + 0.004
@@ -463,7 +463,7 @@ def test_helper_processes_exit_when_the_controller_is_killed() -> None:
 
 def test_helper_processes_exit_when_the_controller_stops_sending() -> None:
     """A link that is cut does not end the input."""
-    source = dialogue.program_for_hosts("ask_node.py").replace("SILENCE = 6", "SILENCE = 1")
+    source = helper_session.program_for_hosts("ask_node.py").replace("SILENCE = 6", "SILENCE = 1")
     with subprocess.Popen(
         [sys.executable, "-c", source],
         stdin=subprocess.PIPE,
@@ -477,7 +477,7 @@ def test_helper_processes_exit_when_the_controller_stops_sending() -> None:
 
 
 def test_a_host_without_python_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(dialogue, "_PYTHON", f"exit {dialogue._NO_PYTHON_STATUS}")
+    monkeypatch.setattr(helper_session, "_PYTHON", f"exit {helper_session._NO_PYTHON_STATUS}")
     node = asking(make_transport("h1", LocalOptions()))
     with pytest.raises(TaskError, match="h1 has no python3") as caught:
         node.latest([program_query("pid")], timeout=TIMEOUT)
@@ -485,7 +485,7 @@ def test_a_host_without_python_is_named(monkeypatch: pytest.MonkeyPatch) -> None
 
 
 def test_the_host_script_runs_on_an_old_python() -> None:
-    ast.parse(dialogue.program_for_hosts("ask_node.py"), feature_version=(3, 6))
+    ast.parse(helper_session.program_for_hosts("ask_node.py"), feature_version=(3, 6))
 
 
 def test_a_program_is_run_by_another_user(transport: Transport) -> None:

@@ -25,7 +25,7 @@ start_process() {
   setsid sh -c 'cd "$1"; sh -c "echo \$\$ >pid; exec sh $2"; echo $? >status' - "$folder" "$start" \
     </dev/null >/dev/null 2>&1 7>&- 9>&- &
 }
-turned_away() { false; }
+start_rejected() { false; }
 explain() { echo "refused it did not start"; }
 hold_down() { : >"$folder/held"; }
 update_record() {
@@ -53,7 +53,7 @@ class PidFile:
 
     functions = FUNCTIONS
     keeps_records = False
-    foreign = False
+    externally_managed = False
 
     def __init__(self, system: Any, node: Any, cluster: str, root: str = "") -> None:
         del system, cluster, root

@@ -86,7 +86,7 @@ def test_another_look_shows_what_was_there_when_it_began(pair: Cluster) -> None:
         until(lambda: pair.recorder.cluster_state.live() == ("n1", "n2"), "both answer")
         for term in range(2, 12):
             tell(pair.nodes[0], "/status", view(term))
-            pair.look_again()
+            pair.await_fresh_status()
             assert pair.recorder.cluster_state.terms.get("main") == term
 
 

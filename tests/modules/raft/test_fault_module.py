@@ -29,7 +29,7 @@ class Waiting(Scene):
         self.triggers = self
         self.system.name = "toy"
         self.system.logs = SimpleNamespace(markers=dict.fromkeys(markers, "text"))
-        self.given_up = ""
+        self.inconclusive_reason = ""
         self.target_nodes: tuple[str, ...] = ()
         self.left: list[Callable[[], Any]] = []
 
@@ -43,14 +43,14 @@ class Waiting(Scene):
     def record_outcome(self, nodes: tuple[str, ...], reason: str = "") -> None:
         self.target_nodes, self.missed = nodes, reason
 
-    def beside(self, work: Callable[[], Any]) -> None:
+    def run_in_background(self, work: Callable[[], Any]) -> None:
         self.left.append(work)
 
     def results(self) -> list[Any]:
         return [work() for work in self.left]
 
-    def give_up(self, reason: str) -> bool:
-        self.given_up = reason
+    def declare_inconclusive(self, reason: str) -> bool:
+        self.inconclusive_reason = reason
         return self.guarded
 
 
@@ -91,7 +91,7 @@ def test_an_unmet_condition_injects_nothing_and_aborts_the_drill() -> None:
     control = Waiting("")
     result = run(control, "raft_kill", node="any", **{"while": "rejoining"})
     assert result.status is Status.SKIPPED
-    assert control.given_up == "raft_kill: no node was seen rejoining within 5 s"
+    assert control.inconclusive_reason == "raft_kill: no node was seen rejoining within 5 s"
     assert len(control.did) == 1
     control.guarded = False  # outside of a drill there is no verdict that could say it
     result = run(control, "raft_kill", node="any", **{"while": "rejoining"})
@@ -103,7 +103,7 @@ def test_a_condition_that_the_adapter_cannot_detect_is_skipped() -> None:
     result = run(control, "raft_pause", node="n1", **{"while": "taking a snapshot"})
     assert result.status is Status.SKIPPED
     why = "raft_pause: the adapter of toy cannot detect when a node is taking a snapshot"
-    assert (control.given_up, control.did) == (why, [])
+    assert (control.inconclusive_reason, control.did) == (why, [])
 
 
 def test_raft_wait_waits_for_a_background_fault() -> None:

@@ -9,7 +9,7 @@ import pytest
 
 from raftfleet.cluster import RaftView
 from raftfleet.errors import InterruptedRun, PrerequisiteError
-from raftfleet.modules.raft.for_a_while import for_a_while
+from raftfleet.modules.raft.for_a_while import inject_temporarily
 from raftfleet.playbook.module import Status
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ class Scene:
         self.works, self.interrupted, self.reason, self.drill = works, interrupted, reason, drill
         self.did: list[Any] = []
         self.waits = self
-        self.given_up = ""
+        self.inconclusive_reason = ""
 
     def check_quorum(self, nodes: Sequence[str]) -> None:
         assert nodes == self.targets
@@ -51,7 +51,7 @@ class Scene:
         self.did.append("inject")
         return self.works
 
-    def let_pass(self, seconds: float, _: str) -> None:
+    def sleep_for(self, seconds: float, _: str) -> None:
         self.did.append(seconds)
         if self.interrupted:
             raise InterruptedRun("interrupted")
@@ -59,13 +59,13 @@ class Scene:
     def undo(self, _: object, nodes: Sequence[str]) -> None:
         self.did.append(("undo", *nodes))
 
-    def give_up(self, reason: str) -> bool:
-        self.given_up = reason
+    def declare_inconclusive(self, reason: str) -> bool:
+        self.inconclusive_reason = reason
         return self.drill
 
     def run(self, seconds: float | None = None, *, check: bool = False) -> Result:
         context = SimpleNamespace(check_mode=check, progress=lambda _: None)
-        return for_a_while(
+        return inject_temporarily(
             cast("Control", self),
             ["n1"],
             cast("Fault", self),
@@ -94,7 +94,7 @@ def test_without_an_effect_the_drill_is_inconclusive_and_no_task_fails() -> None
     scene = Scene(works=False)
     result = scene.run(3.0)
     assert (result.status, result.timed_out) == (Status.OK, True)
-    assert "pause of n1: its effect was not seen" in scene.given_up
+    assert "pause of n1: its effect was not seen" in scene.inconclusive_reason
     assert Scene(works=False, drill=False).run(3.0).status is Status.FAILED
 
 
@@ -102,7 +102,7 @@ def test_a_missing_prerequisite_skips_the_task_in_a_drill_and_fails_it_elsewhere
     scene = Scene(reason="n1: nft is missing")
     result = scene.run(3.0)
     assert (result.status, result.values["node"]) == (Status.SKIPPED, "n1")
-    assert scene.given_up == "pause of n1 was skipped: n1: nft is missing"
+    assert scene.inconclusive_reason == "pause of n1 was skipped: n1: nft is missing"
     assert scene.did == ["guard"]
     with pytest.raises(PrerequisiteError, match="nft"):
         Scene(reason="n1: nft is missing", drill=False).run(3.0)
@@ -118,4 +118,4 @@ def test_check_mode_reports_a_missing_prerequisite() -> None:
     scene = Scene(reason="n1: nft is missing")
     result = scene.run(3.0, check=True)
     assert (result.status, result.msg) == (Status.SKIPPED, "n1: nft is missing")
-    assert (scene.did, scene.given_up) == ([], "")
+    assert (scene.did, scene.inconclusive_reason) == ([], "")

@@ -28,8 +28,8 @@ class Members(Scene):
         self.system.membership = object()
         self.system.name = "toy"
         self.system.rejoins_with_data = False
-        self.heals = True
-        self.given_up = self.lag = self.no_quorum = ""
+        self.undoes_faults = True
+        self.inconclusive_reason = self.lag = self.no_quorum = ""
         self.old_data = False
         self.ours = True
         self.system.deploy = object()
@@ -62,8 +62,8 @@ class Members(Scene):
         self.did.append((name, to, timeout))
         self.states[name] = to
 
-    def give_up(self, reason: str) -> None:
-        self.given_up = reason
+    def declare_inconclusive(self, reason: str) -> None:
+        self.inconclusive_reason = reason
 
 
 def test_removal_addition_and_promotion_are_idempotent() -> None:
@@ -137,8 +137,8 @@ def test_a_removal_that_cannot_be_undone_is_skipped_and_aborts_the_drill(
     result = run(control, "raft_member", node="n3", state="absent", check=True)
     assert result.status is Status.SKIPPED
     assert why in result.msg
-    assert control.given_up == f"raft_member: {result.msg}"
-    control.heals = False  # it is to stay out
+    assert control.inconclusive_reason == f"raft_member: {result.msg}"
+    control.undoes_faults = False  # it is to stay out
     assert run(control, "raft_member", node="n3", state="absent").status is Status.CHANGED
 
 
@@ -159,7 +159,10 @@ def test_the_task_is_skipped_without_a_membership_part() -> None:
     control = Members()
     control.system.membership = None
     assert run(control, "raft_member", node="n3", state="absent").status is Status.SKIPPED
-    assert control.given_up == "raft_member: the adapter of toy does not implement `membership`"
+    assert (
+        control.inconclusive_reason
+        == "raft_member: the adapter of toy does not implement `membership`"
+    )
 
 
 def test_check_mode_changes_nothing() -> None:

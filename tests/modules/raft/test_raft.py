@@ -39,7 +39,7 @@ class Scene:
     ) -> None:
         self.limit = limit
         self.alone = list(alone)
-        self.guarded = self.heals = False
+        self.guarded = self.undoes_faults = False
         self.cluster = SimpleNamespace(start=self.restart, stop=self.stop, launch=self.launch)
         self.waits = self.writes = self.members = self
         self.nodes: tuple[Node, ...] = ()
@@ -90,8 +90,8 @@ class Scene:
     def acquire_lock(self) -> None:
         """Succeed, as if the cluster lock were free."""
 
-    def stop(self, name: str, signal: str, grace: float, *, heals: bool) -> Stopped:
-        assert heals is self.heals
+    def stop(self, name: str, signal: str, grace: float, *, undo_later: bool) -> Stopped:
+        assert undo_later is self.undoes_faults
         self.did.append((name, signal, grace))
         return Stopped(name, Ending.ALIVE if name == "n3" else Ending.EXITED)
 
@@ -393,17 +393,17 @@ class Electing(Scene):
     def __init__(self, *elections: str) -> None:
         super().__init__()
         self.elections = list(elections)
-        self.given_up = ""
+        self.inconclusive_reason = ""
 
-    def stop(self, name: str, signal: str, grace: float, *, heals: bool) -> Stopped:
-        super().stop(name, signal, grace, heals=heals)
+    def stop(self, name: str, signal: str, grace: float, *, undo_later: bool) -> Stopped:
+        super().stop(name, signal, grace, undo_later=undo_later)
         winner = self.elections.pop(0)
         leaders = {g: winner if n == name else n for g, n in self.view.leaders.items()}
         self.view = replace(self.view, leaders=leaders)
         return Stopped(name, Ending.EXITED)
 
-    def give_up(self, reason: str) -> None:
-        self.given_up = reason
+    def declare_inconclusive(self, reason: str) -> None:
+        self.inconclusive_reason = reason
 
 
 def test_gather_restarts_the_leader_of_the_fewest_groups_until_one_leads_all() -> None:
@@ -414,7 +414,7 @@ def test_gather_restarts_the_leader_of_the_fewest_groups_until_one_leads_all() -
         ("n2", "INT", 9.0), ("failover", "n2", None), ("start", "n2", None),
         ("converged", None, None), ("agreement", None),
     ]  # fmt: skip
-    assert (control.given_up, result.status) == ("", Status.CHANGED)
+    assert (control.inconclusive_reason, result.status) == ("", Status.CHANGED)
     idle = Electing()
     idle.view = control.view
     assert run(idle, "raft_gather").status is Status.OK
@@ -433,11 +433,11 @@ def test_gather_gives_up_when_no_node_leads_all_groups() -> None:
     control = Electing("n3", "n2")
     result = run(control, "raft_gather", tries=2)
     assert result.values["met"] is False
-    assert control.given_up.endswith(": n2 leads metadata_0, n3 leads offset_0")
+    assert control.inconclusive_reason.endswith(": n2 leads metadata_0, n3 leads offset_0")
     looking = Electing()
     assert run(looking, "raft_gather", tries=0).values["met"] is False
     assert looking.did == []
-    assert looking.given_up
+    assert looking.inconclusive_reason
 
 
 @pytest.mark.parametrize("check", [False, True])

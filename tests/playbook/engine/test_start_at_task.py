@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.errors import UsageError
-from raftfleet.playbook import Result, which_starts
+from raftfleet.playbook import Result, index_of_start_playbook
 from tests.playbook.conftest import FakeModule
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ def test_plays_before_it_gather_no_facts(stage: Stage, wanted: str, gathered: in
 def test_the_playbook_that_has_it_is_found_and_a_misspelt_name_refused(stage: Stage) -> None:
     stage.write("roles/r/tasks/main.yml", "")
     books = [stage.load("- {hosts: e1}"), stage.load(PLAY), stage.load(PLAY)]
-    assert (which_starts(books, "first"), which_starts(books, None)) == (1, 0)
+    assert (index_of_start_playbook(books, "first"), index_of_start_playbook(books, None)) == (1, 0)
     with pytest.raises(UsageError, match="there is no task 'frist'") as raised:
-        which_starts(books, "frist")
+        index_of_start_playbook(books, "frist")
     assert raised.value.hint == "did you mean 'first'?"

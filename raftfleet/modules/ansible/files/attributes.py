@@ -100,7 +100,7 @@ class Attributes(Record, frozen=True):
         """Return the `mode`, `owner` and `group` that a task's arguments request."""
         return cls(arguments.get("mode"), arguments.get("owner"), arguments.get("group"))
 
-    def like(self, source: Path) -> Attributes:
+    def with_local_mode(self, source: Path) -> Attributes:
         """Return these attributes with `mode: preserve` replaced by the mode of ``source``.
 
         ``source`` is a file on the controller.
@@ -109,7 +109,7 @@ class Attributes(Record, frozen=True):
             return self
         return replace(self, mode=as_octal(stat.S_IMODE(source.stat().st_mode)))
 
-    def as_of(self, existing: RemoteFile) -> Attributes:
+    def with_remote_mode(self, existing: RemoteFile) -> Attributes:
         """Return these attributes with `mode: preserve` replaced by the mode of ``existing``.
 
         ``existing`` is a file on the host.

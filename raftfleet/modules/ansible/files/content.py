@@ -25,8 +25,8 @@ __all__ = [
     "decrypted",
     "difference",
     "digest",
+    "inline_bytes",
     "is_encrypted_file",
-    "small",
 ]
 
 _MAX_DIFF_BYTES: Final = 256 * 1024
@@ -90,7 +90,7 @@ class Plaintext(bytes):
     """Bytes that were decrypted with ansible-vault. This type makes `--diff` hide them."""
 
 
-def small(content: Content, size: int) -> bytes | None:
+def inline_bytes(content: Content, size: int) -> bytes | None:
     """Return the bytes of a small file (up to 64 KiB), so that they can be piped to a host command.
 
     Return None for a larger file, which has to be uploaded, and for a source file that is already

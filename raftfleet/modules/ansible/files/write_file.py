@@ -18,7 +18,7 @@ from raftfleet.transport.files import remedy
 from . import attributes
 from .attributes import Attributes, apply_attributes, quote_name
 from .backup_and_validate import BackupAndValidate
-from .content import Content, HostFile, difference, digest, small
+from .content import Content, HostFile, difference, digest, inline_bytes
 from .directories import make_directories
 from .remote_file import FORMAT, RemoteFile, parent, parse_stat_output, stat_path, stat_script
 
@@ -61,7 +61,7 @@ def write_file(
     sha1, size = digest(content)
     _require(checksum, sha1)
     path = host.path(dest)
-    data = small(content, size) if _can_write_unchecked(host, path, safeguards) else None
+    data = inline_bytes(content, size) if _can_write_unchecked(host, path, safeguards) else None
     if data is not None:
         written, current = _replace_file(
             host, data, path, wanted, _mode(wanted, None, default_mode)
@@ -177,7 +177,7 @@ def _put_content(
 
     A replaced file keeps its owner and group unless the task sets them.
     """
-    data = small(content, digest(content)[1]) if host.fenced is None else None
+    data = inline_bytes(content, digest(content)[1]) if host.fenced is None else None
     if data is not None:
         after = _replace_file(host, data, target, wanted, mode, before=current, overwrite=True)[1]
     else:

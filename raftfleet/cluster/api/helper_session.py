@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from raftfleet.transport.protocol import Stream, Transport
 
-__all__ = ["EVERY", "INSTALL_PYTHON", "NO_PYTHON", "Dialogue", "Watch", "program_for_hosts"]
+__all__ = ["EVERY", "INSTALL_PYTHON", "NO_PYTHON", "HelperSession", "Watch", "program_for_hosts"]
 
 EVERY: Final = 0.05
 """Seconds between two repetitions of a `Watch` query."""
@@ -78,9 +78,11 @@ class _Clock:
         suspended, the old estimate is discarded.
         """
         both = [sample, self._known] if self._known else [sample]
-        self._known = combined(both, sample.theirs) or sample
+        self._known = combined(both, sample.host_time) or sample
 
-    def ours(self, began: float, ended: float, received: float) -> tuple[float, float]:
+    def to_controller_time(
+        self, began: float, ended: float, received: float
+    ) -> tuple[float, float]:
         """Convert a query's start and end times from the host's clock to the controller's clock.
 
         Both results are capped at ``received``, the time at which the controller got the response.
@@ -131,7 +133,7 @@ class Watch:
                 Response(
                     answer.get("text", ""),
                     answer.get("status", 0),
-                    *clock.ours(at["began"], at["ended"], received),
+                    *clock.to_controller_time(at["began"], at["ended"], received),
                     answer.get("error", ""),
                 )
                 for answer, at in zip(self._answers, times, strict=True)
@@ -150,7 +152,7 @@ class Watch:
         self._put(reason)
 
 
-class Dialogue:
+class HelperSession:
     """A thread-safe session with the helper process that queries a node from its host.
 
     ``become`` is the user that runs the helper and its client programs.
@@ -177,7 +179,7 @@ class Dialogue:
 
     @property
     def over(self) -> bool:
-        """Whether the helper process has ended. The caller can then start a new `Dialogue`."""
+        """Whether the helper process has ended. The caller can then start a new `HelperSession`."""
         return bool(self._end)
 
     def ask(self, question: Mapping[str, object], *, timeout: float) -> Response:
@@ -190,7 +192,7 @@ class Dialogue:
         if "error" in answer:
             raise (UnsentError if answer["unsent"] else AccessError)(answer["error"])
         self._learn(sent, answer, received)
-        times = self._clock.ours(answer["began"], answer["ended"], received)
+        times = self._clock.to_controller_time(answer["began"], answer["ended"], received)
         return Response(answer["text"], answer["status"], *times)
 
     def ask_raw(
@@ -268,7 +270,7 @@ class Dialogue:
         lasted = times["ended"] - times["began"]
         back = max(received - lasted, sent)
         with self._lock:
-            self._clock.learn(HostClock(sent=sent, received=back, theirs=times["began"]))
+            self._clock.learn(HostClock(sent=sent, received=back, host_time=times["began"]))
 
     def renew(self) -> None:
         """Make the helper process on the host drop its connections to the node.
