@@ -74,6 +74,7 @@ def test_client_certificates_an_interpreter_and_other_ports(tmp_path: Path) -> N
             hosts.on(
                 host, "install -d -o postgres /var/lib/postgresql /var/log/patroni /run/postgresql"
             )
+            hosts.on(host, "install -d -o postgres -m 700 /var/lib/postgresql/orders")
             hosts.on(host, "systemctl daemon-reload; systemctl enable -q --now patroni")
         for host, address in hosts.addresses.items():
             hosts.until(host, f"tail /var/log/patroni/*; {CURL} https://{address}:8009/health", 90)
