@@ -193,7 +193,7 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
             if unknown_timing := query_timing(session):
                 say(f"warning: {unknown_timing}")
         codes += _report_privileges(session, playbooks, say)
-        for refusal in session.refusals() if rehearse or session.fleet.foreign else ():
+        for refusal in session.refusals() if rehearse or session.fleet.externally_managed else ():
             say(f"blocker: {refusal}")
             codes.append(refusal.exit_code)
         unavailable = session.unsupported_faults(playbooks)

@@ -17,7 +17,7 @@ from .password_options import password_arguments
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.discovery.attach import Attached, AttachedEnvironment
+    from raftfleet.discovery.attach import ClusterInitResult, EnvironmentInitResult
     from raftfleet.discovery.cluster import FoundCluster
 
     from .options import SharedOptions
@@ -50,7 +50,7 @@ def command(shared: SharedOptions, hosts: tuple[str, ...], output: Path | None) 
     Variables from -e are written too, except for secrets. Nothing is changed on the hosts, and no
     file is overwritten.
     """
-    from raftfleet.discovery.attach import Attached, attach
+    from raftfleet.discovery.attach import ClusterInitResult, attach
 
     options = shared.for_session("init", localhost=True, keep=False, read_only=True)
     if hosts and not shared.inventories:
@@ -72,7 +72,7 @@ def command(shared: SharedOptions, hosts: tuple[str, ...], output: Path | None) 
     else:
         if attached.text:
             _write(attached.text, path)
-        if isinstance(attached, Attached):
+        if isinstance(attached, ClusterInitResult):
             _show(attached, path)
             first = "drill crash -e victim=leader"
         else:
@@ -106,7 +106,7 @@ def _default_output(inventories: Sequence[Path]) -> Path:
     return (last if last.is_dir() else last.parent) / "raftfleet.yml"
 
 
-def _show(attached: Attached, path: Path) -> None:
+def _show(attached: ClusterInitResult, path: Path) -> None:
     cluster = attached.cluster
     _show_nodes(cluster)
     if attached.store.cluster:
@@ -121,7 +121,7 @@ def _show(attached: Attached, path: Path) -> None:
         click.echo(attached.store.advice)
 
 
-def _show_environment(attached: AttachedEnvironment, path: Path) -> None:
+def _show_environment(attached: EnvironmentInitResult, path: Path) -> None:
     for entry in attached.clusters:
         role = f" (elects the leader of {', '.join(entry.used_by)})" if entry.used_by else ""
         click.echo(f"cluster {entry.name}{role}")
@@ -134,7 +134,10 @@ def _show_environment(attached: AttachedEnvironment, path: Path) -> None:
 
 
 def _show_next_steps(
-    attached: Attached | AttachedEnvironment, path: Path, secrets: Sequence[str], first: str
+    attached: ClusterInitResult | EnvironmentInitResult,
+    path: Path,
+    secrets: Sequence[str],
+    first: str,
 ) -> None:
     """Print what the user has to do after `raftfleet init`.
 

@@ -34,7 +34,7 @@ def command(shared: SharedOptions, *, broad: bool) -> int:
 
     with Session(shared.for_session("sudoers", keep=False, read_only=True)) as session:
         control = session.control()
-        if not session.fleet.foreign:
+        if not session.fleet.externally_managed:
             raise UsageError(
                 "raftfleet deploys these nodes itself, which runs arbitrary commands, so sudoers "
                 "lines for individual commands are not enough",

@@ -39,7 +39,7 @@ def command(shared: SharedOptions, output: OutputOptions, exports: ExportOptions
         if not by_role and session.fleet.set_up_by_role:
             by_role, name = True, "set-up.yml"
         else:
-            name = "start.yml" if session.fleet.foreign else "up.yml"
+            name = "start.yml" if session.fleet.externally_managed else "up.yml"
         return [Step(shipped("playbooks", name))]
 
     from .run_and_show import run_and_show

@@ -32,7 +32,7 @@ from .status_check import (
 )
 from .stop import Ending, Stopped
 from .supervisors import (
-    FOREIGN,
+    EXTERNAL_SUPERVISORS,
     ExternalCommands,
     external_supervisor,
     is_externally_managed,
@@ -45,7 +45,7 @@ from .waits import Failover, failover
 from .watch.observer import Observer
 
 __all__ = [
-    "FOREIGN",
+    "EXTERNAL_SUPERVISORS",
     "UNREAD_CONFIG",
     "Cluster",
     "ClusterLock",

@@ -24,7 +24,7 @@ from .node_certificates import with_certificates
 from .nodes import identity_of
 from .pod_setup import PodSetup
 from .program_names import is_interpreter, matching_program, program_name
-from .supervisors import FOREIGN, external_supervisor
+from .supervisors import EXTERNAL_SUPERVISORS, external_supervisor
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -184,7 +184,9 @@ def _check_program(
 
 
 def _no_such(node: Node, reply: Reply) -> UsageError:
-    wanted = next(str(node.variables[name]) for name in FOREIGN if node.variables.get(name))
+    wanted = next(
+        str(node.variables[name]) for name in EXTERNAL_SUPERVISORS if node.variables.get(name)
+    )
     close = nearest(wanted, map(plain, reply.all("known")))
     return UsageError(
         f"{node.name}: {plain(reply.last('refused'))}",

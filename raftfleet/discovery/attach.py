@@ -24,7 +24,7 @@ from raftfleet.session.session import Session
 from raftfleet.transport import add_defaults, destination
 
 from .cluster import find_clusters
-from .coordinator import STORE, FoundCoordinator, find_coordinator, with_watchers
+from .coordinator import STORE, FoundCoordinator, find_coordinator, with_sentinel_variables
 from .environment import name_clusters, without_coordinators
 from .inventory_file import environment_text, inventory_text
 from .search import unreachable
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from .environment import NamedCluster
     from .node import FoundNode
 
-__all__ = ["Attached", "AttachedEnvironment", "attach"]
+__all__ = ["ClusterInitResult", "EnvironmentInitResult", "attach"]
 
 _GROUP: Final = "raft"
 """The default name of the cluster's inventory group."""
@@ -51,7 +51,7 @@ _TRY_AGAIN: Final = (
 )
 
 
-class Attached(Record, frozen=True):
+class ClusterInitResult(Record, frozen=True):
     """The result of `raftfleet init`: the discovered cluster and the inventory generated for it.
 
     Attributes:
@@ -72,7 +72,7 @@ class Attached(Record, frozen=True):
     left_out: tuple[str, ...] = ()
 
 
-class AttachedEnvironment(Record, frozen=True):
+class EnvironmentInitResult(Record, frozen=True):
     """The result of `raftfleet init` on hosts that run several clusters.
 
     Attributes:
@@ -94,7 +94,7 @@ class AttachedEnvironment(Record, frozen=True):
 
 def attach(
     options: RunOptions, names: Sequence[str], output: Path, given: Mapping[str, Any]
-) -> Attached | AttachedEnvironment:
+) -> ClusterInitResult | EnvironmentInitResult:
     """Discover the running clusters for `raftfleet init`, and generate the text of their inventory.
 
     ``names`` are SSH destinations, or host patterns if the user passed `-i`. ``output`` is the path
@@ -129,7 +129,7 @@ def attach(
             options.extra_vars = {**options.extra_vars, "raft_cluster": wanted}
         store = find_coordinator(session, cluster)
         if store.cluster:
-            cluster = with_watchers(cluster, store.cluster)
+            cluster = with_sentinel_variables(cluster, store.cluster)
             login = {k: v for k, v in options.extra_vars.items() if k.startswith("ansible_")}
             store = FoundCoordinator(
                 _with_variables(login, given, store.cluster, session.inventory)
@@ -156,7 +156,9 @@ def attach(
                 advice=f"warning: {name} is left out of the inventory, so drills cannot stop it: {error}"
             )
             text = inventory_text(cluster, group, words, with_hosts=typed)
-    return Attached(cluster, "" if complete else text, words, missing, store, checked, (*left_out,))
+    return ClusterInitResult(
+        cluster, "" if complete else text, words, missing, store, checked, (*left_out,)
+    )
 
 
 def _hosts(session: Session, patterns: Sequence[str], cluster: str | None) -> list[Host]:
@@ -202,7 +204,7 @@ def _attach_environment(
     output: Path,
     advice: Sequence[str],
     undiscovered: Sequence[str],
-) -> AttachedEnvironment:
+) -> EnvironmentInitResult:
     """Generate one inventory for several discovered clusters.
 
     Each cluster is tested first, and is left out if a drill could not start on it.
@@ -227,7 +229,7 @@ def _attach_environment(
         raise TaskError("\n".join([*left_out, *advice]), hint=_TRY_AGAIN)
     missing = [p for entry in usable for p in _missing_privileges(entry.cluster, entry.name)]
     text = environment_text(usable, words, with_hosts=typed)
-    return AttachedEnvironment(
+    return EnvironmentInitResult(
         (*usable,), text, words, (*missing,), (*notes, *advice), (*left_out,)
     )
 

@@ -23,7 +23,7 @@ from raftfleet.transport import CONNECTION_VARIABLES
 from raftfleet.transport.protocol import Command
 
 from .cluster import find_cluster
-from .node import moved_ports, query_node, with_variables
+from .node import port_overrides, query_node, with_variables
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from .cluster import FoundCluster
     from .node import FoundNode
 
-__all__ = ["STORE", "FoundCoordinator", "chosen_on", "find_coordinator", "with_watchers"]
+__all__ = ["STORE", "FoundCoordinator", "chosen_on", "find_coordinator", "with_sentinel_variables"]
 
 STORE: Final = "store"
 """The default name of the coordinator's inventory group."""
@@ -167,7 +167,7 @@ def _prefix(system: str) -> str:
     return f"{system.replace('-', '_')}_"
 
 
-def with_watchers(cluster: FoundCluster, store: FoundCluster) -> FoundCluster:
+def with_sentinel_variables(cluster: FoundCluster, store: FoundCluster) -> FoundCluster:
     """Return a Redis cluster with the inventory variables that are needed to query its Sentinels.
 
     ``store`` holds the Sentinels. Their addresses are added only if some node has no Sentinel on
@@ -182,7 +182,7 @@ def with_watchers(cluster: FoundCluster, store: FoundCluster) -> FoundCluster:
     def connected(member: FoundNode) -> FoundNode:
         watcher = watchers.get(member.node.identity.address, store.nodes[0]).node.variables
         settings = {name: value for name, value in watcher.items() if name.startswith(prefix)}
-        known = moved_ports(system, member.node, settings)
+        known = port_overrides(system, member.node, settings)
         schemes = [
             variables.get("api_scheme", {}) for variables in (member.node.variables, watcher)
         ]

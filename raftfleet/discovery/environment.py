@@ -12,7 +12,7 @@ from raftfleet.cluster.node_network import is_ip_address
 from raftfleet.journal.values import Chooser
 from raftfleet.record import Record
 
-from .coordinator import STORE, chosen_on, find_coordinator, with_watchers
+from .coordinator import STORE, chosen_on, find_coordinator, with_sentinel_variables
 from .node import with_variables
 
 if TYPE_CHECKING:
@@ -124,7 +124,7 @@ def name_clusters(
             role = "dcs" if is_dcs else store.system.name.rpartition("-")[2]
             entry = NamedCluster(_unused(f"{name}_{role}", {*taken, *named}), store)
         named[entry.name] = replace(entry, used_by=(*entry.used_by, name))
-        linked = _with_added(with_watchers(cluster, store), store_group=entry.name)
+        linked = _with_added(with_sentinel_variables(cluster, store), store_group=entry.name)
         named[name] = NamedCluster(name, linked)
     nodes_on = Counter(node.host.name for entry in named.values() for node in entry.cluster.nodes)
     shared = [host for host, count in nodes_on.items() if count > 1]

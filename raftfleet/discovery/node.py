@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec.structs import replace
 
 from raftfleet.cluster import (
-    FOREIGN,
+    EXTERNAL_SUPERVISORS,
     UNREAD_CONFIG,
     ExternalCommands,
     access_to,
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from raftfleet.systems import Node, System
     from raftfleet.transport import Transport
 
-__all__ = ["FoundNode", "found_node", "moved_ports", "query_node", "with_variables"]
+__all__ = ["FoundNode", "found_node", "port_overrides", "query_node", "with_variables"]
 
 _STATUS_TIMEOUT: Final = 5.0
 _NOT_WRITTEN: Final = ("api_ca", "raft_addresses", UNREAD_CONFIG)
@@ -83,7 +83,7 @@ def found_node(
     discovered = {
         key: value
         for key, value in running.variables.items()
-        if not (configured and key in FOREIGN)
+        if not (configured and key in EXTERNAL_SUPERVISORS)
     }
     added: dict[str, Any] = {"raft_system": system.name, **discovered}
     renamed = {} if name == host.name else {"ansible_host": host.name}
@@ -129,7 +129,7 @@ def with_variables(member: FoundNode, variables: Mapping[str, Any]) -> FoundNode
     return replace(member, node=node, setup=setup, added={**member.added, **variables})
 
 
-def moved_ports(system: System, node: Node, variables: Mapping[str, Any]) -> dict[str, Any]:
+def port_overrides(system: System, node: Node, variables: Mapping[str, Any]) -> dict[str, Any]:
     """Return the entries of ``variables`` that would change a port number if set on the node."""
     ports, moved = system.ports(node), {}
     for name, value in variables.items():
@@ -232,7 +232,7 @@ def _with_settings(system: System, member: FoundNode) -> FoundNode:
         access.close()
     missing = {name: value for name, value in reported.items() if name not in node.variables}
     # Drills need the ports before they can query a node, so these go into the inventory.
-    ports = moved_ports(system, node, missing)
+    ports = port_overrides(system, node, missing)
     node = dataclasses.replace(node, variables={**node.variables, **missing})
     known = replace(member, node=node, setup={**member.setup, **missing}, unsure=False)
     return with_variables(known, ports)

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
-from raftfleet.cluster import FOREIGN, listening_services, running_nodes
+from raftfleet.cluster import EXTERNAL_SUPERVISORS, listening_services, running_nodes
 from raftfleet.errors import TaskError, UnreachableError, UsageError
 from raftfleet.record import Record
 from raftfleet.systems import system_names
@@ -130,7 +130,7 @@ def _programs(fleet: Fleet, wanted: object) -> dict[str, System]:
         return programs
     raise UsageError(
         f"the adapter of {system.name} does not support discovery",
-        hint=f"write the inventory by hand, with raft_system: {system.name}, {' or '.join(FOREIGN)}, "
+        hint=f"write the inventory by hand, with raft_system: {system.name}, {' or '.join(EXTERNAL_SUPERVISORS)}, "
         "and the variables of the adapter",
     )
 

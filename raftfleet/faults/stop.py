@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, ClassVar
 
 from raftfleet.cluster import Ending
-from raftfleet.cluster.supervisors import FOREIGN, is_externally_managed
+from raftfleet.cluster.supervisors import EXTERNAL_SUPERVISORS, is_externally_managed
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -41,7 +41,7 @@ class Stop:
         ):
             return (
                 f"{node} could not be restarted: the adapter of {system.name} does not implement `deploy`, "
-                f"and the inventory does not specify how the node is managed ({', '.join(FOREIGN)})"
+                f"and the inventory does not specify how the node is managed ({', '.join(EXTERNAL_SUPERVISORS)})"
             )
         if self.with_all and not control.node(node).variables.get("kubernetes_config"):
             return (

@@ -63,7 +63,7 @@ class Fleet(Protocol):
     def nodes(self) -> Sequence[Node]: ...
 
     @property
-    def foreign(self) -> bool: ...
+    def externally_managed(self) -> bool: ...
 
 
 class RelatedClusters(Protocol):
@@ -163,7 +163,7 @@ def inspect_cluster(
         report(f"no steady state: {trouble}")
         codes.append(ExitCode.INCONCLUSIVE)
     try:
-        if not session.fleet.foreign:
+        if not session.fleet.externally_managed:
             check_cluster(control)
     except TaskError as error:
         report(f"blocker: {error}")

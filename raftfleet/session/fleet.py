@@ -347,7 +347,7 @@ class Fleet:
             )
 
     @property
-    def foreign(self) -> bool:
+    def externally_managed(self) -> bool:
         """Whether any node is externally managed, meaning that raftfleet did not deploy it."""
         from raftfleet.cluster import is_externally_managed  # noqa: PLC0415 - as above
 

@@ -220,7 +220,7 @@ class Session:
         installs = installs or any(
             step.path == shipped("playbooks", "upgrade.yml") for step in steps
         )
-        for node in nodes if nodes and installs and not self.fleet.foreign else ():
+        for node in nodes if nodes and installs and not self.fleet.externally_managed else ():
             if deploy := self.fleet.system.deploy:
                 deploy.artifacts(node)
         return list(zip(steps, playbooks, strict=True))
@@ -273,7 +273,7 @@ class Session:
 
         The result is empty unless the cluster has nodes that raftfleet did not deploy.
         """
-        if any(map(_acts_on_cluster, playbooks)) and self.fleet.foreign:
+        if any(map(_acts_on_cluster, playbooks)) and self.fleet.externally_managed:
             return privileges_missing_for(self.control(), playbooks)
         return []
 
@@ -290,7 +290,7 @@ class Session:
         A watchdog can fire when a drill kills or stalls its node. Only clusters that raftfleet did
         not deploy are checked. The devices are also stored in ``self.watchdogs``.
         """
-        if not (any(map(_is_drill, playbooks)) and self.fleet.foreign):
+        if not (any(map(_is_drill, playbooks)) and self.fleet.externally_managed):
             return []
         from raftfleet.faults import stalls_nodes  # noqa: PLC0415 - only for drills
 

@@ -95,7 +95,7 @@ def single_points(options: RunOptions) -> list[SinglePoint]:
 def _quorum(session: Session, cluster: InventoryCluster) -> Quorum:
     """Return a cluster's voters and quorum size, from its nodes or else from the inventory."""
     with suppress(RaftfleetError):
-        if session.related.fleet(cluster.group).foreign:
+        if session.related.fleet(cluster.group).externally_managed:
             control = session.related.control(cluster.group)
             control.cluster.settings.compare()
             control.cluster.describe()

@@ -55,7 +55,7 @@ def planner(
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("raftfleet.session.session.unsupported_faults", lambda *_: {})
     monkeypatch.setattr("raftfleet.session.session.Session._find_setups", lambda _s, _f, v: v)
-    monkeypatch.setattr("raftfleet.session.fleet.Fleet.foreign", False)
+    monkeypatch.setattr("raftfleet.session.fleet.Fleet.externally_managed", False)
     monkeypatch.setattr("raftfleet.session.connections.Connections.connect_all", None)
     monkeypatch.setattr("raftfleet.session.session.Session.check_failover", lambda *_: None)
     monkeypatch.setattr("raftfleet.plan.dry_run.query_timing", lambda _: "")

@@ -96,7 +96,7 @@ def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Environment:
         "attach.verify": fake.verify,
         "attach.missing_privileges": lambda *_: (),
         "environment.chosen_on": chosen_on,
-        "environment.with_watchers": lambda cluster, _: cluster,
+        "environment.with_sentinel_variables": lambda cluster, _: cluster,
     }
     for name, replacement in replacements.items():
         monkeypatch.setattr(f"raftfleet.discovery.{name}", replacement)

@@ -1,7 +1,7 @@
 """Supervisors start and stop a node's process: systemd, a container engine, a kubelet or a shell.
 
 `raft_service_manager` selects the supervisor of a node that raftfleet deploys. For an externally
-managed node, one of the variables in `FOREIGN` names its unit, container, pod or commands.
+managed node, one of the variables in `EXTERNAL_SUPERVISORS` names its unit, container, pod or commands.
 
 All other code finds a node's process through the PID that is recorded on the host. A new supervisor
 therefore needs only a class in `SUPERVISORS` and a shell script with its functions in this
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from .external import ExternalSupervisor
 
 __all__ = [
-    "FOREIGN",
+    "EXTERNAL_SUPERVISORS",
     "MANAGER",
     "SUPERVISORS",
     "ExternalCommands",
@@ -84,7 +84,7 @@ class Supervisor(Protocol):
 SUPERVISORS: dict[str, type[Supervisor]] = {"none": Waiter, "systemd": SystemdUnit}
 """The supervisor class for each value of `raft_service_manager`. "none" uses a plain shell."""
 
-FOREIGN: dict[str, type[ExternalSupervisor]] = {
+EXTERNAL_SUPERVISORS: dict[str, type[ExternalSupervisor]] = {
     kind.variable: kind for kind in (ExternalUnit, ExternalContainer, ExternalPod, ExternalCommands)
 }
 """The supervisors of externally managed nodes, by the inventory variable that selects them."""
@@ -95,7 +95,7 @@ def is_externally_managed(variables: Mapping[str, object]) -> bool:
 
     Such a node was deployed by another tool, for example as a systemd unit or a container.
     """
-    return any(variables.get(name) for name in FOREIGN)
+    return any(variables.get(name) for name in EXTERNAL_SUPERVISORS)
 
 
 def external_supervisor(
@@ -106,7 +106,7 @@ def external_supervisor(
     Returns None if raftfleet deployed the node. Raises `UsageError` if the inventory names
     conflicting supervisors. Only `raft_service` and `raft_container` can be set together.
     """
-    named = [name for name in FOREIGN if node.variables.get(name)]
+    named = [name for name in EXTERNAL_SUPERVISORS if node.variables.get(name)]
     if named == [ExternalUnit.variable, ExternalContainer.variable]:
         return ExternalUnitContainer(system, node, cluster, root)
     if len(named) > 1:
@@ -114,7 +114,7 @@ def external_supervisor(
             f"{node.name}: {' and '.join(named)} are set, but only one of them can run the node",
             hint="keep only the variable for the supervisor that starts the node",
         )
-    return FOREIGN[named[0]](system, node, cluster, root) if named else None
+    return EXTERNAL_SUPERVISORS[named[0]](system, node, cluster, root) if named else None
 
 
 def supervisor_of(system: System, node: Node, cluster: str, root: str = "") -> Supervisor:

@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.values import GroupStatus, Port
     from raftfleet.systems.protocol import Access, Node, WriteOutcome
 
-    from .description import Ask, Description, MayLosePart, StatusPart
+    from .description import Description, MayLoseSection, QueryTemplate, StatusSection
 
 __all__ = ["Described"]
 
@@ -161,7 +161,7 @@ class Described(System):
         writes = self.description.writes
         return self._allowed_loss(node, writes.may_forget if writes else None)
 
-    def _allowed_loss(self, node: Node, part: MayLosePart | None) -> MayLose | None:
+    def _allowed_loss(self, node: Node, part: MayLoseSection | None) -> MayLose | None:
         if part is None:
             return None
         scope = Scope((settings_of(self.description, node),))
@@ -319,7 +319,7 @@ class Described(System):
             return {}
         until, client = time.monotonic() + timeout, self._client(at)
 
-        def send(ask: Ask) -> Response:
+        def send(ask: QueryTemplate) -> Response:
             return at.ask(client.query(ask), timeout=max(0.001, until - time.monotonic()))
 
         first, also = send(part.ask), {}
@@ -414,7 +414,7 @@ class Described(System):
         return self._members.find(named) if named else self._latest.leader
 
 
-def _unreported(status: StatusPart) -> Iterator[str]:
+def _unreported(status: StatusSection) -> Iterator[str]:
     """Yield the kinds of status data, such as "terms", that the product's nodes do not report.
 
     Drills skip the checks that need this data.

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access, Node
 
     from .client import NodeClient
-    from .description import AfterStartPart, Description
+    from .description import AfterStartSection, Description
 
 __all__ = ["DescribedAfterStart"]
 
@@ -38,7 +38,7 @@ class DescribedAfterStart:
     def __init__(
         self,
         description: Description,
-        part: AfterStartPart,
+        part: AfterStartSection,
         client_for: Callable[[Access], NodeClient],
     ) -> None:
         self.name = part.name

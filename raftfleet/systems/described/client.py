@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
     from raftfleet.systems.queries import Query, Response
 
-    from .description import Ask, Description
+    from .description import Description, QueryTemplate
 
 Values: TypeAlias = "Mapping[str, str | int | list[str] | ResponseVariables]"
 """The values to insert into a query template, such as ``key`` and ``value``, by name."""
@@ -140,7 +140,7 @@ class NodeClient:
         self._variables = settings_of(description, at.node)
         self._ports = {port.name: port.number for port in ports_of(description, at.node)}
 
-    def query(self, ask: Ask, values: Values | None = None) -> Query:
+    def query(self, ask: QueryTemplate, values: Values | None = None) -> Query:
         """Build a query by quoting ``values`` and inserting them into the template ``ask``."""
         values, way = values or {}, ask.way
         if way.kind == "http":
@@ -166,7 +166,7 @@ class NodeClient:
             self._render(way.login),
         )
 
-    def _request(self, ask: Ask, values: Values) -> HttpQuery:
+    def _request(self, ask: QueryTemplate, values: Values) -> HttpQuery:
         in_url = _quoted(values, QUOTES["url"])
         body = ask.body
         if isinstance(body, dict | list):
@@ -199,7 +199,7 @@ class NodeClient:
 
     def evaluator(
         self,
-        ask: Ask,
+        ask: QueryTemplate,
         response: Response,
         more: Mapping[str, Any] | None = None,
     ) -> Expressions:
@@ -209,7 +209,9 @@ class NodeClient:
         """
         return Expressions((response_variables(ask, response), more or {}, self._variables))
 
-    def check_allowed(self, ask: Ask, values: Values | None = None, *, timeout: float) -> None:
+    def check_allowed(
+        self, ask: QueryTemplate, values: Values | None = None, *, timeout: float
+    ) -> None:
         """Send a query, and raise `AuthenticationError` if the response denies access."""
         try:
             response = self.at.ask(self.query(ask, values), timeout=timeout)
@@ -223,7 +225,7 @@ class NodeClient:
         if denial := self._match_denial(ask, response.text):
             raise denial
 
-    def _match_denial(self, ask: Ask, text: str) -> AuthenticationError | None:
+    def _match_denial(self, ask: QueryTemplate, text: str) -> AuthenticationError | None:
         for pattern, hint in ask.way.denied.items():
             if re.search(pattern, text):
                 return self._denied(text, self._render(hint))
@@ -233,7 +235,9 @@ class NodeClient:
         excerpt = " ".join(text.split())[:_MAX_SHOWN]
         return AuthenticationError(f"{self.at.node.name}: access denied: {excerpt}", hint=hint)
 
-    def send(self, ask: Ask, values: Values | None = None, *, timeout: float) -> Expressions:
+    def send(
+        self, ask: QueryTemplate, values: Values | None = None, *, timeout: float
+    ) -> Expressions:
         """Send a query, and return an object that evaluates Jinja expressions against the response.
 
         Raises `AccessError` if the node does not respond.
@@ -252,7 +256,7 @@ def _quoted(values: Values, quote: Callable[[str], str]) -> Values:
     return {name: quoted(value) for name, value in values.items()}
 
 
-def response_variables(ask: Ask, response: Response) -> ResponseVariables:
+def response_variables(ask: QueryTemplate, response: Response) -> ResponseVariables:
     """Return a node's response as the Jinja variables `answer`, `json`, `status` and `fields`.
 
     `answer` is the raw text, and `json` is that text parsed as JSON. `fields` maps the names in its

@@ -24,27 +24,27 @@ if TYPE_CHECKING:
 __all__ = [
     "ANSWER",
     "OUTPUT_WORD",
-    "AfterStartPart",
-    "Ask",
+    "AfterStartSection",
+    "ConnectionMethod",
     "Description",
-    "DigestPart",
-    "DiscoveryPart",
-    "FirstStartPart",
-    "LogsPart",
-    "MayLosePart",
-    "MembershipPart",
-    "ReadPart",
+    "DigestSection",
+    "DiscoverySection",
+    "FirstStartSection",
+    "LogsSection",
+    "MayLoseSection",
+    "MembershipSection",
+    "QueryTemplate",
+    "ReadSection",
     "Seconds",
-    "SettingsPart",
-    "SetupPart",
-    "StatusPart",
-    "StorePart",
-    "TimingPart",
+    "SettingsSection",
+    "SetupSection",
+    "StatusSection",
+    "StoreSection",
+    "TimingSection",
     "Unsupported",
-    "VotesPart",
-    "Way",
-    "WritePart",
-    "WritesPart",
+    "VotesSection",
+    "WriteSection",
+    "WritesSection",
     "prefix_of",
 ]
 
@@ -60,7 +60,7 @@ def prefix_of(name: str) -> str:
     return f"{name.replace('-', '_')}_"
 
 
-class Way(Record, frozen=True):
+class ConnectionMethod(Record, frozen=True):
     """A method of sending queries to a node: through a client program, over HTTP or over TCP.
 
     It is an entry under `ways` in a YAML system description.
@@ -89,41 +89,41 @@ class Way(Record, frozen=True):
     hosts: str = ""
 
 
-class Ask(Record, frozen=True):
+class QueryTemplate(Record, frozen=True):
     """A template for a query to a node, as written under `ask` in a YAML system description.
 
     ``text`` is the query itself or, for HTTP, the request path. ``body`` is the HTTP request body,
     and is sent as JSON if it is a mapping.
     """
 
-    way: Way
+    way: ConnectionMethod
     text: str
     method: str = "GET"
     body: Any = None
     headers: Mapping[str, str] = field(default_factory=dict)
 
 
-class SettingsPart(Record, frozen=True):
+class SettingsSection(Record, frozen=True):
     """How to read a running node's configuration: the `settings` section of a YAML description.
 
     ``ask`` is the main query, and ``also`` holds additional queries. ``variables`` maps each
     inventory variable to the expression that extracts its value from the responses.
     """
 
-    ask: Ask
-    also: Mapping[str, Ask]
+    ask: QueryTemplate
+    also: Mapping[str, QueryTemplate]
     variables: Mapping[str, str]
 
 
-class StatusPart(Record, frozen=True):
+class StatusSection(Record, frozen=True):
     """How to read a node's role, term and log position: the `status` section of a YAML description.
 
     ``ask`` is the main query, and ``also`` holds additional queries. The other fields hold Jinja
     expressions over the responses, and are empty if the description omits them.
     """
 
-    ask: Ask
-    also: Mapping[str, Ask]
+    ask: QueryTemplate
+    also: Mapping[str, QueryTemplate]
     leader: str = ""
     takes_writes: str = ""
     """Whether the node accepts writes. It replaces ``leader`` in multi-primary systems."""
@@ -160,10 +160,10 @@ class StatusPart(Record, frozen=True):
     """Whether a follower can roll back its uncommitted entries after it reports a new term."""
 
 
-class WritePart(Record, frozen=True):
+class WriteSection(Record, frozen=True):
     """A write query, with expressions that decide whether the node acknowledged or refused it."""
 
-    ask: Ask
+    ask: QueryTemplate
     acknowledged: str
     refused: str = ""
     leader: str = ""
@@ -171,14 +171,14 @@ class WritePart(Record, frozen=True):
     """The product's revision number for the written value, for use in a later compare-and-swap."""
 
 
-class ReadPart(Record, frozen=True):
+class ReadSection(Record, frozen=True):
     """A query that reads from a node, as defined in a YAML system description.
 
     ``value`` is a Jinja expression that extracts the result from the response. ``missing`` is a
     condition that is true if the response means that the key does not exist.
     """
 
-    ask: Ask
+    ask: QueryTemplate
     value: str
     missing: str = ""
     forwarded: bool = False
@@ -193,7 +193,7 @@ class Unsupported(Record, frozen=True):
     hint: str
 
 
-class DiscoveryPart(Record, frozen=True):
+class DiscoverySection(Record, frozen=True):
     """How to derive inventory variables from a running node: `discovery` in a YAML description.
 
     Attributes:
@@ -212,19 +212,19 @@ class DiscoveryPart(Record, frozen=True):
     unsupported: tuple[Unsupported, ...] = ()
 
 
-class SetupPart(Record, frozen=True):
+class SetupSection(Record, frozen=True):
     """The queries that create and remove a temporary object for test writes, such as a stream.
 
     They come from the `setup` section of a YAML system description.
     """
 
     name: str
-    missing: ReadPart
-    create: WritePart
-    remove: WritePart
+    missing: ReadSection
+    create: WriteSection
+    remove: WriteSection
 
 
-class DigestPart(Record, frozen=True):
+class DigestSection(Record, frozen=True):
     """How to hash a node's data to compare replicas: the `digest` section of a YAML description.
 
     Attributes:
@@ -234,13 +234,13 @@ class DigestPart(Record, frozen=True):
         size: An expression that extracts the data size in bytes from the revision response.
     """
 
-    reached: ReadPart
-    digest: ReadPart
+    reached: ReadSection
+    digest: ReadSection
     since: str
     size: str = ""
 
 
-class WritesPart(Record, frozen=True):
+class WritesSection(Record, frozen=True):
     """How to write, read and remove test keys: the `writes` section of a YAML system description.
 
     Attributes:
@@ -251,21 +251,21 @@ class WritesPart(Record, frozen=True):
         swap: A write that succeeds only if the key has the expected value.
     """
 
-    write: WritePart
-    read: ReadPart
-    remove: WritePart
-    prepare: Ask | None = None
-    clean_up: WritePart | None = None
-    may_lose: MayLosePart | None = None
-    harmless: Ask | None = None
-    may_forget: MayLosePart | None = None
-    create: WritePart | None = None
-    swap: WritePart | None = None
-    read_many: ReadPart | None = None
+    write: WriteSection
+    read: ReadSection
+    remove: WriteSection
+    prepare: QueryTemplate | None = None
+    clean_up: WriteSection | None = None
+    may_lose: MayLoseSection | None = None
+    harmless: QueryTemplate | None = None
+    may_forget: MayLoseSection | None = None
+    create: WriteSection | None = None
+    swap: WriteSection | None = None
+    read_many: ReadSection | None = None
     """Reads several keys with one query; its value is a mapping of keys to values."""
 
 
-class MayLosePart(Record, frozen=True):
+class MayLoseSection(Record, frozen=True):
     """Which acknowledged writes a product is allowed to lose in a failover or power failure.
 
     ``why`` is a Jinja expression that gives the reason, such as asynchronous replication. If it
@@ -277,7 +277,7 @@ class MayLosePart(Record, frozen=True):
     within: Seconds | None = None
 
 
-class LogsPart(Record, frozen=True):
+class LogsSection(Record, frozen=True):
     """Where a product's logs are and how to parse them: `logs` in a YAML system description.
 
     ``time`` is a strptime format, or "" for ISO 8601. ``zone`` is None if timestamps are in the
@@ -302,7 +302,7 @@ class Seconds(Record, frozen=True):
     mark: Mark | None
 
 
-class TimingPart(Record, frozen=True):
+class TimingSection(Record, frozen=True):
     """How long failovers and shutdowns should take, according to a YAML system description.
 
     Attributes:
@@ -329,18 +329,18 @@ class TimingPart(Record, frozen=True):
     exit_status: int = 0
 
 
-class StorePart(Record, frozen=True):
+class StoreSection(Record, frozen=True):
     """How to find the external service that elects the leader: `votes.store` in a YAML description.
 
     ``ask`` is the query to send to a node. ``systems`` maps each possible product, such as etcd, to
     an expression that extracts its addresses from the response.
     """
 
-    ask: Ask
+    ask: QueryTemplate
     systems: Mapping[str, str]
 
 
-class VotesPart(Record, frozen=True):
+class VotesSection(Record, frozen=True):
     """The quorum rules for elections and writes: `votes` in a YAML system description.
 
     ``replicas``, ``max_lag`` and ``failsafe`` are Jinja expressions, or "" if omitted.
@@ -357,26 +357,26 @@ class VotesPart(Record, frozen=True):
     replicas: str = ""
     max_lag: str = ""
     hosts: str = ""
-    store: StorePart | None = None
+    store: StoreSection | None = None
     stopped_leave: bool = False
     failsafe: str = ""
     arbitrators: str = ""
     """An expression for the number of voting members that have no API and are not in the inventory."""
 
 
-class FirstStartPart(Record, frozen=True):
+class FirstStartSection(Record, frozen=True):
     """How to start a cluster whose nodes are all stopped: `first_start` in a YAML description.
 
     The query ``ask`` and the expression ``position`` read each node's replication position. The
     node with the highest position is started first, by running ``command``.
     """
 
-    ask: Ask
+    ask: QueryTemplate
     position: str
     command: str
 
 
-class AfterStartPart(Record, frozen=True):
+class AfterStartSection(Record, frozen=True):
     """A step that a node needs after each start, such as unsealing: `after_start` in a description.
 
     Attributes:
@@ -387,22 +387,22 @@ class AfterStartPart(Record, frozen=True):
     """
 
     name: str
-    ask: Ask
+    ask: QueryTemplate
     for_each: str
     done: str
     impossible: str
 
 
-class MembershipPart(Record, frozen=True):
+class MembershipSection(Record, frozen=True):
     """The queries that remove a cluster member and add it back: `membership` in a YAML description.
 
     ``also`` holds preliminary queries, for example to look up a member's ID. The templates of
     ``remove`` and ``add`` can use their responses.
     """
 
-    remove: WritePart
-    add: WritePart
-    also: Mapping[str, Ask]
+    remove: WriteSection
+    add: WriteSection
+    also: Mapping[str, QueryTemplate]
 
 
 class Description(Record, frozen=True):
@@ -427,29 +427,29 @@ class Description(Record, frozen=True):
     beside: Mapping[str, str]
     programs: tuple[str, ...]
     processes: tuple[str, ...]
-    status: StatusPart
-    discovery: DiscoveryPart
-    votes: VotesPart = VotesPart()
-    settings: SettingsPart | None = None
-    setup: SetupPart | None = None
+    status: StatusSection
+    discovery: DiscoverySection
+    votes: VotesSection = VotesSection()
+    settings: SettingsSection | None = None
+    setup: SetupSection | None = None
     unreachable: str = ""
     """A hint for the user on what to check if a running node does not respond."""
-    writes: WritesPart | None = None
-    digest: DigestPart | None = None
-    logs: LogsPart | None = None
-    timing: TimingPart | None = None
-    first_start: FirstStartPart | None = None
+    writes: WritesSection | None = None
+    digest: DigestSection | None = None
+    logs: LogsSection | None = None
+    timing: TimingSection | None = None
+    first_start: FirstStartSection | None = None
     stop_signal: str = ""
     lacks: Mapping[str, str] = field(default_factory=dict)
     data: str = ""
-    version: ReadPart | None = None
-    cluster_id: ReadPart | None = None
+    version: ReadSection | None = None
+    cluster_id: ReadSection | None = None
     watchdog: str = ""
     """An expression for the watchdog device that a node opens as leader."""
-    after_start: AfterStartPart | None = None
+    after_start: AfterStartSection | None = None
     starts_within: Seconds | None = None
     """The time that a started node is given to become ready."""
-    membership: MembershipPart | None = None
+    membership: MembershipSection | None = None
     recommendations: tuple[Rule, ...] = ()
     shared_prefix: bool = False
     """Whether other tools use variables with the system's prefix, so that unknown ones are ignored."""

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
 
     from .client import NodeClient
-    from .description import DigestPart
+    from .description import DigestSection
 
 __all__ = ["DescribedDigests"]
 
@@ -24,7 +24,7 @@ class DescribedDigests:
     data revision is not compared.
     """
 
-    def __init__(self, part: DigestPart, client_for: Callable[[Access], NodeClient]) -> None:
+    def __init__(self, part: DigestSection, client_for: Callable[[Access], NodeClient]) -> None:
         self._part = part
         self._client_for = client_for
 

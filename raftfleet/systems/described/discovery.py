@@ -9,7 +9,7 @@ from raftfleet.errors import UsageError
 
 from .client import Expressions, UnexpectedResponseError
 from .config_formats import FORMATS, options_in, parse_config
-from .description import DiscoveryPart, Unsupported
+from .description import DiscoverySection, Unsupported
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -33,7 +33,7 @@ _TLS_FILES: Final = {
 """The variables that `Discovery.variables` returns for each file under `discovery.tls`."""
 
 
-def read_discovery(top: Section, variables: Collection[str]) -> DiscoveryPart:
+def read_discovery(top: Section, variables: Collection[str]) -> DiscoverySection:
     """Parse the `discovery` section of a YAML system description, which `raftfleet init` uses.
 
     The section derives inventory variables from a node's running process. ``variables`` names the
@@ -53,7 +53,7 @@ def read_discovery(top: Section, variables: Collection[str]) -> DiscoveryPart:
         case = cases.section(problem, ("when", "hint"))
         case.need("when")
         unsupported.append(Unsupported(case.expression("when", names), problem, case.text("hint")))
-    return DiscoveryPart(
+    return DiscoverySection(
         files=section.expression("files", names),
         format=section.word("format", FORMATS, "lines"),
         values={name: values.expression(name, names) for name in values},
@@ -69,7 +69,7 @@ class DescribedDiscovery:
     An expression that cannot be evaluated sets no variable, so that the variable's default applies.
     """
 
-    def __init__(self, programs: tuple[str, ...], part: DiscoveryPart) -> None:
+    def __init__(self, programs: tuple[str, ...], part: DiscoverySection) -> None:
         self.programs = programs
         self._part = part
 

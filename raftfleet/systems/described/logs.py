@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.protocol import Node
 
-    from .description import Description, LogsPart
+    from .description import Description, LogsSection
 
 __all__ = ["DescribedLogs"]
 
@@ -48,7 +48,7 @@ class DescribedLogs:
     ``local`` is the host's time zone, which is used if the timestamps are in local time.
     """
 
-    def __init__(self, description: Description, part: LogsPart, local: tzinfo = UTC) -> None:
+    def __init__(self, description: Description, part: LogsSection, local: tzinfo = UTC) -> None:
         self._zone = part.zone or local
         self._description = description
         self._part = part

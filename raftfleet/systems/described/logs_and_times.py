@@ -8,7 +8,7 @@ from zoneinfo import ZoneInfo
 
 from raftfleet.systems.log_rules import LEVELS
 
-from .description import OUTPUT_WORD, LogsPart, Seconds, TimingPart
+from .description import OUTPUT_WORD, LogsSection, Seconds, TimingSection
 from .section import check_pattern
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ _MARKERS: Final = (
 _HOST: Final = "host"
 
 
-def read_logs(top: Section, names: Collection[str]) -> LogsPart | None:
+def read_logs(top: Section, names: Collection[str]) -> LogsSection | None:
     """Parse `logs`, if it is present. ``names`` are the variables that its templates can use."""
     if "logs" not in top:
         return None
@@ -46,7 +46,7 @@ def read_logs(top: Section, names: Collection[str]) -> LogsPart | None:
     for key in ("harmless", "problems"):
         for text in section.texts(key):
             check_pattern(text, section.name_of(key), section.at(key))
-    return LogsPart(
+    return LogsSection(
         files=section.texts("files", names) or (OUTPUT_WORD,),
         line=section.pattern("line", ("time", "message")),
         time=section.text("time"),
@@ -70,7 +70,7 @@ def _zone(section: Section) -> tzinfo | None:
         ) from None
 
 
-def read_timing(top: Section, names: Collection[str]) -> TimingPart | None:
+def read_timing(top: Section, names: Collection[str]) -> TimingSection | None:
     """Parse `failover` and `stop`, if either is present. Their expressions can use ``names``."""
     if "failover" not in top and "stop" not in top:
         return None
@@ -81,7 +81,7 @@ def read_timing(top: Section, names: Collection[str]) -> TimingPart | None:
     status = stop.given.get("status", 0)
     if isinstance(status, bool) or not isinstance(status, int):
         raise stop.error("status", f"must be an integer exit status, not {status!r}")
-    return TimingPart(
+    return TimingSection(
         failover=_span(failover, names),
         silent=_span(failover.section("silent", ("from", "to")), names),
         again=read_seconds(failover, "again", names),

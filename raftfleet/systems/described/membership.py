@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access, Node, WriteOutcome
 
     from .client import NodeClient
-    from .description import MembershipPart, WritePart
+    from .description import MembershipSection, WriteSection
 
 __all__ = ["DescribedMembership"]
 
@@ -31,7 +31,7 @@ class DescribedMembership:
 
     def __init__(
         self,
-        part: MembershipPart,
+        part: MembershipSection,
         client_for: Callable[[Access], NodeClient],
         name_of: Callable[[str], str],
     ) -> None:
@@ -52,7 +52,7 @@ class DescribedMembership:
         """Remove a running or stopped node from the cluster."""
         return self._change(self._part.remove, at, node, timeout)
 
-    def _change(self, part: WritePart, at: Access, node: Node, timeout: float) -> WriteOutcome:
+    def _change(self, part: WriteSection, at: Access, node: Node, timeout: float) -> WriteOutcome:
         until, client = time.monotonic() + timeout, self._client_for(at)
         values: dict[str, Any] = {
             "member": self._name_of(node.identity.id),

@@ -15,22 +15,22 @@ from raftfleet.portability import LinuxSignal
 
 from .description import (
     ANSWER,
-    AfterStartPart,
-    Ask,
+    AfterStartSection,
+    ConnectionMethod,
     Description,
-    DigestPart,
-    FirstStartPart,
-    MayLosePart,
-    MembershipPart,
-    ReadPart,
-    SettingsPart,
-    SetupPart,
-    StatusPart,
-    StorePart,
-    VotesPart,
-    Way,
-    WritePart,
-    WritesPart,
+    DigestSection,
+    FirstStartSection,
+    MayLoseSection,
+    MembershipSection,
+    QueryTemplate,
+    ReadSection,
+    SettingsSection,
+    SetupSection,
+    StatusSection,
+    StoreSection,
+    VotesSection,
+    WriteSection,
+    WritesSection,
     prefix_of,
 )
 from .discovery import read_discovery
@@ -223,11 +223,11 @@ class _Reader:
             values={name: mark for name in ports if (mark := ports.at(name))},
         )
 
-    def _read_ways(self) -> dict[str, Way]:
+    def _read_ways(self) -> dict[str, ConnectionMethod]:
         ways = self._top.names("ways")
         return {name: self._way(name, ways) for name in ways}
 
-    def _way(self, name: str, ways: Section) -> Way:
+    def _way(self, name: str, ways: Section) -> ConnectionMethod:
         section = ways.section(name, _WAY_KEYS)
         kinds = [kind for kind in ("program", "http", "tcp") if kind in section]
         if len(kinds) != 1:
@@ -258,7 +258,9 @@ class _Reader:
                     "login", "needs until, to detect the end of the login's response"
                 )
             greeting = _FLAGS.sub(r"(?\1:\2)", section.pattern("greeting"))
-            way = Way(name, kind, port, until=until, quotes=quotes, login=login, denied=denied)
+            way = ConnectionMethod(
+                name, kind, port, until=until, quotes=quotes, login=login, denied=denied
+            )
             return replace(way, greeting=greeting, hosts=section.word("hosts", self._variables))
         if "mark" not in section:
             raise SourceError(
@@ -272,7 +274,9 @@ class _Reader:
             raise section.error("mark", "has to print {{ mark }}")
         program = section.texts("program", self._known)
         user = section.template("user", self._known)
-        way = Way(name, kind, program=program, user=user, mark=mark, quotes=quotes, denied=denied)
+        way = ConnectionMethod(
+            name, kind, program=program, user=user, mark=mark, quotes=quotes, denied=denied
+        )
         return replace(way, login=section.template("login", self._known))
 
     def _denied(self, way: Section) -> dict[str, str]:
@@ -281,7 +285,9 @@ class _Reader:
             check_pattern(pattern, denied.where, denied.given.key_mark(pattern))
         return {pattern: denied.template(pattern, self._known) for pattern in denied}
 
-    def _ask(self, section: Section, key: str = "ask", values: Collection[str] = ()) -> Ask:
+    def _ask(
+        self, section: Section, key: str = "ask", values: Collection[str] = ()
+    ) -> QueryTemplate:
         section.need(key)
         if not self._ways:
             raise section.error(
@@ -297,7 +303,7 @@ class _Reader:
         (name,) = query
         way, names = self._ways[name], (*self._known, *values)
         if way.kind != "http" or not isinstance(query.given[name], dict):
-            ask = Ask(way, query.template(name, names))
+            ask = QueryTemplate(way, query.template(name, names))
         else:
             ask = self._request(
                 way, Section(query.given[name], query.name_of(name), _HTTP, query.at(name)), names
@@ -310,7 +316,9 @@ class _Reader:
             )
         return ask
 
-    def _request(self, way: Way, section: Section, names: Collection[str]) -> Ask:
+    def _request(
+        self, way: ConnectionMethod, section: Section, names: Collection[str]
+    ) -> QueryTemplate:
         section.need("path")
         headers = section.names("headers")
         body = section.given.get("body")
@@ -318,7 +326,7 @@ class _Reader:
             _check_inside(body, names)
         elif body is not None:
             body = section.template("body", names)
-        return Ask(
+        return QueryTemplate(
             way,
             section.template("path", names),
             section.word("method", _METHODS, "GET" if body is None else "POST"),
@@ -338,7 +346,7 @@ class _Reader:
                 raise self._top.error(part, "is defined, but is also listed in `lacks`")
         return {part: str(section.text(part)) for part in section}
 
-    def _status(self) -> StatusPart:
+    def _status(self) -> StatusSection:
         self._top.need("status")
         section = self._top.section("status", ("ask", "also", "values", "discards", *_STATUS_KEYS))
         if "takes_writes" not in section:
@@ -353,9 +361,11 @@ class _Reader:
         values = {name: given.expression(name, names) for name in given}
         expressions = {key: section.expression(key, names) for key in _STATUS_KEYS}
         discards = section.switch("discards")
-        return StatusPart(self._ask(section), also, values=values, discards=discards, **expressions)
+        return StatusSection(
+            self._ask(section), also, values=values, discards=discards, **expressions
+        )
 
-    def _votes(self) -> VotesPart:
+    def _votes(self) -> VotesSection:
         known = (
             "chosen_by",
             "replicas",
@@ -367,7 +377,7 @@ class _Reader:
             "arbitrators",
         )
         section = self._top.section("votes", known)
-        return VotesPart(
+        return VotesSection(
             chosen_by=Chooser(section.word("chosen_by", tuple(Chooser), Chooser.NODES)),
             replicas=section.expression("replicas", self._known),
             max_lag=section.expression("max_lag", self._known),
@@ -378,13 +388,13 @@ class _Reader:
             arbitrators=section.expression("arbitrators", self._known),
         )
 
-    def _store(self, votes: Section) -> StorePart:
+    def _store(self, votes: Section) -> StoreSection:
         section = votes.names("store")
         names = (*self._known, *ANSWER)
         systems = {name: section.expression(name, names) for name in section if name != "ask"}
-        return StorePart(self._ask(section), systems)
+        return StoreSection(self._ask(section), systems)
 
-    def _first_start(self) -> FirstStartPart | None:
+    def _first_start(self) -> FirstStartSection | None:
         if "first_start" not in self._top:
             return None
         section = self._top.section("first_start", ("ask", "position", "command"))
@@ -395,9 +405,11 @@ class _Reader:
                 "ask", "must use a connection method of kind program, because the node is stopped"
             )
         position = section.expression("position", (*self._known, *ANSWER))
-        return FirstStartPart(ask, position, section.template("command", (*self._known, "service")))
+        return FirstStartSection(
+            ask, position, section.template("command", (*self._known, "service"))
+        )
 
-    def _after_start(self) -> AfterStartPart | None:
+    def _after_start(self) -> AfterStartSection | None:
         if "after_start" not in self._top:
             return None
         section = self._top.section(
@@ -405,7 +417,7 @@ class _Reader:
         )
         section.need("done")
         item = ("item",) if "for_each" in section else ()
-        return AfterStartPart(
+        return AfterStartSection(
             name=str(section.text("name", "after_start")),
             ask=self._ask(section, values=item),
             for_each=section.expression("for_each", self._known),
@@ -413,7 +425,7 @@ class _Reader:
             impossible=section.expression("impossible", self._known),
         )
 
-    def _membership(self) -> MembershipPart | None:
+    def _membership(self) -> MembershipSection | None:
         if "membership" not in self._top:
             return None
         section = self._top.section("membership", ("also", "remove", "add"))
@@ -425,13 +437,13 @@ class _Reader:
         also = self._also(section)
         names = ("member", "member_address", *also)
         remove, add = (self._change(section, key, (), names) for key in ("remove", "add"))
-        return MembershipPart(remove, add, also)
+        return MembershipSection(remove, add, also)
 
-    def _also(self, section: Section) -> dict[str, Ask]:
+    def _also(self, section: Section) -> dict[str, QueryTemplate]:
         also = section.names("also")
         return {name: self._ask(also, name) for name in also}
 
-    def _settings(self) -> SettingsPart | None:
+    def _settings(self) -> SettingsSection | None:
         if "settings" not in self._top:
             return None
         section = self._top.section("settings", ("ask", "also", *self._variables))
@@ -440,14 +452,14 @@ class _Reader:
         expressions = {
             name: section.expression(name, names) for name in self._variables if name in section
         }
-        return SettingsPart(self._ask(section), also, expressions)
+        return SettingsSection(self._ask(section), also, expressions)
 
-    def _writes(self) -> WritesPart | None:
+    def _writes(self) -> WritesSection | None:
         if "writes" not in self._top:
             return None
         section = self._top.section("writes", _WRITES)
         section.need("write", "read", "remove", *(["create"] if "swap" in section else []))
-        return WritesPart(
+        return WritesSection(
             write=self._change(section, "write", ("key", "value")),
             read=self._read(section),
             remove=self._change(section, "remove", ("key",)),
@@ -463,21 +475,21 @@ class _Reader:
             read_many=self._read_many(section) if "read_many" in section else None,
         )
 
-    def _setup(self) -> SetupPart | None:
+    def _setup(self) -> SetupSection | None:
         if "setup" not in self._top:
             return None
         section = self._top.section("setup", ("name", "missing", "create", "remove"))
         section.need("name", "missing", "create", "remove")
         missing = section.section("missing", ("ask", "value"))
         missing.need("value")
-        return SetupPart(
+        return SetupSection(
             section.text("name"),
-            ReadPart(self._ask(missing), missing.expression("value", (*self._known, *ANSWER))),
+            ReadSection(self._ask(missing), missing.expression("value", (*self._known, *ANSWER))),
             self._change(section, "create", (), ("nodes",)),
             self._change(section, "remove", ()),
         )
 
-    def _digest(self) -> DigestPart | None:
+    def _digest(self) -> DigestSection | None:
         if "digest" not in self._top:
             return None
         section = self._top.section("digest", ("reached", "read"))
@@ -487,34 +499,34 @@ class _Reader:
             section.section("read", ("ask", "value", "since")),
         )
         names = (*self._known, *ANSWER, "until")
-        return DigestPart(
-            ReadPart(self._ask(reached), reached.expression("value", names)),
-            ReadPart(self._ask(read, values=("until",)), read.expression("value", names)),
+        return DigestSection(
+            ReadSection(self._ask(reached), reached.expression("value", names)),
+            ReadSection(self._ask(read, values=("until",)), read.expression("value", names)),
             read.expression("since", names),
             reached.expression("size", names),
         )
 
-    def _query(self, key: str) -> ReadPart | None:
+    def _query(self, key: str) -> ReadSection | None:
         if key not in self._top:
             return None
         section = self._top.section(key, ("ask", "value"))
         section.need("value")
-        return ReadPart(self._ask(section), section.expression("value", (*self._known, *ANSWER)))
+        return ReadSection(self._ask(section), section.expression("value", (*self._known, *ANSWER)))
 
-    def _may_lose(self, writes: Section, key: str) -> MayLosePart | None:
+    def _may_lose(self, writes: Section, key: str) -> MayLoseSection | None:
         if key not in writes:
             return None
         if not isinstance(writes.given[key], dict):
-            return MayLosePart(writes.expression(key, self._known))
+            return MayLoseSection(writes.expression(key, self._known))
         section = writes.section(key, ("why", "seconds"))
         section.need("why")
-        return MayLosePart(
+        return MayLoseSection(
             section.expression("why", self._known), read_seconds(section, "seconds", self._known)
         )
 
     def _change(
         self, writes: Section, key: str, values: Collection[str], more: Collection[str] = ()
-    ) -> WritePart:
+    ) -> WriteSection:
         """Parse the definition of a write operation, such as `writes.write` or `writes.remove`.
 
         The query template must use every variable named in ``values``. The variables named in
@@ -527,26 +539,26 @@ class _Reader:
         for value in values:
             if not _uses(ask, (value,)):
                 raise section.error("ask", f"must contain {{{{ {value} }}}}")
-        return WritePart(ask, *(section.expression(name, names) for name in _CHANGE))
+        return WriteSection(ask, *(section.expression(name, names) for name in _CHANGE))
 
-    def _swap(self, writes: Section) -> WritePart:
+    def _swap(self, writes: Section) -> WriteSection:
         part = self._change(writes, "swap", ("key", "value"), ("expected", "revision"))
         if not _uses(part.ask, ("expected", "revision")):
             raise writes.error("swap", "must contain {{ expected }} or {{ revision }}")
         return part
 
-    def _read_many(self, writes: Section) -> ReadPart:
+    def _read_many(self, writes: Section) -> ReadSection:
         section = writes.section("read_many", ("ask", "values"))
         section.need("values")
         ask = self._ask(section, values=("keys",))
-        return ReadPart(ask, section.expression("values", (*self._known, *ANSWER, "keys")))
+        return ReadSection(ask, section.expression("values", (*self._known, *ANSWER, "keys")))
 
-    def _read(self, writes: Section) -> ReadPart:
+    def _read(self, writes: Section) -> ReadSection:
         section = writes.section("read", ("ask", "value", "missing", "forwarded"))
         section.need("value")
         names = (*self._known, *ANSWER, "key")
         ask = self._ask(section, values=("key",))
-        return ReadPart(
+        return ReadSection(
             ask,
             section.expression("value", names),
             section.expression("missing", names),
@@ -563,7 +575,7 @@ def _check_inside(value: Any, names: Collection[str]) -> None:
 
 
 def _uses(value: Any, names: Collection[str]) -> bool:
-    if isinstance(value, Ask):
+    if isinstance(value, QueryTemplate):
         return any(_uses(part, names) for part in (value.text, value.body, value.headers))
     if isinstance(value, dict | list):
         return any(

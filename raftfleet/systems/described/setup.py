@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
 
     from .client import Expressions, NodeClient
-    from .description import SetupPart, WritePart
+    from .description import SetupSection, WriteSection
 
 __all__ = ["DescribedSetup"]
 
@@ -28,7 +28,7 @@ class DescribedSetup:
     The queries come from the `setup` section of a YAML system description.
     """
 
-    def __init__(self, part: SetupPart, client_for: Callable[[Access], NodeClient]) -> None:
+    def __init__(self, part: SetupSection, client_for: Callable[[Access], NodeClient]) -> None:
         self.name = part.name
         self._part = part
         self._client_for = client_for
@@ -58,7 +58,9 @@ class DescribedSetup:
         """
         self._change(at, self._part.remove, {}, timeout)
 
-    def _change(self, at: Access, part: WritePart, values: dict[str, int], timeout: float) -> None:
+    def _change(
+        self, at: Access, part: WriteSection, values: dict[str, int], timeout: float
+    ) -> None:
         result = self._client_for(at).send(part.ask, values, timeout=timeout)
         if not result.holds(part.acknowledged):
             raise _unexpected(result)

@@ -14,7 +14,7 @@ from .settings import settings_of
 if TYPE_CHECKING:
     from raftfleet.systems.protocol import Node
 
-    from .description import Description, Seconds, TimingPart
+    from .description import Description, Seconds, TimingSection
 
 __all__ = ["DescribedTimings", "seconds_of"]
 
@@ -24,7 +24,7 @@ _DEFAULT_EXIT_LIMIT: Final = 30.0
 class DescribedTimings:
     """Computes how long failovers and shutdowns should take, from a YAML system description."""
 
-    def __init__(self, description: Description, part: TimingPart) -> None:
+    def __init__(self, description: Description, part: TimingSection) -> None:
         self._description = description
         self._part = part
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access, Node, WriteOutcome
 
     from .adapter import Described
-    from .description import WritesPart
+    from .description import WritesSection
 
 __all__ = [
     "VALUE",
@@ -238,7 +238,7 @@ def _leader_first(system: Described, accesses: Mapping[str, Access]) -> Sequence
 
 
 def _try_reading(
-    system: Described, accesses: Mapping[str, Access], part: WritesPart, key: str
+    system: Described, accesses: Mapping[str, Access], part: WritesSection, key: str
 ) -> Iterator[TrialResult]:
     for name, at in accesses.items():
         observed = _await(system, at, key, lambda value: value is not None)
@@ -275,7 +275,7 @@ def _try_reading_many(
 
 
 def _try_removing(
-    system: Described, accesses: Mapping[str, Access], part: WritesPart, written: Sequence[str]
+    system: Described, accesses: Mapping[str, Access], part: WritesSection, written: Sequence[str]
 ) -> Iterator[TrialResult]:
     assert system.writes is not None  # noqa: S101 - the caller wrote with them
     for key in written:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access, WriteOutcome
 
     from .client import Expressions, NodeClient, Values
-    from .description import WritePart, WritesPart
+    from .description import WriteSection, WritesSection
 
 __all__ = ["UNPREPARED", "DescribedWrites", "send_change"]
 
@@ -39,7 +39,7 @@ class DescribedWrites:
 
     def __init__(
         self,
-        part: WritesPart,
+        part: WritesSection,
         client_for: Callable[[Access], NodeClient],
         leader_for: Callable[[str], str],
     ) -> None:
@@ -83,7 +83,7 @@ class DescribedWrites:
         return Refused("the description does not define this operation")
 
     def _write(
-        self, at: Access, part: WritePart, values: Mapping[str, str], timeout: float
+        self, at: Access, part: WriteSection, values: Mapping[str, str], timeout: float
     ) -> WriteOutcome:
         until = time.monotonic() + timeout
         if not self._prepared and (refused := self._prepare(at, timeout)):
@@ -176,7 +176,7 @@ class DescribedWrites:
         return None
 
     def _change(
-        self, at: Access, part: WritePart, values: Mapping[str, str], timeout: float
+        self, at: Access, part: WriteSection, values: Mapping[str, str], timeout: float
     ) -> WriteOutcome:
         outcome, result = send_change(self._client_for(at), part, values, timeout)
         try:
@@ -190,7 +190,7 @@ class DescribedWrites:
 
 
 def send_change(
-    client: NodeClient, part: WritePart, values: Values, timeout: float
+    client: NodeClient, part: WriteSection, values: Values, timeout: float
 ) -> tuple[WriteOutcome, Expressions | None]:
     """Send a query that changes data or membership, and return its outcome and its response.
 

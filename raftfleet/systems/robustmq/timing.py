@@ -29,7 +29,7 @@ __all__ = [
     "ERAS",
     "UNKNOWN",
     "VOTE_ORDER",
-    "Era",
+    "TimingPreset",
     "era_name",
     "era_of_version",
     "exit_times_of",
@@ -41,7 +41,7 @@ VOTE_ORDER = VoteOrder.TERM_AND_NODE
 """RobustMQ can elect several leaders in one term (openraft without `single-term-leader`)."""
 
 
-class Era(Record, frozen=True):
+class TimingPreset(Record, frozen=True):
     """The election and shutdown times, in seconds, that a range of RobustMQ versions has built in.
 
     ``exit_bound`` is the time limit for a graceful exit. ``watchdog`` is the time after which
@@ -74,11 +74,11 @@ class Era(Record, frozen=True):
 
 ERAS = {
     # 115 graceful exits took 0.14-0.29 s. An exit on a machine overloaded 30-fold took 2.01 s.
-    "head": Era(0.5, 10.0, 20.0, exit_bound=3.0, watchdog=20.0),
+    "head": TimingPreset(0.5, 10.0, 20.0, exit_bound=3.0, watchdog=20.0),
     # RobustMQ's own drill expects an exit to take 5-7 s.
-    "seed": Era(0.5, 1.5, 3.0, exit_bound=8.0, watchdog=20.0),
+    "seed": TimingPreset(0.5, 1.5, 3.0, exit_bound=8.0, watchdog=20.0),
     # The preset of the bundled simulator, for tests and demonstrations.
-    "fast": Era(0.1, 0.6, 1.2, exit_bound=1.5, watchdog=2.0),
+    "fast": TimingPreset(0.1, 0.6, 1.2, exit_bound=1.5, watchdog=2.0),
 }
 _VERSIONS = {"seed": ((0, 4, 1), (0, 4, 6)), "head": ((0, 4, 7), (0, 4, 11))}
 """The first and last RobustMQ version to which each preset of election timeouts applies.
@@ -92,7 +92,7 @@ UNKNOWN = (
 )
 """The hint that tells the user how to set the election timeouts if they are unknown."""
 
-_UNKNOWN_EXITS = Era(0.0, 0.0, 0.0, exit_bound=8.0, watchdog=20.0)
+_UNKNOWN_EXITS = TimingPreset(0.0, 0.0, 0.0, exit_bound=8.0, watchdog=20.0)
 _REQUIRED = ("heartbeat", "election_min", "election_max")
 _OPTIONAL = ("leader_lease", "tick")
 
@@ -156,7 +156,7 @@ def era_of_version(version: str) -> str:
     return next(eras, "")
 
 
-def _era(node: Node, variables: Variables) -> Era | None:
+def _era(node: Node, variables: Variables) -> TimingPreset | None:
     name = era_name(variables)
     if not name:
         return None

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.cluster.supervisors import FOREIGN
+from raftfleet.cluster.supervisors import EXTERNAL_SUPERVISORS
 from raftfleet.errors import TaskError
 from raftfleet.journal.values import MemberState
 from raftfleet.playbook.module import Status
@@ -118,7 +118,10 @@ def test_a_learner_that_lags_becomes_a_voter_only_when_asked_for() -> None:
     ("scene", "why"),
     [
         ({"ours": False}, "wipes only nodes that it deployed"),
-        ({"variables": {next(iter(FOREIGN)): "toy"}}, "wipes only nodes that it deployed"),
+        (
+            {"variables": {next(iter(EXTERNAL_SUPERVISORS)): "toy"}},
+            "wipes only nodes that it deployed",
+        ),
         (
             {
                 "system": SimpleNamespace(
