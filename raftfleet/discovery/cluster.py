@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -9,9 +10,10 @@ from msgspec.structs import replace
 from raftfleet.cluster import access_to, is_externally_managed
 from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
 from raftfleet.record import Record
+from raftfleet.systems.protocol import AccessError
 
 from .grouping import divide_into_clusters
-from .node import found_node
+from .node import found_node, query_node
 from .search import in_parallel, search, unreachable
 
 if TYPE_CHECKING:
@@ -117,9 +119,26 @@ def _nodes_of(found: Search, system: System, group: str, named: str = "") -> Fou
     results = in_parallel(
         selected, lambda item: found_node(system, group, *item, found.transports[item[0].name])
     )
-    nodes = tuple(map(_raise_if_unreachable, results))
+    nodes = _with_resolved_voters(system, tuple(map(_raise_if_unreachable, results)))
     without = tuple(host.name for host, nodes_there in found.running.items() if not nodes_there)
     return FoundCluster(system, nodes, without, found.silent)
+
+
+def _with_resolved_voters(system: System, nodes: Sequence[FoundNode]) -> tuple[FoundNode, ...]:
+    """Query again each node that listed a voter which is not among the discovered nodes.
+
+    Nodes are discovered in parallel, so a node can name a peer's address before raftfleet knows
+    which node has that address.
+    """
+    known = {member.node.identity.id for member in nodes}
+
+    def resolved(member: FoundNode) -> FoundNode:
+        if member.voters - known:
+            with suppress(AccessError, RaftfleetError):
+                return query_node(system, member)
+        return member
+
+    return tuple(map(resolved, nodes))
 
 
 def _named(host: Host, processes: Sequence[RunningNode]) -> list[tuple[str, RunningNode]]:

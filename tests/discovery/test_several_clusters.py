@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 import yaml
+from msgspec.structs import replace
 
 from raftfleet.cli import run
 from raftfleet.cluster import RunningNode, make_nodes
@@ -180,3 +181,15 @@ def test_sentinels_at_unknown_addresses_are_not_a_second_cluster(
     hosts.add("redis", "redis-server", HOSTS[:3])
     hosts.add("redis-sentinel", "redis-sentinel", HOSTS[:3], redis_sentinel_port=5000)
     assert list(hosts.init()) == ["raft"]
+
+
+def test_a_peer_that_was_listed_before_its_discovery_is_resolved(
+    hosts: Environment, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    hosts.add("etcd", "etcd", HOSTS[:3])
+    first = hosts.nodes[HOSTS[0], "etcd"][2]
+    voters, first["voters"] = first["voters"], frozenset({"m0", "m1", f"{HOSTS[2]}:2380"})
+    monkeypatch.setattr(
+        "raftfleet.discovery.cluster.query_node", lambda _, node: replace(node, voters=voters)
+    )
+    assert list(hosts.init().values()) == [("etcd", 3, ())]
