@@ -1,4 +1,4 @@
-"""Check that a fault that was meant to interrupt an operation, such as a snapshot, came in time."""
+"""Check that a fault aimed at an operation, such as a snapshot, was injected before that ended."""
 
 from __future__ import annotations
 

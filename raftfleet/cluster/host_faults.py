@@ -250,7 +250,8 @@ class HostFaults:
         """Run `fault.sh` on all target hosts in parallel, and return its output by node.
 
         ``act`` selects the script's action, such as ``check`` (test the prerequisites) or ``arm``
-        (store the undo script). ``fault`` is the fault's ID.
+        (store a script with which the host undoes the fault by itself). ``fault`` is the fault's ID.
+        ``moments`` maps nodes to a time of injection, so that all hosts act simultaneously.
         """
         lock = self._cluster.lock
         by = lock.holder.lines() if lock else ""

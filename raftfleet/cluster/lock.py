@@ -1,7 +1,8 @@
 """The cluster lock, which lets only one controller (raftfleet process) change a cluster at a time.
 
 The lock is a lease that a majority of the hosts must grant. It expires ``ttl`` seconds after its
-last renewal. Each host stores the holder's token and two deadlines on its own boot clock:
+last renewal. Each host stores the holder's token and two deadlines on its own boot clock,
+in the fields ``holds`` and ``acts``:
 
 * Until the deadline ``holds``, the host grants the lock to no other controller.
 * Until the deadline ``acts``, the host accepts commands from the holder.
@@ -423,5 +424,5 @@ def lock_held_error(others: Sequence[LockStatus]) -> LockHeldError:
     return LockHeldError(
         f"another controller holds the cluster lock: {status.describe()}",
         hint=f"wait until that run has finished. If it is dead, its lock expires within {status.left:.0f} s. "
-        "Then run: raftfleet heal -i INVENTORY",
+        "In that case, undo its faults with: raftfleet heal -i INVENTORY",
     )

@@ -156,7 +156,7 @@ class MemberChanges:
 
 
 def _changed_at(cluster_state: ClusterState) -> Interval:
-    """Return when a membership change was complete, that is, when the last leader reported it."""
+    """Return the time by which the leaders of all Raft groups had reported a membership change."""
     leaders = cluster_state.leaders().items()
     observations = [cluster_state.node(node).groups[group] for group, node in leaders]
     return Interval(

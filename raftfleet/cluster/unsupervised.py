@@ -50,14 +50,14 @@ def unsupervised_commands(transport: Transport, pid: str) -> dict[str, str]:
     if (parent != "1" and parent_name != "systemd") or parent_name.startswith(_SUPERVISORS):
         raise TaskError(f"its parent process {plain(parent_name)} may be supervising it")
     if not (folder.startswith("/") and "PATH" in environment):
-        raise TaskError("its environment is not readable")
+        raise TaskError("the login user cannot read that process's environment variables")
     if not arguments or " " in arguments[0] or "" in arguments:
         raise TaskError("it has overwritten its command line")
     options = [word.lstrip("-").partition("=")[0] for word in arguments if word.startswith("-")]
     if secrets := [
         name for name in (*options, *environment) if name != "PWD" and is_secret_name(name)
     ]:
-        raise TaskError(f"it was started with the secret `{plain(secrets[0])}`")
+        raise TaskError(f"its start command would put `{plain(secrets[0])}` into the inventory")
     start = _start_command(reply, arguments, environment)
     if _UNSAFE.search(start):
         raise TaskError("it was started with credentials or special characters")

@@ -65,10 +65,10 @@ class LinkFault(HostFault):
         return super().inject(control)
 
     def ends(self, control: Control) -> dict[str, LinkEnd]:
-        """Return each node's addresses and ports, by node name.
+        """Return the IP addresses and ports whose traffic this network fault matches, by node name.
 
-        Until the fault is injected, they come from the inventory alone. Afterwards they include
-        those that the hosts reported.
+        Until the fault is injected, they come from the inventory alone. Injection also looks up
+        addresses and ports on the hosts, and later calls include those.
         """
         return self._ends or link_ends(control, [node.name for node in control.nodes], query=False)
 

@@ -38,7 +38,7 @@ PAGE = 4096
 
 
 def vdso(pid: int | str) -> tuple[int, bytes]:
-    """Return the start address and the contents of a process's vDSO."""
+    """Return the address and bytes of a process's vDSO, the kernel code that reads the clock."""
     for line in Path(f"/proc/{pid}/maps").read_text().splitlines():
         if line.endswith("[vdso]"):
             start, end = (int(address, 16) for address in line.split()[0].split("-"))

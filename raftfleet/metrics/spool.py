@@ -74,7 +74,7 @@ class Spool:
         return labels in self._series.get(name, {})
 
     def add(self, name: str, labels: Labels, value: float | Histogram, second: int) -> None:
-        """Add the next sample of a series."""
+        """Append a sample to a time series. ``second`` is its Unix timestamp."""
         known = self._series.setdefault(name, {})
         series = known.get(labels)
         if series is None:

@@ -189,7 +189,7 @@ class MetricsState:
                 raise UsageError(
                     f"{self.path} is still locked by another process after {self._lock_timeout:g} s",
                     hint="the lock is released when that process exits; "
-                    "then add this run with `raftfleet export RUN`",
+                    "then record the metrics with `raftfleet export RUN`",
                 )
             with condition:
                 self._clock.wait(condition, _RETRY_EVERY)

@@ -40,7 +40,7 @@ def _no_other(name: str, arguments: Mapping[str, Any]) -> Result:
     del arguments
     raise TaskError(
         f"cannot run the module {name!r} from another module",
-        hint="one module can call another only when it runs as a task of a playbook",
+        hint="the calling module has to run as a task of a playbook",
     )
 
 

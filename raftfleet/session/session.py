@@ -271,7 +271,8 @@ class Session:
     def privileges_missing_for(self, playbooks: Sequence[Playbook]) -> list[MissingPrivilege]:
         """Return the privileges that the playbooks need but the login user is missing.
 
-        The result is empty unless the cluster has nodes that raftfleet did not deploy.
+        An example is a sudo rule to stop the operator's systemd unit. Only nodes that raftfleet did
+        not deploy need such rules, so the result is empty for other clusters.
         """
         if any(map(_acts_on_cluster, playbooks)) and self.fleet.externally_managed:
             return privileges_missing_for(self.control(), playbooks)

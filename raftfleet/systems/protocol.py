@@ -668,7 +668,7 @@ class Setup(Protocol):
     name: str
 
     def is_missing(self, at: Access, *, timeout: float) -> bool:
-        """Return whether the object that drills write to, such as a stream, has yet to be created."""
+        """Return whether the container for a drill's test data, such as a message stream, is missing."""
         ...
 
     def create(self, at: Access, nodes: int, *, timeout: float) -> None:

@@ -179,8 +179,8 @@ class _LocalConnection(_InventoryConnection):
             self.put(source, str(Path(local or "").absolute()), preserve_mode)
 
     def sftp(self) -> None:
-        """Raise `TaskError`, because SFTP needs an SSH connection."""
+        """Raise `TaskError`, because a host with `ansible_connection: local` has no SFTP server."""
         raise TaskError(
             f"{self.original_host} has `ansible_connection: local`, so SFTP is not available",
-            hint="use `put` and `get`, or connect to the host with SSH",
+            hint="use `Connection.put()` and `Connection.get()`, or connect to the host with SSH",
         )

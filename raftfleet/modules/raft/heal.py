@@ -27,10 +27,10 @@ class RaftHeal(RaftModule):
 
     Arguments:
         node: The nodes whose faults are undone (default: all).
-        keep_data: Accepted for compatibility. It has no effect.
+        keep_data: Ignored. It is accepted so that older playbooks still run.
 
-    The result has the keys `nodes` (the nodes that had a fault) and `left` (always 0). Check mode
-    does nothing.
+    The result has the keys `nodes` (the nodes that had a fault) and `left`, which is always 0
+    and is kept for older playbooks. Check mode does nothing.
     """
 
     name = "raft_heal"

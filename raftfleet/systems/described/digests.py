@@ -29,7 +29,7 @@ class DescribedDigests:
         self._client_for = client_for
 
     def reached(self, at: Access, *, timeout: float) -> int:
-        """Return the latest revision of the node's data, or 0 if the node does not report it."""
+        """Return the product's counter of changes applied to the node's data, or 0 if unknown."""
         result = self._client_for(at).send(self._part.reached.ask, timeout=timeout)
         return result.number(self._part.reached.value) or 0
 

@@ -68,7 +68,7 @@ class MeasuredAccess:
         body: bytes = b"",
         headers: Mapping[str, str] | None = None,
     ) -> Answer:
-        """Send an HTTP request to the node, and keep its timeout and content for the test to check."""
+        """Send an HTTP request to the node, and record the request and its timeout for the test."""
         self.timeouts.append(timeout)
         self.sent.append(path.encode() + body)
         return self.inner.request(port, method, path, timeout=timeout, body=body, headers=headers)
