@@ -253,9 +253,8 @@ def test_fifty_nodes_make_a_bounded_number_of_series() -> None:
 
 def test_every_defined_metric_is_exported() -> None:
     story, live = watched()
-    story.running().drill(
-        "exits-graceful", evidence={"stops": 1}, budget={"outage": 4.0, "failover": 9.0}
-    )
+    limits = {"outage": 4.0, "failover": 9.0, "data_loss": 1.0}
+    story.running().drill("exits-graceful", evidence={"stops": 1}, budget=limits)
     story.writer("n2").writes(1, via="n2").fault("pause", "n3").let(1)
     cluster = {*live.metric_values().values}
     story.undo("pause", "n3").stop("n1").writes(5, "unknown", via="n2").elect("n2", term=2)

@@ -85,7 +85,7 @@ def test_an_internal_error_leaves_no_partial_file(
     def broken(*_: object) -> None:
         raise ZeroDivisionError
 
-    monkeypatch.setattr(backfill, "_results", broken)
+    monkeypatch.setattr(backfill, "_add_result_samples", broken)
     journal = failed_over()
     with pytest.raises(ZeroDivisionError):
         write_openmetrics(judge(journal), journal, tmp_path / "metrics.om")
