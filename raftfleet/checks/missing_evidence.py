@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.spans import overlapping, total, within
+from raftfleet.journal import events as ev
 
 if TYPE_CHECKING:
     from raftfleet.analysis.drill import DrillFacts
@@ -88,6 +89,8 @@ def silence_hint(window: DrillFacts, node: str, lo: float, hi: float) -> str:
     middle = lo + half
     others = [name for name in window.after.nodes if name != node and not window.away(name, middle)]
     if node not in overlapping(gaps.hosts, middle, middle):
+        if not any(poll.node == node and poll.t >= lo for poll in window.of(ev.StatusMissed)):
+            return f"no request to {node} failed, but its responses were late: check the load of its host and of this machine"
         return f"{node} itself was stalled, while its host responded: check its log, and the CPU and disk load of its host"
     if others and set(others) <= set(gaps.silent(lo, hi, least=_ALSO_SILENT)):
         return (
