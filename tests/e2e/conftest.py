@@ -5,9 +5,11 @@ from __future__ import annotations
 import atexit
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
+import warnings
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cache
@@ -17,17 +19,20 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
-from raftfleet.errors import SandboxError
+from raftfleet.errors import ExitCode, SandboxError
 from raftfleet.sandbox.tools import require_systemd
 from tests import commands
 from tests.requirements import need, need_hosts
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
     from concurrent.futures import ProcessPoolExecutor
 
 REPOSITORY = Path(__file__).parents[2]
 _PROGRAMS = {"etcd": ("etcd",), "redis": ("redis-sentinel",)}
+_OBSERVATION_GAP = re.compile(
+    "gave no status response|recorded no observations|no lock renewal|were observed for only"
+)
 SOAK = bool(os.environ.get("RAFTFLEET_SOAK"))
 only_in_soak = pytest.mark.skipif(not SOAK, reason="make soak runs it")
 """Marks a long test whose subject another test already covers in part."""
@@ -99,7 +104,27 @@ class Fleet:
         return [sys.executable, *program, *map(str, words)]
 
     def run(self, *words: str | Path, timeout: float = 180) -> Output:
-        """Run a raftfleet command in this fleet's working directory."""
+        """Run a raftfleet command in this fleet's working directory.
+
+        Two clusters can saturate a small machine for seconds, and a drill is then rightly
+        inconclusive. Such a drill is repeated once, with a warning. No other outcome is repeated.
+        """
+        output = self._run_once(words, timeout)
+        is_single_drill = words[0] == "drill" and not {"--repeat", "--runs"} & {*words}
+        if is_single_drill and output.code == ExitCode.INCONCLUSIVE and self._only_unobserved():
+            warnings.warn(f"repeated after an observation gap:\n{output.text[-900:]}", stacklevel=2)
+            output = self._run_once(words, timeout)
+        return output
+
+    def _only_unobserved(self) -> bool:
+        """Return whether gaps in observation are all that kept the latest drill from passing."""
+        if not (self.runs / "latest/summary.json").exists():
+            return False
+        findings = self.summary()["findings"]
+        gaps = [finding["message"] for finding in findings if finding["severity"] == "gap"]
+        return bool(gaps) and all(map(_OBSERVATION_GAP.search, gaps))
+
+    def _run_once(self, words: Sequence[str | Path], timeout: float) -> Output:
         with tempfile.NamedTemporaryFile() as output:
             code = (
                 _workers()
