@@ -14,6 +14,7 @@ import pytest
 import yaml
 
 from .conftest import REPOSITORY, Fleet, only_in_soak
+from .test_deploy import changed
 from .test_existing_cluster import on
 from .vault import active_node, cli, vault_hosts
 
@@ -95,6 +96,12 @@ def test_drills_agree_with_the_cli(vault: Fleet, drill: str) -> None:
     assert cli(vault, before, "list cubbyhole", token)
     assert "not read: followers forward reads to the leader" in output.unwrapped
     assert (WARNING in output.unwrapped) == (drill != "isolate-leader")
+
+
+def test_a_second_up_changes_nothing(vault: Fleet) -> None:
+    output = vault.run("up", "-i", vault.inventory)
+    assert output.code == 0, output.text
+    assert changed(output.text) == {"n1": 0, "n2": 0, "n3": 0}, output.text
 
 
 def test_a_sealed_node_is_reported_and_healed(vault: Fleet) -> None:
