@@ -6,14 +6,15 @@ BIN     := $(VENV)/bin
 PYTHON  ?= $(shell for p in python3 python3.11 python3.12 python3.13; do \
 	$$p -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && echo $$p && break; done)
 INSTALL := sh tests/install_packages.sh
-# Two workers run at most two clusters at a time: on an overloaded machine, drills are inconclusive.
 # tests/conftest.py orders the files.
-PYTEST  := $(BIN)/python -m pytest -n 2 --dist loadfile --no-loadscope-reorder
+PYTEST  := $(BIN)/python -m pytest --dist loadfile --no-loadscope-reorder
+# The tests in these directories start no cluster.
+NO_CLUSTER := $(addprefix tests/,analysis cli conformance grafana journal metrics modules portability report transport)
 # Compile ahead of time, as pip does, because PYTHONDONTWRITEBYTECODE would slow down every command.
 COMPILE := $(BIN)/python -m compileall -q raftfleet
 
 .PHONY: help demo test test-rest test-all lint portability soak real-broker published accuracy bench screenshots clean \
-	python packages
+	slow-with-clusters slow-without-clusters python packages
 .DEFAULT_GOAL := help
 
 help:
@@ -37,10 +38,18 @@ demo: packages $(VENV)/.run
 	@$(BIN)/raftfleet demo
 
 test: packages-test lint
-	@$(PYTEST) -m quick
+	@$(PYTEST) -n 3 -m quick
 
 test-rest: packages-all $(VENV)/.dev
-	@$(PYTEST) -m "not quick"
+	@$(MAKE) --no-print-directory --keep-going --jobs 2 slow-with-clusters slow-without-clusters
+
+# At most two clusters run at a time, because drills are inconclusive on an overloaded machine.
+slow-with-clusters:
+	@$(PYTEST) -n 2 -m "not quick" $(addprefix --ignore=,$(NO_CLUSTER))
+
+# Prints its output at the end, so that it does not mix with that of slow-with-clusters.
+slow-without-clusters:
+	@output=$$($(PYTEST) -n 1 -m "not quick" $(NO_CLUSTER) 2>&1); status=$$?; printf '\n%s\n' "$$output"; exit $$status
 
 test-all: test
 	@$(MAKE) --no-print-directory test-rest

@@ -11,7 +11,7 @@ import yaml
 from raftfleet.errors import SandboxError
 from raftfleet.sandbox.tools import require_systemd
 from raftfleet.simulator.bundle import bundle
-from tests.e2e.conftest import REPOSITORY, Fleet, Output, need_hosts
+from tests.e2e.conftest import REPOSITORY, Fleet, Output, need_hosts, soak_only
 from tests.e2e.test_deploy import changed
 from tests.requirements import need
 
@@ -51,9 +51,10 @@ ROLES = {
     "robustmq": tuple(name for name in VARIANTS if name not in {"etcd", "redis"}),
 }
 IN_SOAK = {"galera", "nats", "patroni", "zookeeper"}  # with the packages that they install
+IN_OWN_FILE = {"vault"}
 
 
-@pytest.fixture(scope="module", params=["plain", "systemd"])
+@pytest.fixture(scope="module", params=["plain", *soak_only("systemd")])
 def hosts(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Fleet]:
@@ -96,7 +97,9 @@ def play(fleet: Fleet, playbook: Path, variables: dict[str, str]) -> Output:
 
 def test_every_role_and_non_drill_playbook_is_covered() -> None:
     assert {*ORDER, "set-up.yml"} == PLAYBOOKS, "set-up.yml only applies a role"
-    assert {*ROLES, *IN_SOAK} == {path.name for path in (REPOSITORY / "roles").iterdir()}
+    assert {*ROLES, *IN_SOAK, *IN_OWN_FILE} == {
+        path.name for path in (REPOSITORY / "roles").iterdir()
+    }
 
 
 @pytest.mark.parametrize("playbook", ORDER)

@@ -108,6 +108,7 @@ def test_a_snapshot_restores_all_missed_writes(cluster: Fleet, wiped: str) -> No
     assert summary["evidence"]["acknowledged_writes"] > 1100
 
 
+@only_in_soak
 def test_an_empty_snapshot_import_is_detected_by_reading_the_replicas(cluster: Fleet) -> None:
     assert cluster.run("down", "-i", cluster.inventory).code == 0
     assert cluster.run("up", "-i", cluster.inventory, *DEFECT).code == 0

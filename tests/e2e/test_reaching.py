@@ -86,6 +86,7 @@ def leader_drill(fleet: Fleet) -> tuple[dict[str, Any], float]:
     return fleet.summary(), time.monotonic() - began
 
 
+@only_in_soak
 def test_three_nodes_on_one_host(five: tuple[Sandbox, Fleet]) -> None:
     made, fleet = five
     shipped = (REPOSITORY / "inventory" / "one-host.yml").read_text()

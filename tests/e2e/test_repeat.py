@@ -38,6 +38,7 @@ def ended_in_run(fleet: Fleet, number: int, how: signal.Signals) -> tuple[int, s
     return process.returncode, "".join(lines) + rest
 
 
+@only_in_soak
 def test_an_interrupted_series_can_be_continued(cluster: Fleet) -> None:
     code, text = ended_in_run(cluster, 2, signal.SIGINT)
     assert code == 130, text

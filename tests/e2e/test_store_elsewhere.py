@@ -19,7 +19,7 @@ from tests.e2e.test_patroni import patroni_fleet
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-pytestmark = pytest.mark.hosts
+pytestmark = [pytest.mark.hosts, only_in_soak]
 
 PAIR = (2, 3)
 LAYOUTS = (PAIR, (3, 3), (3, 0))
@@ -72,7 +72,6 @@ def test_a_leader_hands_over_to_the_only_other_node(layout: Fleet) -> None:
     assert output.code == 0, output.text
 
 
-@only_in_soak
 @pytest.mark.parametrize("drill", DRILLS)
 @pytest.mark.parametrize("layout", LAYOUTS, indirect=True, ids=str, scope="module")
 def test_drills_pass(layout: Fleet, drill: str) -> None:
@@ -100,7 +99,6 @@ def test_init_reports_where_etcd_runs(layout: Fleet) -> None:
     )
 
 
-@only_in_soak
 @on_a_pair
 @pytest.mark.parametrize("drill", ["store-quorum-loss", "store-outage"])
 def test_with_failsafe_mode_writes_continue_without_the_dcs(layout: Fleet, drill: str) -> None:
@@ -115,7 +113,6 @@ def test_with_failsafe_mode_writes_continue_without_the_dcs(layout: Fleet, drill
         configure(layout, failsafe_mode=None)
 
 
-@only_in_soak
 @on_a_pair
 def test_a_demotion_fails_the_drill_if_failsafe_mode_is_expected(layout: Fleet) -> None:
     """The cluster runs without failsafe_mode, so its primary really demotes itself."""
@@ -125,7 +122,6 @@ def test_a_demotion_fails_the_drill_if_failsafe_mode_is_expected(layout: Fleet) 
     assert "stepped down during the DCS outage" in output.unwrapped
 
 
-@only_in_soak
 @on_a_pair
 def test_no_fault_is_injected_into_a_paused_cluster(layout: Fleet) -> None:
     configure(layout, pause=True)

@@ -194,6 +194,7 @@ CUT_WHILE_IT_HANGS = """
 """
 
 
+@only_in_soak
 def test_a_node_loses_its_power_while_its_disk_hangs(cluster: Fleet) -> None:
     need("strace")
     drill = cluster.write("cut-while-it-hangs.yml", CUT_WHILE_IT_HANGS)
