@@ -8,8 +8,10 @@ PYTHON  ?= $(shell for p in python3 python3.11 python3.12 python3.13; do \
 INSTALL := sh tests/install_packages.sh
 # tests/conftest.py orders the files.
 PYTEST  := $(BIN)/python -m pytest --dist loadfile --no-loadscope-reorder
-# The tests in these directories start no cluster.
-NO_CLUSTER := $(addprefix tests/,analysis cli conformance grafana journal metrics modules portability report transport)
+# The tests in these directories and files start no cluster.
+NO_CLUSTER := $(addprefix tests/,analysis cli conformance grafana journal metrics modules portability report transport \
+	validate cluster/test_lock.py cluster/test_lock_hosts.py sandbox/test_create.py sandbox/test_hosts.py \
+	sandbox/test_network.py sandbox/test_remove.py systems/robustmq/test_recording.py)
 # Compile ahead of time, as pip does, because PYTHONDONTWRITEBYTECODE would slow down every command.
 COMPILE := $(BIN)/python -m compileall -q raftfleet
 

@@ -33,6 +33,7 @@ def faulty(fleet: Fleet) -> Iterator[Fleet]:
     restarted(fleet)
 
 
+@only_in_soak
 def test_a_failing_sequence_is_saved_as_a_drill_that_reproduces_it(faulty: Fleet) -> None:
     """This seed's first sequence partitions two successive leaders. No second one fits in 1 s."""
     words = ("--kinds", "cut off", "--seed", "3", "--for", "1s")

@@ -79,6 +79,7 @@ def test_heal_restores_a_member_that_a_killed_drill_removed(etcd: Fleet) -> None
     assert whole.code == 0, whole.text
 
 
+@only_in_soak
 def test_a_member_that_lost_its_data_is_replaced(tmp_path: Path) -> None:
     with etcd_fleet(tmp_path, "3.6") as fleet:
         assert replaced(fleet, "replace-member") == "stop"

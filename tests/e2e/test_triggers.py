@@ -41,6 +41,7 @@ def told(fleet: Fleet) -> tuple[str, str]:
     return kill["severity"], kill["message"]
 
 
+@only_in_soak
 def test_a_node_is_killed_while_it_receives_a_snapshot(cluster: Fleet) -> None:
     output = cluster.run("drill", "crash-in-snapshot", "-i", cluster.inventory)
     assert output.code == 0, output.text

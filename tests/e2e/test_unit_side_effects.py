@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
-from tests.e2e.conftest import Fleet, Output, sandbox_hosts
+from tests.e2e.conftest import Fleet, Output, only_in_soak, sandbox_hosts
 from tests.e2e.test_attach import HOSTS, allow, log_in_as_ops
 from tests.e2e.test_drills import DRILL, events
 from tests.e2e.test_existing_cluster import SETTINGS, on
@@ -246,6 +246,7 @@ def test_a_dependent_is_restarted_after_the_node_crashed_by_itself(fleet: Fleet)
     assert on(fleet, "n2", "systemctl show -P MainPID sidecar") != before
 
 
+@only_in_soak
 def test_dependents_that_are_nodes_count_in_the_quorum_guard(fleet: Fleet) -> None:
     """A second etcd cluster requires the first, and is named as its DCS."""
     allow(fleet, sudoers("*"))
