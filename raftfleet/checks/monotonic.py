@@ -15,6 +15,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.member_changes import member_changes
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Role
 
@@ -68,19 +69,21 @@ def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -
     """Yield a finding for each node whose term or applied index (the field ``what``) decreased.
 
     A decrease is allowed after the node's data was wiped. With ``per_process``, it is also allowed
-    after a restart.
+    after a restart, and while a drill replaces the member, which discards its data.
     """
     highest: dict[tuple[object, ...], int] = {}
     latest: dict[tuple[object, ...], View] = {}
     reported: set[tuple[object, ...]] = set()
     seen = False
+    changes = list(member_changes(window)) if per_process else []
     for view, epoch in _epochs(window, of_terms=per_process and _discards(window)):
         number = getattr(view.status, what)
         if number is None:
             continue
         seen = True
         key = (view.node, view.group, epoch, view.process if per_process else None)
-        before = highest.get(key, number)
+        replaced = any(c.node == view.node and c.lo <= view.t <= c.hi for c in changes)
+        before = number if replaced else highest.get(key, number)
         if (
             number < before
             and key not in reported
