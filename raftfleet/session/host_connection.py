@@ -10,7 +10,7 @@ from raftfleet.transport import fabric_connection as connections
 from raftfleet.transport import options_from_variables
 
 from .ansible_cfg import ansible_settings
-from .fleet import Fleet
+from .fleet import offline_fleet
 from .options import PROJECT, RunOptions
 from .passwords import read_passwords
 
@@ -46,7 +46,7 @@ def fabric_connection(
         extra_vars=variables,
         passwords=read_passwords(ansible_settings(), vault_password_files=vault_files),
     )
-    fleet = Fleet(options, lambda _, found: found)
+    fleet = offline_fleet(options)
     hosts = fleet.inventory.hosts
     if host not in hosts:
         close = nearest(host, hosts)

@@ -144,7 +144,10 @@ class Recover(Record, frozen=True):
     """A job that undoes the faults of earlier runs and starts the nodes that are down."""
 
     def run(self, options: RunOptions, context: Context) -> str:
-        """Undo leftover faults and start stopped nodes. Return why the cluster is still unhealthy, or ""."""
+        """Undo remaining faults and start stopped nodes.
+
+        Returns the reason why the cluster is still unhealthy, or "" if it has recovered.
+        """
         del context
         try:
             with _unsaved_session(options) as session:

@@ -16,7 +16,7 @@ from raftfleet.record import Record
 from raftfleet.session.ctrl_c import signals_as_ctrl_c
 from raftfleet.session.disk_space import check_free_space
 from raftfleet.session.exports import Exports
-from raftfleet.session.fleet import Fleet
+from raftfleet.session.fleet import offline_fleet
 from raftfleet.session.messages import warn
 from raftfleet.session.options import PROJECT
 from raftfleet.session.raftfleet_toml import project_settings
@@ -174,7 +174,7 @@ class Validator:
 
 def _selected_clusters(options: RunOptions) -> tuple[InventoryCluster, ...]:
     """Return all clusters of the inventory, or the one that `--cluster` or `raft_group` selects."""
-    fleet = Fleet(options, lambda _fleet, variables: variables)
+    fleet = offline_fleet(options)
     names = [cluster.name for cluster in fleet.clusters]
     for name, table in project_settings(Path()).clusters.items():
         if name not in names:

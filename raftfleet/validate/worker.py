@@ -68,7 +68,7 @@ def main() -> None:
         _reply(Finished(job.run(options, Context(stop, lambda run: _reply(RunCreated(run))))))
     except RaftfleetError as error:
         _reply(Failure(str(error), error.exit_code))
-    except Exception as error:  # noqa: BLE001 - the parent reports it, and the other clusters go on
+    except Exception as error:  # noqa: BLE001 - the parent reports it, and the other clusters continue
         _reply(
             Failure(
                 internal_error_text(f"internal error in raftfleet: {type(error).__name__}: {error}")
