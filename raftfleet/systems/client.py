@@ -1,0 +1,79 @@
+"""The interface of a workload client: the code that sends a drill's writes and reads.
+
+The built-in clients, the drivers for client endpoints and a user's own workload all subclass
+`Client`. raftfleet schedules the operations, records their outcomes and checks them afterwards.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from .protocol import WriteOutcome
+
+__all__ = ["Client", "Target"]
+
+
+def _direct(host: str, port: int) -> tuple[str, int]:
+    return host, port
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Target:
+    """The endpoint or node that a `Client` connects to.
+
+    Attributes:
+        name: The name under which the client's operations appear in reports.
+        address: ``HOST:PORT``, a URL or a connection string, as given in the inventory.
+        options: Further settings from the inventory, such as a user name and a password.
+        prefix: The prefix of every key that this drill writes.
+        timeout: The maximum duration of one operation or connection attempt, in seconds.
+        route: Maps a server's host and port to the host and port to connect to. They differ if the
+            client reaches its servers through an SSH tunnel.
+    """
+
+    name: str
+    address: str
+    options: Mapping[str, object] = field(default_factory=dict, repr=False)
+    prefix: str = ""
+    timeout: float = 5.0
+    route: Callable[[str, int], tuple[str, int]] = _direct
+
+
+class Client(ABC):
+    """One connection through which a drill writes and reads keys.
+
+    raftfleet creates one instance per connection and never calls it from two threads at a time.
+    The constructor only validates the target, and `open` connects.
+    """
+
+    def __init__(self, target: Target) -> None:
+        self.target = target
+
+    def open(self) -> None:  # noqa: B027 - optional
+        """Connect to the target. Raise any exception if that fails."""
+
+    def close(self) -> None:  # noqa: B027 - optional
+        """Close the connection. This is also called after `open` or an operation has failed."""
+
+    def set_up(self) -> None:  # noqa: B027 - optional
+        """Create the objects that hold the keys, such as a table. Called once per drill."""
+
+    @abstractmethod
+    def write(self, key: str, value: str) -> WriteOutcome:
+        """Store a value under a key, and return the outcome.
+
+        Return `Ack` if the write succeeded, `Refused` if it failed and certainly had no effect,
+        and `Unknown` otherwise. An exception counts as `Unknown`, and the connection is replaced.
+        """
+
+    @abstractmethod
+    def read(self, keys: Sequence[str]) -> Mapping[str, str]:
+        """Return the value of each of these keys that exists. Raise an exception if that fails."""
+
+    def clean_up(self, keys: Sequence[str]) -> None:  # noqa: B027 - optional
+        """Delete these keys and the objects that `set_up` created. Called once per drill."""
