@@ -67,13 +67,13 @@ __all__ = [
 ]
 
 
-_DESCRIBED = "described"  # the only subpackage that is not a system
+_NOT_SYSTEMS = ("described", "drivers")
 
 SYSTEMS = tuple(
     sorted(
         module.name
         for module in iter_modules(__path__)
-        if module.ispkg and module.name != _DESCRIBED
+        if module.ispkg and module.name not in _NOT_SYSTEMS
     )
 )
 """The names of the Python adapters that ship with raftfleet, one per subpackage."""

@@ -342,6 +342,8 @@ class System(Protocol):
     """Whether a node can stay a learner. If not, a started node is up only once it is a voter."""
     learners_serve_clients: bool = True
     """Whether a learner accepts or redirects writes. If not, the workload sends it none."""
+    driver: str = ""
+    """The name of the built-in driver that client endpoints use by default, such as ``redis``."""
     watchers_in: str = ""
     """The inventory variable that lists the addresses of external voters, such as Sentinels."""
 

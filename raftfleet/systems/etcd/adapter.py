@@ -57,6 +57,7 @@ class Etcd(System):
     answers_alone = False
     logs_when_idle = False
     says_when_stuck = True
+    driver = "etcd"
     keeps_learners = True
     learners_serve_clients = False
     log_rules_in = "config/logs/etcd.yml"

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access, WriteOutcome
 
 __all__ = [
+    "DEFINITE_FAILURES",
     "ask_for_change",
     "create_with_lease",
     "delete",
@@ -30,7 +31,7 @@ __all__ = [
 
 T = TypeVar("T")
 
-_DEFINITE_FAILURES = (
+DEFINITE_FAILURES = (
     "etcdserver: key is not provided",
     "etcdserver: request is too large",
     "etcdserver: too many requests",
@@ -133,7 +134,7 @@ def ask_for_change(
     except UnsentError as error:
         return Refused(str(error))
     except GatewayError as error:
-        certain = error.message in _DEFINITE_FAILURES
+        certain = error.message in DEFINITE_FAILURES
         return Refused(error.message) if certain else Unknown(error.message)
     except AccessError as error:
         return Unknown(str(error))

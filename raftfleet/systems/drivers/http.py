@@ -1,0 +1,137 @@
+"""The base class of the drivers for products with a JSON API over HTTP."""
+
+from __future__ import annotations
+
+import http.client
+import json
+import random
+import select
+import socket
+import time
+from abc import abstractmethod
+from typing import TYPE_CHECKING, Any
+
+from raftfleet.systems.client import Client
+from raftfleet.systems.protocol import AccessError, Refused, UnsentError
+from raftfleet.transport.deadline_socket import left
+
+from .settings import Settings
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+
+    from raftfleet.systems.client import Target
+    from raftfleet.systems.protocol import WriteOutcome
+
+    from .settings import Server
+
+__all__ = ["HttpClient"]
+
+
+class HttpClient(Client):
+    """A client with one keep-alive HTTP connection. It never repeats a request.
+
+    If the address lists several servers, the client picks one at random, and moves to the next
+    after a connection failure or a server error.
+    """
+
+    def __init__(self, target: Target, port: int, options: Collection[str] = ()) -> None:
+        super().__init__(target)
+        self.settings = Settings(target, {"http": False, "https": True}, port, options)
+        self._tls = self.settings.tls_context() if self.settings.tls else None
+        self._servers = random.sample(self.settings.servers, len(self.settings.servers))
+        self._connection: http.client.HTTPConnection | None = None
+        self._used = False
+
+    def open(self) -> None:
+        """Connect to the first server that accepts the connection."""
+        self._connect(self.deadline())
+
+    def close(self) -> None:
+        """Close the HTTP connection."""
+        if self._connection:
+            self._connection.close()
+        self._connection = None
+
+    def write(self, key: str, value: str) -> WriteOutcome:
+        """Store a value. The write is refused if no server accepts a connection."""
+        try:
+            return self.put(key, value)
+        except UnsentError as error:
+            return Refused(str(error))
+
+    @abstractmethod
+    def put(self, key: str, value: str) -> WriteOutcome:
+        """Send the product's write request, and classify the response."""
+
+    def deadline(self) -> float:
+        """Return the monotonic time at which an operation that starts now times out."""
+        return time.monotonic() + self.target.timeout
+
+    def request(
+        self,
+        method: str,
+        path: str,
+        body: object,
+        headers: Mapping[str, str],
+        until: float,
+        server: Server | None = None,
+    ) -> tuple[http.client.HTTPResponse, Any]:
+        """Send a JSON request, and return the response and its decoded body.
+
+        The body is an empty mapping if it is not JSON. ``server`` is the target of a redirect.
+        Raises `UnsentError` if no connection can be established.
+        """
+        if server or (self._used and self._closed_by_server()):
+            self.close()
+        connection = self._connection or self._connect(until, server)
+        self._used = True
+        try:
+            connection.sock.settimeout(left(until))
+            content = None if body is None else json.dumps(body).encode()
+            connection.request(method, path, content, dict(headers))
+            connection.sock.settimeout(left(until))
+            response = connection.getresponse()
+            text = response.read().decode(errors="replace")
+        except (OSError, http.client.HTTPException) as error:
+            self._move_on()
+            raise AccessError(str(error) or "timed out") from error
+        if response.status >= 500 and len(self._servers) > 1:
+            self._move_on()
+        elif response.will_close or server:
+            self.close()
+        try:
+            return response, json.JSONDecoder().raw_decode(text)[0]  # some servers add a trailer
+        except ValueError:
+            return response, {}
+
+    def _closed_by_server(self) -> bool:
+        if self._connection is None:
+            return False
+        poller = select.poll()
+        poller.register(self._connection.sock, select.POLLIN)
+        return bool(poller.poll(0))
+
+    def _move_on(self) -> None:
+        self.close()
+        self._servers.append(self._servers.pop(0))
+
+    def _connect(self, until: float, only: Server | None = None) -> http.client.HTTPConnection:
+        problems = []
+        for remaining in range(1 if only else len(self._servers), 0, -1):
+            host, port = only or self._servers[0]
+            try:
+                timeout = left(until) / remaining
+                sock = socket.create_connection(self.target.route(host, port), timeout)
+                sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                if self._tls:
+                    name = self.settings.server_name(host)
+                    sock = self._tls.wrap_socket(sock, server_hostname=name)
+            except OSError as error:
+                problems.append(f"{host}:{port}: {error.strerror or str(error) or 'timed out'}")
+                self._move_on()
+            else:
+                self._connection, self._used = http.client.HTTPConnection(host, port), False
+                self._connection.sock = sock
+                return self._connection
+        raise UnsentError(f"cannot connect to {'; '.join(problems)}")
