@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ISOLATING, ProcessState
+from raftfleet.journal.endpoint_events import EndpointRead, EndpointWrite
 from raftfleet.journal.fold import advance
 from raftfleet.record import Record
 
@@ -36,7 +37,7 @@ __all__ = ["Step", "View", "Window"]
 E = TypeVar("E", bound=ev.Event)
 
 _CAUSED_BY_DRILL = {"stop", "kill", "removal", *ISOLATING}
-_OF_CLIENTS = frozenset({ev.WriteEnded, ev.ReadEnded})
+_OF_CLIENTS = frozenset({ev.WriteEnded, ev.ReadEnded, EndpointWrite, EndpointRead})
 _JUST_BEFORE = 10.0
 """`Window.away` also accepts times up to this many seconds before the start of the drill."""
 

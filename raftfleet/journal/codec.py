@@ -12,17 +12,25 @@ from typing import Any, Union
 
 import msgspec
 
-from . import events
+from . import endpoint_events, events, probe_events
 from .events import Event, UnknownEvent
 
 __all__ = ["TRAFFIC", "Stamps", "decode", "decode_lines", "encode", "skim"]
 
-TRAFFIC: tuple[type[Event], ...] = (events.StatusSeen, events.WriteEnded, events.ReadEnded)
+TRAFFIC: tuple[type[Event], ...] = (
+    events.StatusSeen,
+    events.WriteEnded,
+    events.ReadEnded,
+    endpoint_events.EndpointWrite,
+    endpoint_events.EndpointRead,
+)
 """The high-volume events that make up most of a journal: status polls, writes and reads."""
 
+_MODULES = (events, endpoint_events, probe_events)
 _KINDS: dict[str, type[Event]] = {
     str(kind.__struct_config__.tag): kind
-    for kind in vars(events).values()
+    for module in _MODULES
+    for kind in vars(module).values()
     if isinstance(kind, type) and issubclass(kind, Event) and kind not in {Event, UnknownEvent}
 }
 _ENCODER = msgspec.json.Encoder()

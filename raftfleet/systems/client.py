@@ -68,7 +68,11 @@ class Client(ABC):
         """Store a value under a key, and return the outcome.
 
         Return `Ack` if the write succeeded, `Refused` if it failed and certainly had no effect,
-        and `Unknown` otherwise. An exception counts as `Unknown`, and the connection is replaced.
+        and `Unknown` otherwise. An exception counts as `Unknown`.
+
+        The connection is replaced after `Unknown`. It is kept after `Refused`, as a connection pool
+        keeps a connection on which the server answers "read-only". If the connection is broken,
+        raise an exception or return `Unknown`.
         """
 
     @abstractmethod
