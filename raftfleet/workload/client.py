@@ -67,6 +67,11 @@ class WriteClient:
             via, lambda at, left: write(at, kind, key, value, timeout=left), timeout
         )
 
+    def read(self, via: str, keys: Sequence[str], *, timeout: float) -> dict[str, str]:
+        """Return the value of each of these keys that exists in the local data of the node ``via``."""
+        values = self._writes.read(self._accesses[via], keys, timeout=timeout)
+        return {key: value for key, value in values.items() if value is not None}
+
     def swap(
         self, via: str, key: str, expected: str | None, value: str, *, timeout: float
     ) -> WriteResult:

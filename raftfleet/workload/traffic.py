@@ -24,10 +24,10 @@ from .client import WriteClient, write_timeout
 from .clients import Clients
 from .entry_budget import EntryBudget, Pace
 from .keys import MAX_IN_FLIGHT, Creates, Registers, WrittenKeys
+from .node_writer import NodeWriter
 from .read_back import ReadBack
 from .reader import Reader
 from .verification import Verification
-from .writer import Writer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -96,6 +96,8 @@ class Traffic:
     ) -> None:
         self.prefix = prefix
         self.written = WrittenKeys()
+        self.on_pause: Callable[[bool], None] = lambda _paused: None
+        """Called with True when the writers stop or pause, and with False when they run."""
         most = rates.entries
         self._kinds = (writes := needed(system.writes, "writes", system)).kinds
         if most is None and writes.log_keeps is not None:
@@ -127,7 +129,7 @@ class Traffic:
         self._bursts = 0
         self._failed: dict[str, str] = {}
         self._lock = threading.RLock()
-        self._writers: list[Writer] = []
+        self._writers: list[NodeWriter] = []
         self._pace: Pace | None = None
         self._running = threading.Event()
         self._pacing: threading.Thread | None = None
@@ -175,9 +177,9 @@ class Traffic:
         """Whether writers are running."""
         return self._running.is_set()
 
-    def _writer(self, name: str, kind: str, via: str, keys: Keys | None = None) -> Writer:
+    def _writer(self, name: str, kind: str, via: str, keys: Keys | None = None) -> NodeWriter:
         prefix = self._key_prefix(kind, via)
-        return Writer(
+        return NodeWriter(
             name,
             kind,
             via,
@@ -227,6 +229,7 @@ class Traffic:
             if self._pace not in {None, Pace.STOP}:
                 _run_concurrently([self._clients.end, *(writer.end for writer in self._writers)])
             self._pace = pace
+            self.on_pause(pace in {None, Pace.STOP})
             if pace not in {None, Pace.STOP} and pace is not None:
                 self._clients.begin()
                 for writer in self._writers:  # staggered, to detect short outages

@@ -1,31 +1,41 @@
-"""Sends writes of one kind through one node at a fixed rate, and records each write."""
+"""The scheduler that sends a drill's writes at a fixed rate, to nodes and to client endpoints."""
 
 from __future__ import annotations
 
+import heapq
 import logging
 import threading
+from abc import ABC, abstractmethod
 from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Generic, NamedTuple, TypeVar
 
-from raftfleet.journal import events as ev
 from raftfleet.record import Record
+from raftfleet.systems.client import Client
+from raftfleet.systems.protocol import Ack, Refused
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from raftfleet.clock import Clock
-    from raftfleet.journal import Recorder
+    from raftfleet.systems.protocol import WriteOutcome
 
-    from .client import WriteClient
     from .keys import Keys
 
-__all__ = ["Missed", "Schedule", "Writer"]
+__all__ = ["Missed", "Schedule", "Write", "Writer", "outcome_name"]
 
 _log = logging.getLogger(__name__)
 
+C = TypeVar("C", bound=Client)
 
 _REPORT_AFTER = 1.0
 """While writes are being skipped, the journal is updated after at most this many seconds."""
+
+
+def outcome_name(outcome: WriteOutcome) -> str:
+    """Return the journal's name for the outcome of a write: "ok", "refused" or "unknown"."""
+    if isinstance(outcome, Ack):
+        return "ok"
+    return "refused" if isinstance(outcome, Refused) else "unknown"
 
 
 class Missed(Record, frozen=True):
@@ -97,55 +107,62 @@ class Schedule:
         return [missed]
 
 
-class Writer:
-    """Sends writes through the node ``via`` at a fixed rate. It can be stopped and started again.
+class Write(NamedTuple):
+    """A write that was scheduled for the time ``intended``, and began at the time ``sent``."""
 
-    At most ``most`` writes are in flight, and each times out after ``timeout`` seconds.
-    ``on_ended`` is called after every write.
+    key: str
+    value: str
+    intended: float
+    sent: float
+
+
+class Writer(ABC, Generic[C]):
+    """Sends writes through `Client` objects at a fixed rate. It can be stopped and started again.
+
+    At most ``most`` writes are in flight. Each write uses the oldest idle client, and a further
+    client is created only if all are busy. Subclasses create the clients and record the results.
     """
 
-    def __init__(
-        self,
-        name: str,
-        kind: str,
-        via: str,
-        keys: Keys,
-        client: WriteClient,
-        recorder: Recorder,
-        clock: Clock,
-        *,
-        prefix: str,
-        most: int,
-        timeout: float,
-        on_ended: Callable[[str, ev.WriteEnded], None],
-    ) -> None:
+    def __init__(self, name: str, keys: Keys, clock: Clock, *, most: int) -> None:
         self.name = name
-        self.kind = kind
-        self.via = via
-        self.acknowledged = 0
         self.defect: Exception | None = None
         self._keys = keys
-        self._client = client
-        self._recorder = recorder
         self._clock = clock
-        self._prefix = prefix
         self._most = most
-        self._timeout = timeout
-        self._on_ended = on_ended
         self._wakeup = threading.Condition()
         self._ending = False
-        self._starts = 0
-        self._journal_name = name
         self._thread: threading.Thread | None = None
+        self._clients: list[C] = []
+        self._idle: list[int] = []  # a heap of indexes into `_clients`
+
+    @abstractmethod
+    def _new_client(self) -> C:
+        """Return a further client, because all existing clients are busy."""
+
+    @abstractmethod
+    def _started(self, period: float) -> None:
+        """Record that this writer starts to send a write every ``period`` seconds."""
+
+    @abstractmethod
+    def _stopped(self) -> None:
+        """Record that this writer has stopped, and has no write in flight."""
+
+    @abstractmethod
+    def _ended(self, client: C, write: Write, outcome: WriteOutcome) -> None:
+        """Record the outcome of a write. No other thread uses ``client`` during this call."""
+
+    @abstractmethod
+    def _skipped(self, missed: Missed) -> None:
+        """Record scheduled writes that were not sent."""
 
     # --- on schedule -------------------------------------------------------------------------
 
     def begin(self, period: float, after: float = 0.0) -> None:
         """Start sending a write every ``period`` seconds, beginning in ``after`` seconds."""
         self._ending = False
-        self._open(period)
+        self._started(period)
         self._thread = threading.Thread(
-            target=self._run, args=(period, after), name=f"write: {self._journal_name}", daemon=True
+            target=self._run, args=(period, after), name=f"write: {self.name}", daemon=True
         )
         self._thread.start()
 
@@ -160,29 +177,16 @@ class Writer:
         if self.defect is not None:
             raise self.defect
 
-    def _open(self, period: float) -> None:
-        self._starts += 1
-        self._journal_name = self.name if self._starts == 1 else f"{self.name} ({self._starts})"
-        self._recorder.record(
-            ev.WriterStarted(
-                writer=self._journal_name,
-                kind=self.kind,
-                via=self.via,
-                period=period,
-                prefix=self._prefix,
-            )
-        )
-
     def _run(self, period: float, after: float) -> None:
         schedule = Schedule(self._clock.monotonic() + after, period, self._most)
-        with ThreadPoolExecutor(self._most, self._journal_name) as pool:
+        with ThreadPoolExecutor(self._most, self.name) as pool:
             while not self._ending:
                 self._send_due(schedule, pool)
             with self._wakeup:
                 while schedule.under_way:
-                    self._clock.wait(self._wakeup, self._timeout)
+                    self._clock.wait(self._wakeup, _REPORT_AFTER)
         self._record_missed(schedule.end())
-        self._recorder.record(ev.WriterStopped(writer=self._journal_name))
+        self._stopped()
 
     def _send_due(self, schedule: Schedule, pool: ThreadPoolExecutor) -> None:
         with self._wakeup:
@@ -206,7 +210,7 @@ class Writer:
                 schedule.done()
                 self._wakeup.notify_all()
 
-    def _write(self, slot: float) -> ev.WriteEnded | None:
+    def _write(self, slot: float) -> WriteOutcome | None:
         """Send the write that was scheduled for the time ``slot``, and record its outcome.
 
         If every key already has a write in flight, the write is recorded as skipped and None is
@@ -214,52 +218,36 @@ class Writer:
         """
         taken = self._keys.take()
         if taken is None:
-            self._record_missed([Missed(slot, slot, 1, "every key was in use")])
+            self._skipped(Missed(slot, slot, 1, "every key was in use"))
             return None
         key, value = taken
-        result = self._client.write(self.via, self.kind, key, value, timeout=self._timeout)
-        ended = self._recorder.record(
-            ev.WriteEnded(
-                t=result.ended,
-                writer=self._journal_name,
-                via=self.via,
-                key=key,
-                value=value,
-                sent=result.sent,
-                outcome=result.outcome,
-                intended=slot,
-                reason=result.reason,
-                legs=result.legs,
-            )
-        )
-        self.acknowledged += result.outcome == "ok"
-        self._on_ended(self.kind, ended)
-        self._keys.release(key, result.outcome)
-        return ended
+        with self._wakeup:
+            index = heapq.heappop(self._idle) if self._idle else len(self._clients)
+            if index == len(self._clients):
+                self._clients.append(self._new_client())
+        try:
+            client, write = self._clients[index], Write(key, value, slot, self._clock.monotonic())
+            outcome = client.write(key, value)
+            self._ended(client, write, outcome)
+        finally:
+            with self._wakeup:
+                heapq.heappush(self._idle, index)
+        self._keys.release(key, outcome_name(outcome))
+        return outcome
 
     def _record_missed(self, missed: list[Missed]) -> None:
         for slots in missed:
-            self._recorder.record(
-                ev.WriteSkipped(
-                    writer=self._journal_name,
-                    via=self.via,
-                    intended=slots.intended,
-                    until=slots.until,
-                    count=slots.count,
-                    reason=slots.reason,
-                )
-            )
+            self._skipped(slots)
 
     # --- bursts ------------------------------------------------------------------------------
 
     def burst(self, count: int, stopping: Callable[[], bool]) -> int:
         """Send ``count`` writes one after another; return how many were acknowledged."""
-        self._open(0.0)
+        self._started(0.0)
         acknowledged = 0
         for _ in range(count):
             if stopping():
                 break
-            ended = self._write(self._clock.monotonic())
-            acknowledged += ended is not None and ended.outcome == "ok"
-        self._recorder.record(ev.WriterStopped(writer=self._journal_name))
+            acknowledged += isinstance(self._write(self._clock.monotonic()), Ack)
+        self._stopped()
         return acknowledged
