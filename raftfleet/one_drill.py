@@ -46,6 +46,7 @@ def drill(
     runs: str | Path = "runs",
     max_failover: float | str | None = None,
     max_outage: float | str | None = None,
+    max_latency: float | str | None = None,
     vault_password_file: str | Path | None = None,
     **variables: Any,
 ) -> Drilled:
@@ -53,8 +54,9 @@ def drill(
 
     ``name`` is the name of a built-in drill or the path of a playbook. Additional keyword arguments
     are extra variables as with `-e`, such as ``victim="leader"``. The drill fails if a failover
-    takes longer than ``max_failover`` or an outage lasts longer than ``max_outage``. Both are
-    seconds or strings such as "40s". ``cluster`` selects one of the inventory's clusters by name.
+    takes longer than ``max_failover``, an outage lasts longer than ``max_outage``, or the p99
+    latency of writes during or after a fault exceeds ``max_latency``. Limits are seconds or strings
+    such as "40s". ``cluster`` selects one of the inventory's clusters by name.
 
     ``vault_password_file`` is a file or script that provides the ansible-vault password.
 
@@ -62,7 +64,7 @@ def drill(
     result.
     """
     named = [inventory] if isinstance(inventory, str | Path) else inventory
-    limits = {"max_failover": max_failover, "max_outage": max_outage}
+    limits = {"max_failover": max_failover, "max_outage": max_outage, "max_latency": max_latency}
     vault_files = [str(vault_password_file)] if vault_password_file else []
     options = RunOptions(
         name=Path(name).stem,

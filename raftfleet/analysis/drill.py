@@ -16,7 +16,9 @@ from .allowed_losses import AllowedLosses
 from .data_resets import Emptied, emptied, unrecorded_generations
 from .failovers import leadership_changes
 from .failsafe import FailsafeOutage, failsafe_outages
+from .fault_periods import FaultPeriod, fault_periods
 from .kubernetes_writes import AppliedChanges, applied_changes
+from .latency import PathLatency, path_latency
 from .log_lines import LogLines, log_lines
 from .lost_writes import StoresChecked, check_stores
 from .observation_gaps import ObservationGaps
@@ -27,6 +29,7 @@ from .spans import joined, within
 from .takeovers import Takeover, takeovers
 from .upgrades import Upgrades, upgrades
 from .window import Window
+from .write_paths import WritePath, write_paths
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -79,6 +82,21 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
     def applied_changes(self) -> tuple[AppliedChanges, ...]:
         """The results of `kubectl apply` through each Kubernetes API server."""
         return tuple(applied_changes(self))
+
+    @cached_property
+    def fault_periods(self) -> Sequence[FaultPeriod]:
+        """The periods in which a fault was active or a node was down."""
+        return fault_periods(self)
+
+    @cached_property
+    def write_paths(self) -> Sequence[WritePath]:
+        """The drill's direct writes, and its writes through each client endpoint."""
+        return tuple(write_paths(self, self.observation_gaps))
+
+    @cached_property
+    def latency(self) -> tuple[PathLatency, ...]:
+        """The latency and throughput of writes before, during and after each fault."""
+        return tuple(path_latency(self, path, self.fault_periods) for path in self.write_paths)
 
     @cached_property
     def emptied(self) -> tuple[Emptied, ...]:

@@ -32,6 +32,7 @@ class Run:
     def __init__(self, journal: Journal) -> None:
         self.journal = journal
         described = journal.of(ev.ClusterDescribed)
+        self.seconds = journal.times[-1] - journal.times[0] if journal.times else 0.0
         self.holes = holes_of(journal)
         self.logs = LogEvidence(journal)
         self.processes = processes_of(journal.notable)

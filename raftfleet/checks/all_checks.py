@@ -11,6 +11,7 @@ from .cache_agrees import CACHE_AGREES
 from .converges import CONVERGES
 from .exits_graceful import EXITS_GRACEFUL
 from .failover_in_interval import FAILOVER_IN_INTERVAL
+from .latency import LATENCY
 from .leader_moves import LEADER_MOVES
 from .leader_undisturbed import LEADER_UNDISTURBED
 from .linearizable import READS_AND_WRITES_IN_ORDER
@@ -58,6 +59,7 @@ CHECKS: Mapping[str, Check] = {
         SPLIT_VOTES,
         SPLIT_BRAIN,
         PROGRESS,
+        LATENCY,
         API_SERVERS,
         REJOINS,
         CONVERGES,

@@ -9,6 +9,7 @@ from raftfleet.analysis.failovers import Outcome
 
 from .evidence import adds_up
 from .finding import Severity
+from .latency_json import latency_json
 
 if TYPE_CHECKING:
     from raftfleet.analysis.exits import Exit
@@ -153,6 +154,8 @@ def _drill(drill: DrillJudgement) -> json.Drill:
         "longest_outage": _interval(drill.longest.get("total outage")),
         "counted_outage": _interval(drill.longest.get("outage")),
         "counted_failover": _interval(drill.longest.get("failover")),
+        "counted_latency": _interval(drill.longest.get("latency")),
+        "latency": latency_json(drill.latency),
         "journal_damaged": drill.damaged,
     }
 

@@ -11,6 +11,7 @@ from typing import Annotated, Any, NotRequired, TypedDict
 import msgspec
 
 from .finding import Severity  # noqa: TC001 - msgspec reads the types
+from .latency_json import Latency  # noqa: TC001 - as above
 from .verdict import Verdict  # noqa: TC001 - as above
 
 __all__ = [
@@ -65,6 +66,7 @@ class Drill(TypedDict):
     ``longest_outage`` is the range of the longest outage, or null if there was none.
     ``counted_outage`` and ``counted_failover`` are compared with limits, and exclude the time in
     which the drill left no quorum. If ``journal_damaged`` is true, measurements may be missing.
+    ``counted_latency`` is the p99 latency that is compared with `max_latency`, if that limit is set.
     """
 
     drill: str
@@ -81,6 +83,8 @@ class Drill(TypedDict):
     longest_outage: NotRequired[Seconds | None]
     counted_outage: NotRequired[Seconds | None]
     counted_failover: NotRequired[Seconds | None]
+    counted_latency: NotRequired[Seconds | None]
+    latency: NotRequired[list[Latency]]
     journal_damaged: NotRequired[bool]
 
 

@@ -41,6 +41,7 @@ from .evidence import (
 from .explained_by_faults import explained_by_faults
 from .failover_in_interval import slowest_failover
 from .finding import Finding, Severity
+from .latency import counted_latency
 from .log_hints import log_hints
 from .missing_evidence import HINT_VERSION
 from .parallel import can_fork, in_parallel
@@ -56,6 +57,7 @@ if TYPE_CHECKING:
     from raftfleet.analysis.exits import Exit
     from raftfleet.analysis.failovers import Failover
     from raftfleet.analysis.kubernetes_writes import AppliedChanges
+    from raftfleet.analysis.latency import PathLatency
     from raftfleet.analysis.lost_writes import StoresChecked
     from raftfleet.analysis.outages import Outage
     from raftfleet.journal.events import DrillStarted
@@ -127,10 +129,11 @@ class DrillJudgement(Record, frozen=True):
 
     The values under ``failover`` and ``outage`` exclude the time in which injected faults left no
     quorum, and are compared with limits. The values under ``total failover`` and ``total outage``
-    include that time.
+    include that time. The value under ``latency`` is the p99 that `max_latency` is compared with.
     """
     upgrades: Upgrades = Upgrades()
     applied_changes: tuple[AppliedChanges, ...] = ()
+    latency: tuple[PathLatency, ...] = ()
     damaged: bool = False
     """The journal is missing events on which the measurements of this drill may depend."""
     lost_contact: tuple[str, ...] = ()
@@ -270,6 +273,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         longest={
             "failover": slowest_failover(window),
             "outage": longest_outage(window),
+            "latency": counted_latency(window),
             "total failover": longest_of(
                 failover.elected
                 for failover in window.leadership_changes.failovers
@@ -279,6 +283,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         },
         upgrades=window.upgrades,
         applied_changes=window.applied_changes,
+        latency=window.latency,
         started=not refusal,
         recommendations=() if refusal else from_drill(window, findings),
         damaged=bool(window.holes),

@@ -273,14 +273,15 @@ def export_options(function: Callable[..., int]) -> Callable[..., int]:
 _LIMITED = {
     "max_failover": "time until a new leader is elected",
     "max_outage": "time without a successful write",
+    "max_latency": "p99 latency of writes during and after each fault",
 }
 
 
 def limit_options(function: Callable[..., int], *, series: bool = False) -> Callable[..., int]:
-    """Add `--max-failover` and `--max-outage` to a command, which receives them as ``limits``.
+    """Add `--max-failover`, `--max-outage` and `--max-latency` to a command, as its ``limits``.
 
-    Set ``series`` for a command that supports `--repeat`. The two options then also accept a limit
-    on a percentile, such as "p95 10s". The command receives such limits in its ``percentiles``
+    Set ``series`` for a command that supports `--repeat`. The first two options then also accept a
+    limit on a percentile, such as "p95 10s". The command receives such limits in its ``percentiles``
     argument.
     """
 
@@ -293,7 +294,7 @@ def limit_options(function: Callable[..., int], *, series: bool = False) -> Call
             for text in values.pop(name):
                 source = f"--{name.replace('_', '-')} {text}"
                 percentile = percentile_limit(name.removeprefix("max_"), text, source)
-                if series and percentile is not None:
+                if series and percentile is not None and name != "max_latency":
                     percentiles.append(percentile)
                 else:
                     limits[name] = limit(text, source)
@@ -302,8 +303,9 @@ def limit_options(function: Callable[..., int], *, series: bool = False) -> Call
         return function(*arguments, limits=limits, **values)
 
     for name, duration in reversed(_LIMITED.items()):
-        text = f"Maximum {duration}, such as 40s. The drill fails if it is exceeded."
-        if series:
+        example = "200ms" if name == "max_latency" else "40s"
+        text = f"Maximum {duration}, such as {example}. The drill fails if it is exceeded."
+        if series and name != "max_latency":
             text += ' With --repeat, it can apply to a percentile: "p95 10s". Repeatable.'
         option = f"--{name.replace('_', '-')}"
         command = click.option(option, metavar="DURATION", multiple=True, help=text)(command)

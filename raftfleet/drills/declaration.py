@@ -70,7 +70,7 @@ class Declaration(Record, frozen=True):
     evidence: Mapping[str, Any] = field(default_factory=dict)
     """Minimum count per kind of evidence. A count can be a template until `resolved` is called."""
     budget: Mapping[str, float] = field(default_factory=dict)
-    """Limits in seconds on a write stall (``outage``), a ``failover`` and the ``data_loss``."""
+    """Limits in seconds on a write stall (``outage``), a ``failover``, ``latency`` and ``data_loss``."""
     stated: Mapping[str, str] = field(default_factory=dict)
     """Where each limit in ``budget`` was set, as text for messages. `with_limits` fills it in."""
     watch: float | None = None
@@ -94,7 +94,7 @@ class Declaration(Record, frozen=True):
     def writes(self) -> bool:
         """Whether this drill needs a write workload, for example to check that no write is lost."""
         needed = any(name.startswith("acknowledged") for name in self.evidence)
-        needed = needed or "outage" in self.budget
+        needed = needed or "outage" in self.budget or "latency" in self.budget
         return needed or bool(_CHECKS_OF_WRITES.intersection((*self.expects, *self.forbids)))
 
 
@@ -327,7 +327,7 @@ def with_limits(
     commanded: Mapping[str, TimeLimit],
     project: Mapping[str, TimeLimit],
 ) -> Declaration:
-    """Return the drill's settings with its limits on failover, outage and data loss filled in.
+    """Return the drill's settings with its limits on failover, outage, latency and data loss filled in.
 
     Each limit is taken from the first of these places that sets it: the command line
     (``commanded``), the drill's `budget:` section, the inventory (``variables``), and

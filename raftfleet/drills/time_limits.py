@@ -1,4 +1,4 @@
-"""Parse the user's limits on the duration of a failover, of a write outage and of data loss.
+"""Parse the user's limits on failover time, write outages, write latency and data loss.
 
 In descending precedence, a limit comes from the command line, a drill's `budget:`, an inventory
 variable or the project settings. A limit on a percentile over repeated runs, such as "p95 10s", can
@@ -19,7 +19,12 @@ if TYPE_CHECKING:
 
 __all__ = ["EXAMPLES", "LIMITS", "TimeLimit", "limit", "named_limit", "percentile_limit"]
 
-LIMITS = {"failover": "max_failover", "outage": "max_outage", "data_loss": "max_data_loss"}
+LIMITS = {
+    "failover": "max_failover",
+    "outage": "max_outage",
+    "latency": "max_latency",
+    "data_loss": "max_data_loss",
+}
 """Maps each key of `budget:` to the equivalent inventory variable or project setting."""
 _NUMBER = re.compile(r"\d+(\.\d+)?")
 _PERCENTILE = re.compile(r"p(\d+(?:\.\d+)?)\s+(\S.*)", re.IGNORECASE)
@@ -36,6 +41,11 @@ class TimeLimit(NamedTuple):
 def limit(value: Any, source: str) -> TimeLimit:
     """Parse ``value`` as a time limit. Raise `UsageError` unless it is a positive duration."""
     if _PERCENTILE.fullmatch(str(value).strip()):
+        if re.search(r"max.latency", source):
+            raise UsageError(
+                f"{source}: the latency limit always applies to the 99th percentile",
+                hint="give only the duration, for example 200ms",
+            )
         raise UsageError(
             f"{source}: a percentile limit needs repeated runs and must be set on the command line",
             hint=f'raftfleet drill --repeat 50 --max-failover "{value}"',
@@ -47,7 +57,7 @@ def limit(value: Any, source: str) -> TimeLimit:
 
 
 def named_limit(name: str, value: Any, source: str) -> TimeLimit:
-    """Parse the value of `max_failover`, `max_outage` or `max_data_loss`. Only the last can be 0."""
+    """Parse the value of a limit such as `max_failover`. Only `max_data_loss` can be 0."""
     if name == "max_data_loss" and seconds_in(value) == 0:
         return TimeLimit(0.0, source)
     return limit(value, source)

@@ -111,7 +111,10 @@ LABELS = {
     "check": "the check that reported a finding",
     "severity": "violation, gap or warning",
     "status": "of a task on a host: ok, changed, failed, skipped, unreachable, ignored, rescued",
-    "phase": "of a failover: exit, detection, election, agreement, write; of a drill: steady, broken, healed",
+    "phase": "of a failover: exit, detection, election, agreement, write; of a drill: steady, broken, healed; of latency: before, during, after, or whole without a fault",
+    "statistic": "of latency: p50, p99, max",
+    "endpoint": "the name of a client endpoint, or direct for writes to the nodes themselves",
+    "connection": "through a client endpoint: pooled (long-lived) or new; otherwise direct",
     "kind": "of evidence (a key of a drill's `evidence:`), of members (voter, learner), of faults",
     "level": "error, warn, info, debug, trace, other",
     "role": "leader, follower, candidate, learner, stopped",
@@ -130,6 +133,7 @@ LABELS = {
 _CLUSTER = ("cluster",)
 _DRILL = ("cluster", "drill")
 _FAILOVER = (*_DRILL, "group", "cause")
+_PATH = (*_DRILL, "endpoint", "connection")
 _EXIT = (*_DRILL, "class")
 _NODE = ("cluster", "node")
 _RAFT = ("cluster", "group", "node")
@@ -284,6 +288,26 @@ TABLE: dict[str, tuple[Metric, ...]] = {
         Metric("raftfleet_writes", C, (*_DRILL, "result"),
                help="Number of writes, by result: ok, refused, unknown, or skipped (could not be "
                     "sent)."),
+    ),
+    "Latency": (
+        Metric("raftfleet_latency_seconds", G, (*_PATH, "phase", "statistic"),
+               help="Write latency (p50, p99 or max) before, during or after a fault in the "
+                    "drill's latest run. With several faults, the highest value. A p99 needs 100 "
+                    "writes."),
+        Metric("raftfleet_throughput_writes_per_second", G, (*_PATH, "phase"),
+               help="Acknowledged writes per second before, during or after a fault. With "
+                    "several faults, the lowest value."),
+        Metric("raftfleet_latency_recovery_seconds", G, _PATH,
+               help="Longest time from the start of a fault until write latency was back to its "
+                    "baseline. Absent if latency did not return after one of the faults."),
+        Metric("raftfleet_latency_unrecovered_faults", G, _PATH,
+               help="Number of faults in the drill's latest run after which write latency did not "
+                    "return to its baseline before the next fault or the end of the drill."),
+        Metric("raftfleet_latency_counted_seconds", G, _DRILL,
+               help="Highest p99 write latency that counts against the drill's latency limit, if "
+                    "it has one. Compare it with raftfleet_latency_budget_seconds."),
+        Metric("raftfleet_latency_budget_seconds", G, _DRILL,
+               help="The drill's limit for the 99th percentile of write latency, if it has one."),
     ),
     "Nodes": (
         Metric("raftfleet_exit_latency_seconds", H, _EXIT,

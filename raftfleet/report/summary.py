@@ -10,6 +10,7 @@ from raftfleet.journal import phrases
 from raftfleet.journal.events import RunStarted
 from raftfleet.journal.values import Interval
 
+from .latency_text import latency_table
 from .summary_footer import show_closing
 from .terminal import Terminal
 from .text import aligned, duration_range, one_line, seconds
@@ -88,6 +89,10 @@ def _show_drill(out: Terminal, drill: DrillJudgement, answers: DrillSummary) -> 
     _show_timelines(out, drill.timelines)
     _show_exits(out, drill.exits)
     _show_outages(out, drill)
+    for number, line in enumerate(latency_table(drill.latency)):
+        if not number:
+            out.line("  write latency")
+        out.line(f"    {line}")
     _show_findings(out, drill.findings)
     out.line(f"  evidence: {_evidence(drill)}", "dim")
 

@@ -10,6 +10,7 @@ from raftfleet.analysis.outages import longest_bounds
 from raftfleet.checks import ExitClass, Outcome, Verdict
 from raftfleet.errors import ExitCode
 
+from .latency_text import latency_line
 from .text import duration_range, one_line, seconds
 
 if TYPE_CHECKING:
@@ -87,6 +88,7 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
         *_upgrade(whole.upgrades),
         *_failover(summary),
         ResultRow("outage", *_outage(whole)),
+        *_latency(whole),
         *_kubectl(whole.applied_changes),
         ResultRow("lost", *_lost(whole)),
         *_hashes(summary),
@@ -255,6 +257,14 @@ def _outage(drill: DrillSummary) -> tuple[str, Verdict]:
         alone = duration_range(drill.outage_of_one.bounds)
         text += f"; {alone} for clients of {drill.outage_of_one.via}"
     return text, verdict
+
+
+def _latency(drill: DrillSummary) -> Iterator[ResultRow]:
+    line = latency_line(drill.latency)
+    if line or drill.latency_limit:
+        figures, recovery = line or ("not measured", "")
+        text, verdict = _with_limit(figures, Verdict.PASS, drill.latency_limit)
+        yield ResultRow("latency", f"{text}; {recovery}" if recovery else text, verdict)
 
 
 def _kubectl(servers: Sequence[AppliedChanges]) -> Iterator[ResultRow]:

@@ -41,7 +41,7 @@ _COMMAND = 3
 _LOOK_AT = 4
 """The number of lines that are reserved for findings."""
 _FINDINGS = 3
-_ANSWER = (4, 3)
+_ANSWER = (4, 3, 2)
 """The maximum number of lines per label: the first of these values with which the screen fits."""
 
 

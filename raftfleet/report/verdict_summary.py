@@ -16,6 +16,7 @@ from raftfleet.record import Record
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+    from raftfleet.analysis.latency import PathLatency
     from raftfleet.checks import AppliedChanges, DrillJudgement, Exit, Failover, Judgement, Outage
     from raftfleet.checks.recommendations import Recommendation
     from raftfleet.journal import Journal
@@ -46,7 +47,7 @@ _FIRST = (
 
 
 class Limit(Record, frozen=True):
-    """The user's limit on failover time or write outage, and the result of checking it."""
+    """The user's limit on failover time, write outage or latency, and the result of checking it."""
 
     seconds: float
     verdict: Verdict
@@ -77,6 +78,9 @@ class DrillSummary(Record, frozen=True):
     outage_of_one: Outage | None
     """The longest time without an acknowledged write through one particular node."""
     outage_limit: Limit | None
+    latency: tuple[PathLatency, ...]
+    """The latency and throughput around each fault, of direct writes and of each client endpoint."""
+    latency_limit: Limit | None
     acknowledged: int
     lost: Mapping[str, int]
     """The number of acknowledged writes missing from each node read, except ``lost_as_configured``."""
@@ -183,6 +187,8 @@ def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSumma
         shortest_outage=drill.shortest_outage,
         outage_of_one=_longest(outage for outage in drill.outages if outage.via),
         outage_limit=_limit(drill, declared, "outage", "progress"),
+        latency=drill.latency,
+        latency_limit=_limit(drill, declared, "latency", "latency"),
         acknowledged=drill.evidence["acknowledged_writes"],
         lost=drill.stores.lost,
         lost_as_configured=drill.stores.lost_as_configured,
@@ -233,6 +239,8 @@ def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSumm
         shortest_outage=max((drill.shortest_outage for drill in drills), default=0.0),
         outage_of_one=_longest(drill.outage_of_one for drill in drills),
         outage_limit=_worst_limit(drill.outage_limit for drill in drills),
+        latency=tuple(path for drill in drills for path in drill.latency),
+        latency_limit=_worst_limit(drill.latency_limit for drill in drills),
         acknowledged=sum(drill.acknowledged for drill in drills),
         lost=lost,
         lost_as_configured=sum(drill.lost_as_configured for drill in drills),
@@ -289,7 +297,7 @@ def _longest(outages: Iterable[Outage | None]) -> Outage | None:
 def _limit(drill: DrillJudgement, declared: DrillStarted, name: str, check: str) -> Limit | None:
     """Return the user's time limit with the result of checking it, or None if no limit is set.
 
-    ``name`` is "failover" or "outage". ``check`` is the name of the check that tests this limit.
+    ``name`` is "failover", "outage" or "latency". ``check`` names the check that tests this limit.
     """
     if name not in declared.stated:
         return None

@@ -67,7 +67,7 @@ class RunOptions:
     """Whether to retry the connection to an unreachable host each time it is needed."""
     exports: ExportOptions = field(default_factory=ExportOptions)
     limits: Mapping[str, TimeLimit] = field(default_factory=dict)
-    """Time limits for drills, keyed by variable name: `max_failover` and `max_outage`."""
+    """Time limits for drills, keyed by variable name, such as `max_failover` or `max_latency`."""
     junit: Path | None = None
     """The file that receives the result as JUnit XML."""
     ansible: AnsibleSettings = field(default_factory=ansible_settings)

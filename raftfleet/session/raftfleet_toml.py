@@ -50,6 +50,7 @@ class Settings(Record, frozen=True, kw_only=True):
         runs: The default for `--runs`.
         max_failover: The failover limit, if neither the command line nor the inventory sets it.
         max_outage: The write outage limit, if neither the command line nor the inventory sets it.
+        max_latency: The p99 latency limit, if neither the command line nor the inventory sets it.
         max_data_loss: The data loss limit, if neither the command line nor the inventory sets it.
         clusters: The settings of individual clusters, by cluster name.
     """
@@ -59,6 +60,7 @@ class Settings(Record, frozen=True, kw_only=True):
     runs: Path | None = None
     max_failover: TimeLimit | None = None
     max_outage: TimeLimit | None = None
+    max_latency: TimeLimit | None = None
     max_data_loss: TimeLimit | None = None
     clusters: Mapping[str, ClusterSettings] = field(default_factory=dict)
 

@@ -78,6 +78,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         failover: The slowest failover, without the time in which the drill left no quorum.
         expected_failover: The longest failover that the cluster's election timeouts predict.
         outage: The longest write outage, without the time in which the drill left no quorum.
+        latency: The p99 write latency that counts against `max_latency`, if that limit is set.
         data_loss: The longest period whose acknowledged writes were lost.
         lost_writes: The number of acknowledged writes that were lost, even if the cluster's
             configuration allows the loss.
@@ -92,6 +93,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     failover: Bounds | None = None
     expected_failover: float | None = None
     outage: Bounds | None = None
+    latency: Bounds | None = None
     data_loss: Bounds | None = None
     lost_writes: int = 0
     problems: tuple[Problem, ...] = ()
@@ -138,8 +140,8 @@ class DrillResult(msgspec.Struct, frozen=True, kw_only=True):
 class Objective(msgspec.Struct, frozen=True, kw_only=True):
     """A limit that the user set for a cluster, such as `max_failover`, and whether the drills met it.
 
-    ``name`` is ``failover``, ``outage`` or ``data_loss``, and ``limit`` is in seconds. ``status``
-    is ``met``, ``missed`` or ``unknown``. ``worst`` is the worst measured value, and ``drill``
+    ``name`` is ``failover``, ``outage``, ``latency`` or ``data_loss``. ``limit`` is in seconds.
+    ``status`` is ``met``, ``missed`` or ``unknown``. ``worst`` is the worst measured value, and ``drill``
     names the drill that measured it.
     """
 

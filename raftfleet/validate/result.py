@@ -99,6 +99,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         failover=_worst([_bounds(drill.longest.get("failover")) for drill in drills]),
         expected_failover=max(filter(math.isfinite, expected), default=None),
         outage=_worst([_bounds(drill.longest.get("outage")) for drill in drills]),
+        latency=_worst([_bounds(drill.longest.get("latency")) for drill in drills]),
         data_loss=_worst([_data_loss(drill) for drill in drills]),
         lost_writes=max(
             [summary.lost_as_configured + max(summary.lost.values(), default=0), losses]

@@ -31,6 +31,7 @@ __all__ = [
 OBJECTIVES: Final = {
     "failover": "failover",
     "outage": "outage (RTO)",
+    "latency": "p99 latency",
     "data_loss": "data loss (RPO)",
 }
 """The name under which each objective is shown."""
@@ -48,11 +49,11 @@ def duration(seconds: float) -> str:
     )
 
 
-def measured(bounds: Bounds | None) -> str:
+def measured(bounds: Bounds | None, digits: int = 1) -> str:
     """Format the bounds of a measured duration, or return "-" if nothing was measured."""
     if bounds is None:
         return "-"
-    return duration_range(Interval(bounds[0], math.inf if bounds[1] is None else bounds[1]))
+    return duration_range(Interval(bounds[0], math.inf if bounds[1] is None else bounds[1]), digits)
 
 
 def figures(attempt: AttemptResult | None) -> tuple[str, str, str]:
@@ -79,7 +80,8 @@ def objective_text(objective: Objective) -> str:
         return f"{text}: met"
     if objective.worst == (0, None):
         return f"{text}: {objective.status} in {objective.drill}"
-    return f"{text}: {objective.status}, {measured(objective.worst)} in {objective.drill}"
+    worst = measured(objective.worst, 3 if objective.name == "latency" else 1)
+    return f"{text}: {objective.status}, {worst} in {objective.drill}"
 
 
 def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:

@@ -28,6 +28,7 @@ pytestmark = pytest.mark.hosts
 GROUPS = ("metadata_0", "offset_0", "data_0")
 NOT_IN_A_DEMO = {
     "Writes: Outages: C",  # the demo's drills set no outage limit
+    "Writes: Write latency: B",  # the demo sets no latency limit
     "Environment: Failover time by cluster and version: B",  # and no failover limit
     "Environment: Failover time against the objective: B",
     "Environment: Failover time against the objective: C",

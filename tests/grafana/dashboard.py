@@ -188,6 +188,39 @@ def _writes() -> Iterator[Builder[model.Panel]]:
         {"{{result}}": within("raftfleet_writes_total", "result", DRILL)},
         unit="short",
     )
+    yield from _latency()
+
+
+def _latency() -> Iterator[Builder[model.Panel]]:
+    by, series = "cluster, drill, endpoint", "{{drill}} {{endpoint}}"
+    latency = peak("raftfleet_latency_seconds", f"{by}, phase, statistic", DRILL)
+    yield lines(
+        "Write latency",
+        "Latency before, during and after a fault, for direct writes and each client endpoint. A p99 needs 100 writes. The dashed line is the drill's limit (budget) for the p99.",
+        {
+            f"{series} {{{{phase}}}} {{{{statistic}}}}": latency,
+            "{{drill}} budget": peak("raftfleet_latency_budget_seconds", "cluster, drill", DRILL),
+        },
+        size=(8, 8),
+        dashed=".* budget",
+    )
+    yield lines(
+        "Time until latency is back to baseline",
+        "Counted from the start of the fault. There is no value if latency did not return within the drill.",
+        {series: peak("raftfleet_latency_recovery_seconds", by, DRILL)},
+        size=(8, 8),
+    )
+    yield lines(
+        "Write throughput",
+        "Acknowledged writes per second before, during and after a fault.",
+        {
+            f"{series} {{{{phase}}}}": extreme(
+                "min", "raftfleet_throughput_writes_per_second", f"{by}, phase", DRILL
+            )
+        },
+        unit="wps",
+        size=(8, 8),
+    )
 
 
 def _nodes() -> Iterator[Builder[model.Panel]]:

@@ -156,7 +156,11 @@ def test_what_is_provisioned_is_there() -> None:
 def told() -> Journal:
     """A run in which all happens that a panel shows."""
     story = Story(groups=("data", "meta")).running()
-    story.drill("leader-moves", budget={"outage": 9.0, "failover": 9.0}, stated={"failover": ""})
+    story.drill(
+        "leader-moves",
+        budget={"outage": 9.0, "failover": 9.0, "latency": 9.0},
+        stated={"failover": ""},
+    )
     story.writer("n2").writes(1, via="n2").let(3)
     story.stop("n1").writes(1, "unknown", via="n2").let(4)
     story.elect("n2", term=2).writes(1, via="n2").start(

@@ -26,7 +26,7 @@ from tests.metrics.servers import fetch, promtool, until
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-HEADINGS = ("Runs", "Drills", "Failovers", "Outages", "Nodes", "Live")
+HEADINGS = ("Runs", "Drills", "Failovers", "Outages", "Latency", "Nodes", "Live")
 OPENMETRICS = "application/openmetrics-text; version=1.0.0"
 
 
@@ -253,9 +253,9 @@ def test_fifty_nodes_make_a_bounded_number_of_series() -> None:
 
 def test_every_defined_metric_is_exported() -> None:
     story, live = watched()
-    limits = {"outage": 4.0, "failover": 9.0, "data_loss": 1.0}
+    limits = {"outage": 4.0, "failover": 9.0, "data_loss": 1.0, "latency": 9.0}
     story.running().drill("exits-graceful", evidence={"stops": 1}, budget=limits)
-    story.writer("n2").writes(1, via="n2").fault("pause", "n3").let(1)
+    story.writer("n2").writes(10, via="n2").fault("pause", "n3").let(1)
     cluster = {*live.metric_values().values}
     story.undo("pause", "n3").stop("n1").writes(5, "unknown", via="n2").elect("n2", term=2)
     story.writes(1, via="n2").start("n1").stop("n3", took=20.5).let(1)

@@ -1,0 +1,54 @@
+"""Find the periods of a drill in which a fault was active or a node was down."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.record import Record
+
+if TYPE_CHECKING:
+    from .window import Window
+
+__all__ = ["FaultPeriod", "fault_periods"]
+
+_APART = 1.0
+"""Faults that are fewer than this many seconds apart form one period."""
+
+
+class FaultPeriod(Record, frozen=True):
+    """The time from ``start`` to ``end`` in which one fault, or several overlapping faults, lasted.
+
+    ``name`` describes the faults, as in "kill of n1". A node that was stopped or killed counts as
+    faulty until it is ready again.
+    """
+
+    name: str
+    start: float
+    end: float
+
+
+def fault_periods(window: Window) -> list[FaultPeriod]:
+    """Return the periods of a drill with an active fault, in order and without overlaps."""
+    faults = [
+        (fault.lo, fault.hi, fault.kind, fault.targets)
+        for fault in window.faults
+        if not fault.failed
+    ]
+    faults += [
+        (absence.lo, absence.hi, absence.kind, (absence.node,))
+        for absence in window.absences
+        if not absence.isolated and window.start <= absence.lo <= window.end
+    ]
+    periods: list[FaultPeriod] = []
+    targets: dict[str, set[str]] = {}
+    for start, end, kind, nodes in sorted(faults):
+        first, last = start, min(end, window.end)
+        if periods and start < periods[-1].end + _APART:
+            previous = periods.pop()
+            first, last = previous.start, max(last, previous.end)
+        else:
+            targets = {}
+        targets.setdefault(kind, set()).update(nodes)
+        names = (f"{each} of {', '.join(sorted(targets[each]))}" for each in targets)
+        periods.append(FaultPeriod(" and ".join(names), first, last))
+    return periods

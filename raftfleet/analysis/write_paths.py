@@ -1,0 +1,186 @@
+"""Collect a drill's writes in one form for latency analysis, whichever client sent them.
+
+A path is the route that writes take to the cluster: directly to the nodes, or through a client
+endpoint over one kind of connection.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
+from typing import TYPE_CHECKING, NamedTuple, Protocol
+
+from raftfleet.journal import endpoint_events
+from raftfleet.journal import events as ev
+from raftfleet.record import Record
+
+from .outages import SHORTEST_SEEN, writing
+from .spans import joined, without
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from .observation_gaps import ObservationGaps
+    from .spans import TimeSpan
+    from .window import Window
+
+__all__ = ["Sample", "WritePath", "partition_by_overlap", "path_name", "write_paths"]
+
+_MOST_STEPS = 50
+"""A series of skipped writes is represented by at most this many samples."""
+
+
+class Sample(NamedTuple):
+    """``writes`` writes that were due at the time ``scheduled``, and waited until ``ended``.
+
+    ``outcome`` is ``ok``, ``skipped``, ``refused`` or ``unknown``. A skipped write waited until
+    its client was able to send again.
+    """
+
+    scheduled: float
+    ended: float
+    outcome: str
+    writes: int = 1
+
+
+class WritePath(Record, frozen=True):
+    """The writes that a drill sent directly to the nodes, or through one client endpoint.
+
+    Attributes:
+        endpoint: The endpoint's name, or "" for direct writes.
+        connection: ``pooled`` or ``new`` for an endpoint, and "" for direct writes.
+        samples: The writes whose latency describes the cluster, sorted by their scheduled time.
+        to_absent: The writes to a node that was down, paused or partitioned while another node
+            was available.
+        unobserved: The writes during which the controller was stalled or could not reach the hosts.
+        writing: The periods in which the clients were running.
+    """
+
+    endpoint: str
+    connection: str
+    samples: Sequence[Sample]
+    to_absent: Sequence[Sample]
+    unobserved: Sequence[Sample]
+    writing: Sequence[TimeSpan]
+
+
+class _Path(Protocol):
+    @property
+    def endpoint(self) -> str: ...
+    @property
+    def connection(self) -> str: ...
+
+
+def path_name(path: _Path) -> str:
+    """Return the label of a write path in reports: "direct", or "app (new connections)"."""
+    kind = "new" if path.connection == "new" else "long-lived"
+    return f"{path.endpoint} ({kind} connections)" if path.endpoint else "direct"
+
+
+def write_paths(window: Window, gaps: ObservationGaps) -> Iterator[WritePath]:
+    """Yield a drill's direct writes, followed by the writes through each client endpoint."""
+    blind = [*gaps.stalls(SHORTEST_SEEN), *gaps.suspensions]
+    blind += [(hole.lo, hole.hi) for hole in window.holes]
+    if window.writes_via:
+        yield _direct(window, gaps, blind)
+    if window.of(endpoint_events.EndpointWrite):
+        yield from _endpoints(window, [*blind, *gaps.unsent()])
+
+
+def partition_by_overlap(
+    samples: Sequence[Sample], spans: Iterable[TimeSpan]
+) -> tuple[Sequence[Sample], Sequence[Sample]]:
+    """Split writes into those that overlap none of the time spans, and those that overlap one."""
+    merged = joined(spans)
+    if not merged:
+        return samples, ()
+    ends = [hi for _, hi in merged]
+    starts = [*(lo for lo, _ in merged), float("inf")]
+    outside: list[Sample] = []
+    inside: list[Sample] = []
+    for sample in samples:
+        overlaps = starts[bisect_left(ends, sample.scheduled)] < sample.ended
+        (inside if overlaps else outside).append(sample)
+    return outside, inside
+
+
+def _direct(window: Window, gaps: ObservationGaps, blind: list[TimeSpan]) -> WritePath:
+    samples: list[Sample] = []
+    to_absent: list[Sample] = []
+    unobserved: list[Sample] = []
+    absent = _avoidable(window)
+    for via, writes in window.writes_via.items():
+        to_node = [Sample(w.intended or w.sent, w.t, w.outcome) for w in writes]
+        if skipped := [event for event in window.of(ev.WriteSkipped) if event.via == via]:
+            sent = defaultdict(list)
+            for write in sorted(writes, key=lambda write: write.sent):
+                sent[write.writer].append(write.sent)
+            for event in skipped:
+                to_node += _skipped(event, sent[event.writer])
+        present, missed = partition_by_overlap(to_node, absent[via])
+        seen, unseen = partition_by_overlap(present, [*blind, *gaps.unsent(via)])
+        samples += seen
+        to_absent += missed
+        unobserved += unseen
+    spans = [(span.lo, span.hi) for span in writing(window)]
+    return WritePath("", "", sorted(samples), sorted(to_absent), sorted(unobserved), spans)
+
+
+def _avoidable(window: Window) -> dict[str, list[TimeSpan]]:
+    """Return when each node was down, paused or partitioned while clients had another node to use."""
+    absent = {
+        via: joined(
+            (absence.lo, absence.hi)
+            for absence in window.absences
+            if absence.node == via and absence.kind != "lose-store" and absence.hi > window.start
+        )
+        for via in window.writes_via
+    }
+    whole = [(window.start, window.end)]
+    none_left = without(
+        whole, (span for spans in absent.values() for span in without(whole, spans))
+    )
+    return {via: without(spans, none_left) for via, spans in absent.items()}
+
+
+def _endpoints(window: Window, blind: list[TimeSpan]) -> Iterator[WritePath]:
+    writers = defaultdict(list)
+    for write in window.of(endpoint_events.EndpointWrite):
+        writers[write.endpoint, write.connection].append(write)
+    for endpoint, connection in sorted(writers, key=lambda key: (key[0], key[1] != "pooled")):
+        writes = writers[endpoint, connection]
+        samples = [Sample(write.intended, write.t, write.outcome) for write in writes]
+        spans = _endpoint_writing(window, endpoint, connection)
+        sent = sorted([*(write.sent for write in writes), *(stop for _, stop in spans)])
+        for event in window.of(endpoint_events.EndpointWritesSkipped):
+            if (event.endpoint, event.connection) == (endpoint, connection):
+                samples += _skipped(event, sent)
+        seen, unseen = partition_by_overlap(sorted(samples), blind)
+        yield WritePath(endpoint, connection, seen, (), unseen, spans)
+
+
+def _endpoint_writing(window: Window, endpoint: str, connection: str) -> list[TimeSpan]:
+    starts, stops = (
+        [e.t for e in events if (e.endpoint, e.connection) == (endpoint, connection)]
+        for events in (
+            window.of(endpoint_events.EndpointWriterStarted),
+            window.of(endpoint_events.EndpointWriterStopped),
+        )
+    )
+    return list(zip(starts, [*stops, window.end], strict=False))
+
+
+def _skipped(
+    event: ev.WriteSkipped | endpoint_events.EndpointWritesSkipped, sent: Sequence[float]
+) -> Iterator[Sample]:
+    """Yield samples for writes that a client skipped. ``sent`` holds its sorted send times.
+
+    Leaving them out would hide most of a stall from the percentiles (coordinated omission).
+    """
+    following = bisect_right(sent, event.until)
+    free = sent[following] if following < len(sent) else event.until
+    period = (event.until - event.intended) / max(1, event.count - 1)
+    step = -(-event.count // _MOST_STEPS) or 1
+    for first in range(0, event.count, step):
+        count = min(step, event.count - first)
+        yield Sample(min(free, event.intended + first * period), free, "skipped", count)
