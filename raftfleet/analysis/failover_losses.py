@@ -67,25 +67,27 @@ def failover_losses(
     """
     if not (losses.power_cuts or losses.takeovers):
         return
-    for cut in losses.power_cuts:
-        if times := [write.t for write in gone if losses.lost_with(write) is cut]:
-            oldest = max(0.0, cut.lost.lo - min(times))
-            yield FailoverLoss(cut, len(times), oldest, allowed=True, span=_span(cut, times))
+    lost: dict[Takeover, list[float]] = {
+        cause: [write.t for write in gone if losses.lost_with(write) == cause]
+        for cause in (*losses.power_cuts, *losses.takeovers)
+    }
     kept = _kept(window, gone, recovered)
     counted = {*reported, *map(_identity, gone)}
     for takeover in losses.takeovers:
-        times = [write.t for write in gone if losses.lost_with(write) is takeover]
-        since = min([takeover.ahead, *times])
+        since = min([takeover.ahead, *lost[takeover]])
         since = max([since, *(write.t for write in kept if write.t <= takeover.lost.lo)])
         for write in _overwritten(takeover, history, recovered):
             if write.sent >= min(since, takeover.t) and _identity(write) not in counted:
                 counted.add(_identity(write))
-                times.append(write.t)
+                # A new leader that restarted with old data lags because of the power failure.
+                cut = losses.lost_with(write)
+                is_cut = cut is not None and not cut.new and takeover.new in cut.old.split(", ")
+                lost[cut if cut and is_cut else takeover].append(write.t)
+    for cause, times in lost.items():
         if times:
-            oldest = max(0.0, takeover.lost.lo - min(times))
-            yield FailoverLoss(
-                takeover, len(times), oldest, oldest <= losses.limit, _span(takeover, times)
-            )
+            oldest = max(0.0, cause.lost.lo - min(times))
+            allowed = not cause.new or oldest <= losses.limit
+            yield FailoverLoss(cause, len(times), oldest, allowed, _span(cause, times))
 
 
 def discarded_and_overwritten(

@@ -113,11 +113,14 @@ def test_a_write_that_was_long_acknowledged_may_not_be_lost(ask: Ask) -> None:
     assert {finding.severity for finding in found} == {Severity.VIOLATION}
 
 
-def behind(seconds: float, *, had: bool = False, again: bool = True) -> Story:
+def behind(
+    seconds: float, *, had: bool = False, again: bool = True, without_power: tuple[str, ...] = ()
+) -> Story:
     """Every half second a key is created and a register written, and replicas stop to receive that.
 
     Their leader is killed so many ``seconds`` later, and n2 takes over; it ``had`` said that it received
-    everything. The registers are written ``again`` after that.
+    everything. The registers are written ``again`` after that. The nodes in ``without_power`` have a
+    power failure when the leader is killed.
     """
     story = Story().running().drill("writes-survive").writer("n1")
     index = 10
@@ -135,6 +138,8 @@ def behind(seconds: float, *, had: bool = False, again: bool = True) -> Story:
         story.let(0.48)
     if had:
         story.say("n2", last_applied=index)
+    if without_power:
+        story.fault("power-off", "n1", targets=without_power).undo("power-off", "n1")
     story.stop("n1", "KILL").let(4).elect("n2", term=2)
     for number in range(4 * again):
         story.write(f"register{number}", "100", via="n2")
@@ -174,6 +179,22 @@ def test_a_replica_that_was_far_behind_may_not_take_over(
     assert finding.message.endswith(limit)
     glance = summarize_verdict(judge(journal), journal)
     assert (glance.whole.lost_as_configured, set(glance.whole.lost.values())) == (0, {68})
+
+
+@pytest.mark.parametrize(
+    ("without_power", "severity"),
+    [(("n1", "n2", "n3"), Severity.WARNING), (("n1",), Severity.VIOLATION)],
+)
+def test_a_new_leader_that_lost_power_is_allowed_to_miss_old_writes(
+    ask: Ask, without_power: tuple[str, ...], severity: Severity
+) -> None:
+    def never_syncs(event: ev.Event) -> ev.Event:
+        if isinstance(event, ev.ClusterDescribed):
+            return replace(event, may_forget=MayLose("it has only a snapshot"))
+        return event
+
+    journal = with_changes(configured(behind(17, without_power=without_power)), never_syncs)
+    assert ask("writes-survive", journal)[0].severity is severity
 
 
 def test_a_replica_that_had_received_a_write_may_not_lose_it(ask: Ask) -> None:
