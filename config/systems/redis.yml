@@ -87,9 +87,10 @@ settings:
   redis_save_time: "[saving.fields.rdb_last_bgsave_time_sec | int, 0] | max"
   redis_logs: (log.answer.split() + ['output'])[4]
   redis_data_dir: dir.answer.splitlines()[4]
+  # The settings come in random order, and the file names among them begin with "appendonly" too.
   redis_appendfsync: >-
-    appends.answer.partition('appendfsync')[2].split()[1]
-    if appends.answer.partition('appendonly')[2].split()[1] == 'yes' else 'never'
+    appends.answer.partition('\nappendfsync\r')[2].split()[1]
+    if appends.answer.partition('\nappendonly\r')[2].split()[1] == 'yes' else 'never'
   # The Sentinels' name for the master that this server is or follows, or else their only master.
   redis_sentinel_name: >-
     (sentinel.answer | regex_findall('name=([\w.-]+),status=\w+,address=(?:'

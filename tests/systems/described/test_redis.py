@@ -150,7 +150,7 @@ def test_settings_are_those_of_servers_and_sentinels() -> None:
         "persistence": "$9\r\nrdb_last_bgsave_time_sec:4\r\n\r\n",
         "logfile": listed(logfile="/srv/redis.log"),
         "dir": listed(dir="/srv/the data"),
-        "append*": listed(appendonly="yes", appendfsync="everysec"),
+        "append*": listed(appenddirname="appendonlydir", appendonly="yes", appendfsync="everysec"),
     }
     redis = system_named("redis")
     at = saying(
