@@ -1,6 +1,7 @@
 # Recommended changes of etcd's options. docs/recommendations.md documents the keys.
 #
-# The variables are `version`, `election_timeout` (milliseconds) and `pre_vote` (the option in lower case, or empty).
+# The variables are `version`, `election_timeout` (milliseconds), `pre_vote` and `unsafe_no_fsync`. The last two hold the
+# option's value in lower case, and are empty if it is not set. A variable is undefined if the member's value is unknown.
 recommendations:
   pre-vote:
     setting: --pre-vote
@@ -10,7 +11,7 @@ recommendations:
     symptom: {check: leader-undisturbed, after: [partition, partition-in, partition-out, pause]}
     risk: without pre-vote, a member that returns from a partition forces an election
     trade_off: each election takes one more round trip
-    how: "restart one member at a time with the option, and set `etcd_config: {pre-vote: true}` in the inventory"
+    how: "restart one member at a time with the option. If raftfleet deploys etcd, set `etcd_config: {pre-vote: true}`"
 
   election-timeout:
     setting: --election-timeout
@@ -20,5 +21,5 @@ recommendations:
     symptom: {figure: failover, over: 4}
     trade_off: a network or disk stall of 1 s then causes an election. Keep the timeout above ten round trips
     how: >-
-      restart one member at a time with the option and a `--heartbeat-interval` of at most 100, and set
-      `etcd_election_timeout` in the inventory
+      restart one member at a time with the option and a `--heartbeat-interval` of at most 100. If the inventory sets
+      `etcd_election_timeout`, change it too

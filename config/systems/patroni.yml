@@ -109,7 +109,7 @@ settings:
         || current_setting('log_directory') || '/' || regexp_replace(current_setting('log_filename'), '%[A-Za-z]', '*', 'g')
         ELSE 'output' END;
   patroni_data_dir: folder.answer if folder.answer is match('/') else none
-  patroni_ttl: json.ttl
+  patroni_ttl: json.ttl | default(30)
   patroni_loop_wait: json.loop_wait
   patroni_retry_timeout: json.retry_timeout
   patroni_maximum_lag_on_failover: json.maximum_lag_on_failover

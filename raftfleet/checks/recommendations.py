@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 __all__ = ["Recommendation", "distinct", "from_configuration", "from_drill"]
 
 _DCS_LOSS = "lose-store"
+_BLACKOUT = "power-off-all"
+"""The name that rules use for a power failure of all nodes, after which no replica can help."""
 
 
 class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
@@ -136,6 +138,8 @@ def _evidence(window: DrillFacts, findings: Sequence[Finding], symptom: Symptom)
 def _messages(window: DrillFacts, findings: Sequence[Finding], symptom: Symptom) -> Iterator[str]:
     injected = {fault.kind for fault in window.faults if not fault.failed}
     injected |= {absence.kind for absence in window.absences if absence.hi >= window.start}
+    if any(_is_blackout(window, f.targets) for f in window.faults if f.kind == "power-off"):
+        injected.add(_BLACKOUT)
     if symptom.after and injected.isdisjoint(symptom.after):
         return
     for finding in findings:
@@ -195,4 +199,12 @@ def _losses(window: DrillFacts) -> Iterator[tuple[float, str, str]]:
         old = loss.takeover.old
         cause = causes.get(old, "failover") if loss.takeover.new else "power-off"
         writes = f"{loss.count} acknowledged write{'s' * (loss.count != 1)}"
-        yield loss.span, cause, f"the {cause} of {old} lost {writes} ({loss.span:.1f} s of data)"
+        text = f"the {cause} of {old} lost {writes} ({loss.span:.1f} s of data)"
+        yield loss.span, cause, text
+        if not loss.takeover.new and _is_blackout(window, old.split(", ")):
+            yield loss.span, _BLACKOUT, text
+
+
+def _is_blackout(window: DrillFacts, without_power: Iterable[str]) -> bool:
+    """Return whether the nodes that lost power are all the nodes of the cluster."""
+    return window.before.nodes.keys() <= {*without_power}

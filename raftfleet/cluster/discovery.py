@@ -16,7 +16,9 @@ from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import UsageError, nearest
+from raftfleet.inventory.hash_behaviour import merged
 from raftfleet.systems.protocol import Node, RunningProcess
+from raftfleet.systems.unread_config import UNREAD_CONFIG
 
 from .container_setup import ContainerSetup
 from .host_shell import HostShell, plain
@@ -36,8 +38,6 @@ if TYPE_CHECKING:
 
 __all__ = ["UNREAD_CONFIG", "find_setup"]
 
-UNREAD_CONFIG: Final = "raft_unread_config"
-"""The variable that names a node's configuration file if the login user could not read it."""
 _INCLUDE_DEPTH: Final = 4
 
 _TIMEOUT: Final = 20.0
@@ -84,7 +84,9 @@ def find_setup(
                 replace(node, identity=identity, variables={**discovered, **variables})
             )
             discovered |= container.api_variables(name, ports)
-    return {**discovered, **variables}
+    # An inventory that lists some of the product's options does not hide the node's other options.
+    options = {key: value for key, value in discovered.items() if key == f"{system.name}_config"}
+    return {**discovered, **merged(options, variables)}
 
 
 def _settings_of_process(
@@ -110,7 +112,11 @@ def _settings_of_process(
         settings = discovery.variables(process)
     except UsageError as error:
         raise UsageError(f"{node.name}: {error.message}", hint=error.hint) from None
-    unread = {UNREAD_CONFIG: plain(missed[0])} if missed and not process.files else {}
+    unread = {}
+    if paths := hidden or ([] if process.files else missed):
+        unread[UNREAD_CONFIG] = plain(paths[0])
+    elif not (container or process.started_with or (process.arguments and readable)):
+        unread[UNREAD_CONFIG] = ""
     read_files = partial(_read, shell)
     return with_certificates(settings, node.variables, node.identity.address, read_files) | unread
 

@@ -95,6 +95,18 @@ def test_lost_writes_are_evidence_unless_the_user_accepts_them() -> None:
     assert evidence(journal, replace(symptom, after=("partition",))) == []
 
 
+def test_a_power_failure_of_one_node_is_no_evidence_for_a_rule_about_all_nodes() -> None:
+    def all_at_once(event: ev.Event) -> ev.Event:
+        is_fault = isinstance(event, ev.FaultIntent)
+        return replace(event, targets=("n1", "n2", "n3")) if is_fault else event
+
+    journal = blackout(MayLose("it syncs every 5 s", 5))
+    for symptom in (Symptom(figure=Figure.DATA_LOSS, over=0), Symptom(check="writes-survive")):
+        about_all = replace(symptom, after=("power-off-all",))
+        assert evidence(journal, about_all) == []
+        assert evidence(with_changes(journal, all_at_once), about_all)
+
+
 def test_a_finding_is_evidence_only_after_the_named_faults(failover: Journal) -> None:
     story = Story().running().drill("leader-undisturbed").fault("partition", "n3").let(5)
     journal = story.undo("partition", "n3").let(1).elect("n3", term=4).let(1).end().journal()

@@ -15,6 +15,7 @@ from raftfleet.redaction import HIDDEN
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, SeenStatus, System
 from raftfleet.systems.queries import Response
 from raftfleet.systems.setting_errors import setting_error
+from raftfleet.systems.unread_config import UNREAD_CONFIG
 
 from .after_start import DescribedAfterStart
 from .client import NodeClient, response_variables
@@ -303,6 +304,8 @@ class Described(System):
         description = self.description
         # If a node failed to report a setting, its default is only a guess.
         unknown = {*(description.settings.variables if description.settings else ())}
+        if UNREAD_CONFIG in node.variables:
+            unknown |= description.discovery.variables.keys()
         unknown -= node.variables.keys()
         variables = settings_of(description, node)
         known = {name: value for name, value in variables.items() if name not in unknown}

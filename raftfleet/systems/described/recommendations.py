@@ -28,7 +28,8 @@ __all__ = ["Rule", "evaluate_rules", "read_rules", "shipped_rules"]
 _REQUIRED: Final = ("setting", "current", "when", "proposed", "trade_off")
 _KEYS: Final = (*_REQUIRED, "how", "symptom", "risk")
 _STRAINS: Final = ("slow-link", "fill-disk", "hanging-disk", "slow-disk", "failing-disk")
-_FAULTS: Final = (*CAUSES, *_STRAINS, "lose-store", "power-off", "cpu-load", "clock-jump")
+_POWER: Final = ("power-off", "power-off-all")
+_FAULTS: Final = (*CAUSES, *_STRAINS, *_POWER, "lose-store", "cpu-load", "clock-jump")
 
 
 class Rule(Record, frozen=True):

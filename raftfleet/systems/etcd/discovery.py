@@ -42,8 +42,8 @@ _CERTIFICATES = {"cert-file": "api_host_cert_file", "key-file": "api_host_key_fi
 _K3S_DATA_DIR = "/var/lib/rancher/k3s/server"
 """The default data directory of a k3s server."""
 _K3S_CONFIG_FILE = "db/etcd/config"
-_KEPT = ("pre-vote", "log-outputs")
-"""The etcd options that are copied to the inventory, because drills and log collection use them."""
+_KEPT = ("pre-vote", "unsafe-no-fsync", "log-outputs")
+"""The etcd options that are copied to the inventory, for recommendations and log collection."""
 
 
 class Discovery:
@@ -120,7 +120,8 @@ def _config_file(process: RunningProcess) -> str:
     k3s hides its command line, so the file of its embedded etcd is located through the process's
     working directory.
     """
-    if PurePosixPath(process.arguments[0].partition(" ")[0]).name.startswith("k3s"):
+    title = next(iter(process.arguments), "")  # a stopped node may have no known command line
+    if PurePosixPath(title.partition(" ")[0]).name.startswith("k3s"):
         server = process.folder if process.folder.endswith("/server") else _K3S_DATA_DIR
         return f"{server}/{_K3S_CONFIG_FILE}"
     return _process_options(process).get(_CONFIG_FILE, "")

@@ -5,8 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.systems.described.recommendations import evaluate_rules, shipped_rules
+from raftfleet.systems.unread_config import UNREAD_CONFIG
 
 from .settings import settings_of, variable_of
+from .variables import PREFIX
 
 if TYPE_CHECKING:
     from raftfleet.journal.tuning import Setting
@@ -14,16 +16,22 @@ if TYPE_CHECKING:
 
 __all__ = ["tunable_settings"]
 
+_VARIABLES = ("pre_vote", "unsafe_no_fsync", "election_timeout")
+
 
 def tunable_settings(node: Node, version: str) -> tuple[Setting, ...]:
     """Return the etcd settings that raftfleet gives tuning advice on, such as `pre-vote`.
 
     Each entry has the node's current value and, if a change is advisable, a proposed value.
+    A setting is omitted if neither the inventory nor the node's host reveals its value.
     """
     settings = settings_of(node)
-    inherited = settings.variables.environment.get(variable_of("pre-vote"), "")
-    variables = {
-        "pre_vote": settings.options.get("pre-vote", str(inherited)).lower(),
-        "election_timeout": settings.variables.election_timeout,
-    }
-    return tuple(evaluate_rules(shipped_rules("etcd", tuple(variables)), variables, version))
+    environment, is_complete = settings.variables.environment, UNREAD_CONFIG not in node.variables
+    variables: dict[str, object] = {}
+    for option in ("pre-vote", "unsafe-no-fsync"):
+        value = settings.options.get(option, str(environment.get(variable_of(option), "")))
+        if value or is_complete:
+            variables[option.replace("-", "_")] = value.lower()
+    if is_complete or f"{PREFIX}election_timeout" in node.variables:
+        variables["election_timeout"] = settings.variables.election_timeout
+    return tuple(evaluate_rules(shipped_rules("etcd", _VARIABLES), variables, version))

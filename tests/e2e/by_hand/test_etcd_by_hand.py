@@ -33,12 +33,12 @@ CLIENT_CERTIFICATES = "ETCD_TRUSTED_CA_FILE=/etc/etcd/ca.crt\nETCD_CLIENT_CERT_A
 SECURE_CLIENT = "etcdctl --endpoints https://127.0.0.1:12379 --cacert /etc/etcd/ca.crt"
 
 
-def start_etcd(hosts: Hosts, tls: str = "", port: int = 2379) -> None:
+def start_etcd(hosts: Hosts, tls: str = "", port: int = 2379, *, options: str = "") -> None:
     members = ",".join(f"{host}=http://{address}:2380" for host, address in hosts.addresses.items())
     common = {"members": members, "port": port, "scheme": "https" if tls else "http"}
     for host, address in hosts.addresses.items():
         settings = SETTINGS.format(host=host, address=address, **common)
-        hosts.put(host, "/etc/default/etcd", settings + tls)
+        hosts.put(host, "/etc/default/etcd", settings + tls + options)
         hosts.on(host, "install -d -o etcd -g etcd /var/lib/etcd; systemctl enable -q etcd")
         hosts.on(host, "systemctl start --no-block etcd")
     for host in hosts:
