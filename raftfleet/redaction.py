@@ -83,7 +83,7 @@ _RESULT_KEYS: Final = frozenset(
 _NO_VALUES: Final = frozenset({"true", "false", "none", "null", "yes", "no"})
 _WHOLE_WORD: Final = 8  # a shorter concealed value is masked only where it is a whole word
 _SECRET_ARGUMENT: Final = re.compile(
-    r"(passw|secret|token|credential|private_key|api_key|_pass(?=\W*[=:])).*",
+    r"(passw|secret|token|credential|private_key|api[_-]key|authorization|_pass(?=\W*[=:])).*",
     re.IGNORECASE | re.DOTALL,
 )
 _LOGIN: Final = re.compile(r"(^|//|=)[^\s/@:=]+:[^\s/@]+@")

@@ -199,6 +199,7 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
         unavailable = session.unsupported_faults(playbooks)
         for why in [*by_reason(unavailable), *session.check_watchdogs(playbooks)]:
             say(f"warning: {why}")
+        codes += _report_probes(session, say, run=rehearse)
         _report_recommendations(session, view, say)
         codes += _disk_full(options.runs, say)
         _report_single_points(options, steps, say)
@@ -242,6 +243,23 @@ def _report_privileges(
         yield ExitCode.PASSED if reading else ExitCode.TASK_FAILED
     for hint in dict.fromkeys(privilege.hint for privilege in missing):
         say(f"hint: {hint}")
+
+
+def _report_probes(
+    session: Session, say: Callable[[str], None], *, run: bool
+) -> Iterator[ExitCode]:
+    """Print the health probes. With ``run``, also run them, and yield an exit code if one fails."""
+    from raftfleet.report.text import one_line
+
+    for probe in session.probes.check():
+        where = f" on {probe.host}" if probe.host else ""
+        say(one_line(f"probe: {probe.name}, limit {probe.limit:g} s: {probe.text}{where}"))
+    if run and (monitor := session.probes.monitor()):
+        with monitor:
+            failing = monitor.await_healthy()
+        if failing:
+            say(one_line(f"blocker: {failing}"))
+            yield ExitCode.INCONCLUSIVE
 
 
 def _report_recommendations(

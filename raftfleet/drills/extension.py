@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from raftfleet.playbook.extension import PlayInfo
 
     from .declaration import Declaration
+    from .probes.monitor import Monitor
     from .time_limits import TimeLimit
 
 __all__ = ["DrillExtension"]
@@ -30,7 +31,7 @@ class DrillExtension:
     ``project`` holds the limits from raftfleet.toml.
 
     ``precheck`` is called with the cluster state before each drill. It can raise an error to prevent
-    the drill.
+    the drill. ``probes`` returns the monitor that runs a drill's health probes, if there are any.
     """
 
     forbids: tuple[str, ...] = ("serial", "max_fail_percentage")
@@ -41,7 +42,9 @@ class DrillExtension:
         commanded: Mapping[str, TimeLimit] | None = None,
         project: Mapping[str, TimeLimit] | None = None,
         precheck: Callable[[RaftView], None] | None = None,
+        probes: Callable[[], Monitor | None] = lambda: None,
     ) -> None:
+        self._probes = probes
         self._control = control
         self._precheck = precheck
         self._limits = (commanded or {}, project or {})
@@ -63,7 +66,7 @@ class DrillExtension:
         from .run import run_drill  # noqa: PLC0415 - only for a drill
 
         declaration = self._completed(parsed, play)
-        run_drill(declaration, self._control(), proceed, self._precheck)
+        run_drill(declaration, self._control(), proceed, self._precheck, self._probes())
 
     def _completed(self, parsed: Declaration, play: PlayInfo) -> Declaration:
         if not play.everyone:

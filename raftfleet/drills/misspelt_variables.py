@@ -55,6 +55,7 @@ _CLUSTER: Final = (
     "raft_node_id",
     "raft_output_file",
     "raft_port_offset",
+    "raft_probes",
     "raft_process",
     "raft_role",
     "raft_service",

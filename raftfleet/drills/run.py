@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster import Control, RaftView
 
     from .declaration import Declaration
+    from .probes.monitor import Monitor
 
 __all__ = ["run_drill"]
 
@@ -28,6 +30,7 @@ def run_drill(
     control: Control,
     run_tasks: Callable[[], None],
     precheck: Callable[[RaftView], None] | None = None,
+    probes: Monitor | None = None,
 ) -> None:
     """Run a drill: start the workload, run the tasks, undo the faults and collect the logs.
 
@@ -40,6 +43,9 @@ def run_drill(
     ``leaves: down``), logs are collected, and the keys that the workload wrote are deleted (unless
     ``keep_data`` is set). If the user interrupts the run, `InterruptedRun` is raised after the
     cleanup.
+
+    ``probes`` runs the user's health probes. A failing probe prevents the drill from starting. A
+    probe that exceeds its limit interrupts the drill, and the rest of the run.
     """
     control.system.check(control.nodes)
     if reason := control.unobservable:
@@ -67,16 +73,35 @@ def run_drill(
             return
         try:
             with control.cluster.sampling(), control.watch_dcs(), using_api_servers(control):
-                _run_and_heal(declaration, control, run_tasks)
+                _run_with_probes(declaration, control, run_tasks, probes)
         finally:
             control.writes.forget(keep_data=declaration.keep_data)
 
 
-def _run_and_heal(
-    declaration: Declaration, control: Control, run_tasks: Callable[[], None]
+def _run_with_probes(
+    declaration: Declaration,
+    control: Control,
+    run_tasks: Callable[[], None],
+    probes: Monitor | None,
 ) -> None:
-    before = injected(control)
+    with probes or nullcontext():
+        if probes and (failing := probes.await_healthy()):
+            probes.close()
+            _end(control, declaration, failing)
+        else:
+            _run_and_heal(declaration, control, run_tasks, probes)
+
+
+def _run_and_heal(
+    declaration: Declaration,
+    control: Control,
+    run_tasks: Callable[[], None],
+    probes: Monitor | None,
+) -> None:
+    heal = partial(_heal, control, injected(control))
     aborted = "an error interrupted it"
+    if probes:
+        probes.arm(heal)
     try:
         full = control.cluster.remember_logs()
         if full:
@@ -87,12 +112,18 @@ def _run_and_heal(
         aborted = error.message
         raise
     finally:
-        control.triggers.cancel()
-        problems = [aborted, _heal(declaration, control, before)]
+        tripped = probes.disarm() if probes else ""
+        aborted = tripped or aborted
+        stays_down = declaration.leaves == "down" and not tripped
+        if probes and stays_down:  # the application is not expected to recover
+            probes.close()
+        problems = [aborted, "" if stays_down else heal()]
         try:
             if not aborted:
                 control.writes.observe_for(_watch_seconds(declaration, control))
         finally:
+            if probes:
+                probes.await_recovery()
             problems.append(_read_back(control, at_rest=not aborted))
             problems.append(_collect_logs(control))
             _end(control, declaration, "; ".join(filter(None, problems)))
@@ -142,14 +173,12 @@ def _watch_seconds(declaration: Declaration, control: Control) -> float:
     return control.reaction if declaration.watch is None else declaration.watch
 
 
-def _heal(declaration: Declaration, control: Control, before: Collection[tuple[str, str]]) -> str:
+def _heal(control: Control, before: Collection[tuple[str, str]]) -> str:
     """Undo the faults that this drill injected. Return an error message, or "" on success.
 
     ``before`` holds the faults that were already active when the drill started, which are kept.
-    Nothing is undone if the drill declares ``leaves: down``.
     """
-    if declaration.leaves == "down":
-        return ""
+    control.triggers.cancel()
     try:
         undo_faults = partial(undo, control, keep=before)
         try_all([control.upgrades.abandon, undo_faults, control.cluster.restore_dependents])

@@ -12,14 +12,16 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from raftfleet.checks import Verdict
+from raftfleet.checks.probes import PROBES
 from raftfleet.errors import ExitCode
 from raftfleet.explore.expected_states import expected_states
 from raftfleet.explore.sequences import estimated_seconds, random_sequence
 
 from .shrinking import Shrinker
+from .trials import ProbeFailed
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.explore.sequences import Limits, Step
 
@@ -66,7 +68,8 @@ class Exploration:
     def find_failure(self) -> Counterexample:
         """Run random fault sequences until one fails, and return it reduced to its essential steps.
 
-        Raises `OutOfTime` if the time limit is reached first.
+        A sequence that makes a health probe fail is returned at once, because reducing it would
+        disrupt the application again. Raises `OutOfTime` if the time limit is reached first.
         """
         trials, plan = self.trials, self.trials.plan
         expected: dict[str, float] = {}
@@ -79,16 +82,23 @@ class Exploration:
             sequence = known.sequence if known else _best_candidate(rng, plan.limits, expected)
             for state, probability in expected_states(sequence, plan.limits.nodes).items():
                 expected[state] = expected.get(state, 0) + probability
-            if new := [check for check in trials.run(sequence).violated if check not in explained]:
-                file = trials.folder / f"found-{len(self._shrinkers) + 1}.yml"
-                shrinker = Shrinker(trials, new, file, self._notify)
-                self._shrinkers.append(shrinker)
+            try:
+                if not (new := [c for c in trials.run(sequence).violated if c not in explained]):
+                    continue
+                shrinker = self._found(new)
                 shrinker.run()
                 explained.update(new, shrinker.persistent_checks)
-                # If the damage is permanent, keep searching: another check may yield a short
-                # sequence.
-                if trials.is_new and not shrinker.shortest.persistent:
-                    return shrinker.shortest
+            except ProbeFailed:
+                shrinker = self._found([PROBES.name])
+            # If the damage is permanent, keep searching: another check may yield a short sequence.
+            if trials.is_new and not shrinker.shortest.persistent:
+                return shrinker.shortest
+
+    def _found(self, checks: Sequence[str]) -> Shrinker:
+        """Save the most recent fault sequence as a failure of these checks."""
+        file = self.trials.folder / f"found-{len(self._shrinkers) + 1}.yml"
+        self._shrinkers.append(Shrinker(self.trials, checks, file, self._notify))
+        return self._shrinkers[-1]
 
     def _notify(self, failure: Counterexample) -> None:
         if self.trials.is_new:

@@ -15,7 +15,9 @@ import msgspec
 import yaml
 from msgspec.structs import replace
 
+from raftfleet.analysis.probes import probe_trip
 from raftfleet.checks import Severity, Verdict
+from raftfleet.checks.probes import PROBES
 from raftfleet.errors import TaskError, UsageError
 from raftfleet.explore.observed_states import states_seen
 from raftfleet.explore.sequence_playbook import playbook
@@ -28,10 +30,20 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
+    from raftfleet.checks import Judgement
     from raftfleet.checks.series import Series, SeriesRun
     from raftfleet.session.session import RunResult
 
-__all__ = ["OutOfTime", "Plan", "Runs", "Trial", "Trials", "begin_exploration", "read_plan"]
+__all__ = [
+    "OutOfTime",
+    "Plan",
+    "ProbeFailed",
+    "Runs",
+    "Trial",
+    "Trials",
+    "begin_exploration",
+    "read_plan",
+]
 
 PLAN: Final = "exploration.json"
 TRIED: Final = "tried.jsonl"
@@ -71,6 +83,10 @@ class Trial(msgspec.Struct, frozen=True):
 
 class OutOfTime(Exception):  # noqa: N818 - it is no error
     """Raised instead of running another sequence once the time limit (`--for`) is reached."""
+
+
+class ProbeFailed(Exception):  # noqa: N818 - it is a result
+    """Raised after a fault sequence made a health probe fail, which must not be repeated."""
 
 
 def begin_exploration(folder: Path, plan: Plan) -> None:
@@ -128,6 +144,14 @@ class Runs:
             self.series = make_one_more(self._folder, self.series, run)
             if self.series.stopped == "interrupted":
                 raise KeyboardInterrupt
+            if probe_trip(results[-1].journal):
+                if PROBES.name in _violated(results[-1].judgement):
+                    break
+                why = self.series.stopped  # the probe could not run, or failed before any fault
+                raise TaskError(
+                    f"the exploration stopped: {why}",
+                    hint="check the probes with `raftfleet drill crash --rehearse`, and resume with --continue",
+                )
             if not (why := self.series.stopped or _nodes_missing(latest())):
                 break
         else:
@@ -192,7 +216,8 @@ class Trials:
         """Run a fault sequence and return its result.
 
         A resumed search (`--continue`) returns the stored result instead, if there is one. Raises
-        `OutOfTime` if a real run is needed but the search's time limit has passed.
+        `OutOfTime` if a real run is needed but the search's time limit has passed. Raises
+        `ProbeFailed` if the sequence made a health probe fail.
         """
         tried = self.next_known or self._run_now(sequence)
         if tried.sequence != sequence:
@@ -205,6 +230,8 @@ class Trials:
             write_file(self.folder / TRIED, msgspec.json.Encoder().encode_lines(self.tried))
             self._on_tried(len(self.tried), tried, len(tried.states - self.states))
         self.states |= tried.states
+        if PROBES.name in tried.violated:
+            raise ProbeFailed
         return tried
 
     def _run_now(self, sequence: tuple[Step, ...]) -> Trial:
@@ -227,13 +254,17 @@ class Trials:
         return [trial for trial in self.tried if trial.sequence == sequence]
 
 
-def _trial_result(sequence: tuple[Step, ...], run: SeriesRun, states: frozenset[str]) -> Trial:
-    judged, cluster = run.judgement, run.cluster
-    violated = {
+def _violated(judgement: Judgement | None) -> dict[str, str]:
+    """Return the first error message of each check that failed in a run."""
+    return {
         finding.check: finding.message
-        for drill in judged.drills
+        for drill in (judgement.drills if judgement else ())
         for finding in reversed(drill.of(Severity.VIOLATION))
     }
+
+
+def _trial_result(sequence: tuple[Step, ...], run: SeriesRun, states: frozenset[str]) -> Trial:
+    judged, cluster = run.judgement, run.cluster
     on = cluster.product if cluster else ""
     failovers = sum(drill.evidence["failovers"] for drill in judged.drills)
-    return Trial(sequence, judged.run, judged.verdict, violated, states, on, failovers)
+    return Trial(sequence, judged.run, judged.verdict, _violated(judged), states, on, failovers)

@@ -10,6 +10,8 @@ from typing import Final
 
 NO_NODE_UP: Final = "no node is up"
 NO_STEADY_STATE: Final = "no steady state to begin with"
+PROBE_FAILING: Final = "a health probe is failing"
+PROBE_TRIPPED: Final = "a health probe exceeded its limit"
 SKIPPED: Final = " was skipped: "
 """Separates the name of a fault from the prerequisite that is missing for it."""
 NEEDS_STEP: Final = "a restarted node needs the step"

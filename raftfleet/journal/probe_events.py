@@ -32,23 +32,27 @@ class ProbeEnded(Event, frozen=True, kw_only=True, tag="probe.ended"):
 
     Attributes:
         outcome: ``ok``, ``failed`` or ``unknown``. An attempt is unknown if it gives no evidence
-            about the application, for example because the drill took the probe's host down.
+            about the application, for example because Prometheus was unreachable.
         reason: Why the attempt failed or is unknown.
+        excused: Whether it is unknown because the drill took the probe's host down or because the
+            controller was stalled. Such time does not count towards the probe's limit.
     """
 
     probe: str
     sent: float
     outcome: str
     reason: str = ""
+    excused: bool = False
 
 
 class ProbeTripped(Event, frozen=True, kw_only=True, tag="probe.tripped"):
     """A health probe failed for longer than its limit, so raftfleet ends the drill.
 
     ``since`` is when the first of the consecutive failed attempts began, and ``reason`` is the last
-    error.
+    error. If ``unknown`` is true, the attempts did not fail but could not run.
     """
 
     probe: str
     since: float
     reason: str
+    unknown: bool = False

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final, Self
 
 from raftfleet.journal import events as ev
+from raftfleet.journal.probe_events import ProbeTripped
 from raftfleet.journal.values import Role
 
 from .diffs import diff_lines
@@ -264,6 +265,10 @@ class ClusterLines:
         if event.aborted:
             self._terminal.line(f"  drill {event.drill} was aborted: {event.aborted}", "red")
 
+    def _tripped(self, event: ProbeTripped) -> None:
+        text = f"  the health probe {event.probe} exceeded its limit: {one_line(event.reason)}"
+        self._terminal.line(text, "red")
+
     def _after_start(self, event: ev.AfterStartEnded) -> None:
         outcome = f"failed: {one_line(event.error)}" if event.error else "succeeded"
         text = f"  {event.node}: the step `{event.step}` {outcome}"
@@ -334,6 +339,7 @@ class ClusterLines:
 
 _CLUSTER_VIEWS: dict[type[ev.Event], Callable[[ClusterLines, Any], None]] = {
     ev.DrillStarted: ClusterLines._drill,  # noqa: SLF001 - dispatch table of the class above
+    ProbeTripped: ClusterLines._tripped,  # noqa: SLF001
     ev.DrillEnded: ClusterLines._drill_ended,  # noqa: SLF001
     ev.AfterStartEnded: ClusterLines._after_start,  # noqa: SLF001
     ev.NodeReady: ClusterLines._ready,  # noqa: SLF001

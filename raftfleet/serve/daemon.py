@@ -9,6 +9,7 @@ later, in these cases:
 * The previous run of the same schedule is still in progress.
 * The cluster is not healthy, or a host is unreachable.
 * Another raftfleet process has locked the cluster for its own run.
+* A health probe ended an earlier drill, and the configuration has not been reloaded since.
 * The drill was due while this process was not running.
 
 Skipped drills are logged and counted in the metrics.
@@ -62,11 +63,15 @@ the main thread starts to wait does not wake it.
 
 
 class DrillResult(Record, frozen=True):
-    """The result of a scheduled run: its exit code, run directory name and log message."""
+    """The result of a scheduled run: its exit code, run directory name and log message.
+
+    ``probe_trip`` names the health probe that ended the run, if one did.
+    """
 
     code: ExitCode
     run: str = ""
     message: str = ""
+    probe_trip: str = ""
 
     @property
     def result(self) -> str:
@@ -132,6 +137,7 @@ class Daemon:
         """
         self._scheduled = {schedule.name: schedule for schedule in schedules}
         self._watch = watch
+        self._suspended = ""
         self._queue = deque(name for name in self._queue if name in self._scheduled)
         self.timetable = Timetable(
             {schedule.name: schedule.when for schedule in schedules},
@@ -288,6 +294,8 @@ class Daemon:
 
     def _obstacle(self) -> tuple[str, str]:
         """Return (reason, details) if the next drill must be skipped, otherwise ("", "")."""
+        if self._suspended:
+            return "probe", self._suspended
         problem = self._watch.health_problem()
         if problem is not None:
             return "unsteady", problem
@@ -324,4 +332,7 @@ class Daemon:
         fields |= {"run": result.run} if result.run else {}
         fields |= {"why": result.message} if result.message else {}
         log("drill ended", extra=fields)
+        if result.probe_trip:
+            self._suspended = f"{result.probe_trip} in {result.run}. Send SIGHUP to resume drills"
+            _log.error("scheduled drills suspended", extra={"why": self._suspended})
         return result

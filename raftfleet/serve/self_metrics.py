@@ -23,7 +23,7 @@ __all__ = ["SKIPS", "SelfMetrics"]
 _CODES = ("200", "400", "401", "404", "500", "503")
 
 RESULTS = ("pass", "fail", "inconclusive", "interrupted", "error")
-SKIPS = ("unsteady", "locked", "unreachable", "late", "overlap")
+SKIPS = ("unsteady", "locked", "unreachable", "late", "overlap", "probe")
 
 
 class SelfMetrics:

@@ -10,6 +10,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.probes import probe_trip
+from raftfleet.checks import Severity
 from raftfleet.clock import SystemClock
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import ExitCode, SourceError, UsageError
@@ -318,14 +320,16 @@ class _Server:
             try:
                 result = self._run_steps(session, schedule)
             finally:
-                if session.signals.stop.is_set():
+                if session.signals.interrupted:
                     daemon.stop()
         directory = result.folder.name if result.folder else ""
         if result.exit_code is ExitCode.PASSED:
             return DrillResult(result.exit_code, directory)
         drills = result.judgement.drills if result.judgement else ()
-        findings = [finding.message for drill in drills for finding in drill.findings]
-        return DrillResult(result.exit_code, directory, "; ".join(findings[:_FINDINGS_IN_LOG]))
+        every = [finding for drill in drills for finding in drill.findings]
+        findings = [f.message for f in sorted(every, key=lambda f: f.severity is Severity.NOTE)]
+        message = "; ".join(findings[:_FINDINGS_IN_LOG])
+        return DrillResult(result.exit_code, directory, message, probe_trip(result.journal))
 
     def _run_steps(self, session: Session, schedule: Schedule) -> RunResult:
         watched = [node.identity for node in self._files.session.fleet.nodes]

@@ -53,6 +53,18 @@ class SignalHandler:
         self.handled: Sequence[signal.Signals] = _SIGNALS
         self._recorder = recorder
         self._before: dict[int, Any] = {}
+        self._halted = self._signalled = False
+
+    def halt(self) -> None:
+        """Stop the run as a signal does, but on raftfleet's own decision, as for a failed probe."""
+        self._halted = self._halted or not self.stop.is_set()
+        self.stop.set()
+        self._recorder.wake()
+
+    @property
+    def interrupted(self) -> bool:
+        """Whether the user has stopped the run. A call of `halt` does not count."""
+        return self._signalled or (self.stop.is_set() and not self._halted)
 
     def arm(self) -> None:
         """Install the signal handlers."""
@@ -70,8 +82,9 @@ class SignalHandler:
     def _received(self, number: int, frame: object) -> None:
         del frame
         name = signal.Signals(number).name
-        if self.stop.is_set():
+        if self.interrupted:
             self._exit_now(name)
+        self._signalled = True
         self.stop.set()
         if self._immediately:
             raise KeyboardInterrupt(name)

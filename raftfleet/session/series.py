@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec.structs import replace
 
+from raftfleet.analysis.probes import probe_trip
 from raftfleet.checks import Verdict, judge
 from raftfleet.checks.parallel import can_fork, in_parallel
 from raftfleet.checks.series import PercentileLimit, Series, SeriesRun
@@ -138,13 +139,15 @@ def make_runs(folder: Path, series: Series, run: Callable[[Series], RunResult]) 
     """Call ``run`` until the series has the requested number of runs.
 
     The updated series is yielded after each run. The loop ends early if a run is interrupted. It
-    also ends if a run fails before injecting any fault, because the next run would fail too.
+    also ends if a run fails before injecting any fault, because the next run would fail too, and
+    if a health probe exceeds its limit.
     """
     _write(series, folder)
     while len(series.runs) < series.wanted:
         result = run(series)
         assert result.judgement is not None  # noqa: S101 - a stored run is always evaluated
         series = _with(series, _run_or_why_not(result.journal, result.judgement))
+        series = replace(series, stopped=series.stopped or probe_trip(result.journal))
         _write(series, folder)
         set_latest(folder)
         _pack_previous_run(series, folder)

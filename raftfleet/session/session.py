@@ -53,6 +53,7 @@ from .messages import say, warn
 from .options import PROJECT
 from .playbooks import read_playbook, read_playbooks, read_stubbed_playbook
 from .privileges import by_reason, find_watchdogs, privileges_missing_for, unsupported_faults
+from .probes import RunProbes
 from .raftfleet_toml import project_settings
 from .related import RelatedClusters
 from .shipped_drills import steps_of
@@ -127,6 +128,9 @@ class Session:
             options.transports,
         )
         self.signals = SignalHandler(self.recorder, immediately=options.read_only)
+        self.probes = RunProbes(
+            self.fleet, self.connections, self.signals, self.recorder, self.clock
+        )
         self._codes: list[ExitCode] = []
         self._playing: tuple[Step, Playbook] | None = None
         self._cluster_lock = threading.Lock()
@@ -384,7 +388,7 @@ class Session:
             result = engine.run()
         except InterruptedRun as error:
             say(f"interrupted: {error.message}")
-            return ExitCode.INTERRUPTED
+            return error.exit_code
         except RaftfleetError as error:
             say(f"error: {error}")
             self.recorder.record(as_event(error))
@@ -432,7 +436,7 @@ class Session:
 
             judgement = judge(journal)
         codes = [*self._codes, judgement.exit_code if judgement else ExitCode.PASSED]
-        if self.signals.stop.is_set():
+        if self.signals.interrupted:
             codes.append(ExitCode.INTERRUPTED)
         code = worst(codes)
         self._record_judgement(judgement)
@@ -658,6 +662,7 @@ class Session:
         drills = list(filter(_is_drill, playbooks))
         if not (drills and self.fleet.hosts):
             return
+        self.probes.check()
         warnings = refuse_misspelt(
             given,
             drills,
@@ -670,7 +675,8 @@ class Session:
 
     @cached_property
     def _extensions(self) -> dict[str, DrillExtension]:
-        return {"drill": DrillExtension(self.control, *self.limits, self._fail_early)}
+        drill = DrillExtension(self.control, *self.limits, self._fail_early, self.probes.monitor)
+        return {"drill": drill}
 
     def _fail_early(self, view: RaftView) -> None:
         """Do a dry run of the drill that is about to start, to find problems before any fault.

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import datetime as dt
 import signal
 import threading
 from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
+from raftfleet.checks import Severity
+from raftfleet.checks.probes import PROBES
 from raftfleet.errors import ExitCode, UsageError
+from raftfleet.journal import phrases
 from raftfleet.record import Record
 
 from .jobs import Drill, Recover, Survey
@@ -307,13 +311,31 @@ class _Run:
         """Record the end of the job that restores a cluster's health after a drill.
 
         ``trouble`` is why the cluster is still unhealthy, which cancels its remaining drills, or
-        "". Returns why the cluster cannot be drilled any further, or "" if it can.
+        "". A failed health probe cancels them too. Returns why the cluster cannot be drilled any further, or "" if it can.
         """
         del self.running[activity.cluster.name]
         if trouble:
             problem = f"the cluster did not recover after {activity.drill.name}: {trouble}"
             self._give_up(activity.cluster, problem)
+        elif self._queues[activity.cluster.name] and (why := self._probe_problem(activity)):
+            self._give_up(activity.cluster, f"no drill ran after {activity.drill.name}: {why}")
         return activity.cluster.problem
+
+    def _probe_problem(self, activity: _Activity) -> str:
+        """Return how a health probe prevented or ended a drill, unless that failure is accepted."""
+        accepted = any(
+            entry.drill == activity.drill.name and entry.check in {"", PROBES.name}
+            for entry in activity.cluster.accepted
+            if entry.expires >= dt.datetime.fromtimestamp(self.validation.started, dt.UTC).date()
+        )
+        for problem in self._evaluate(activity.attempt).problems:
+            if problem.check == PROBES.name and problem.severity is Severity.VIOLATION:
+                return "" if accepted else f"the health probe {problem.message}"
+            if problem.check == PROBES.name and problem.severity is Severity.GAP:
+                return f"the health probe {problem.message}"
+            if phrases.PROBE_FAILING in problem.message or phrases.PROBE_TRIPPED in problem.message:
+                return problem.message
+        return ""
 
     def _give_up(self, cluster: ClusterPlan, problem: str) -> None:
         """Cancel the remaining drills of a cluster, and of the clusters that depend on it."""
