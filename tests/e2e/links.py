@@ -1,16 +1,21 @@
-"""Cut the links between this machine and sandbox hosts, inside the hosts' own network only.
+"""Cut or delay the links between this machine and sandbox hosts, inside the hosts' own network only.
 
-The hosts still reach each other: only packets between them and the controller are dropped,
-silently, as if a cable were unplugged.
+The hosts still reach each other as before. Only packets between them and the controller are
+delayed, or dropped silently as if a cable were unplugged.
 """
 
 from __future__ import annotations
 
 import os
 import subprocess
-from contextlib import contextmanager
+import sys
+import time
+from contextlib import ExitStack, contextmanager
+from itertools import cycle
 from pathlib import Path
 from typing import TYPE_CHECKING
+
+from raftfleet.faults.host_fault import queue_program
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -54,3 +59,38 @@ def cut_links(made: Sandbox, names: Iterable[str] | None = None) -> Iterator[Non
     finally:
         for host in chosen:
             nft(host, rules=f"add table inet {TABLE}\ndelete table inet {TABLE}")
+
+
+@contextmanager
+def delayed_links(made: Sandbox, round_trip: float) -> Iterator[None]:
+    """Add ``round_trip`` seconds to the round trip between the controller and every host.
+
+    The two directions get unequal shares that differ between the hosts. A measurement that assumes
+    symmetric delays is then wrong.
+    """
+    with ExitStack() as stack:
+        for host, share in zip(made.hosts, cycle((0.1, 0.9, 0.5))):
+            inbound, outbound = f"ip saddr {made.gateway}", f"ip daddr {made.gateway}"
+            stack.enter_context(_delay(host, "aaa1", "input", inbound, share * round_trip))
+            stack.enter_context(_delay(host, "aaa2", "output", outbound, (1 - share) * round_trip))
+        yield
+
+
+@contextmanager
+def _delay(host: SandboxHost, queue: str, hook: str, match: str, seconds: float) -> Iterator[None]:
+    table = f"delay_{queue}"
+    chains = f"chain late {{ }}; chain all {{ type filter hook {hook} priority -400; {match} goto late; }};"
+    nft(host, rules=f"table inet {table} {{ {chains} }}\n")
+    enter = ["nsenter", "--target", str(host.init_pid), "--net"]
+    program = [sys.executable, "-c", queue_program("slow_queue"), table, str(seconds), "0", "0"]
+    with subprocess.Popen([*enter, *program]) as process:
+        try:
+            until = time.monotonic() + 30
+            while nft(host, "-a", "list", "chain", "inet", table, "late").count("# handle") < 2:
+                assert process.poll() is None, "the program that delays packets has ended"
+                assert time.monotonic() < until, "the program that delays packets did not start"
+                time.sleep(0.02)
+            yield
+        finally:
+            process.kill()
+            nft(host, rules=f"delete table inet {table}")

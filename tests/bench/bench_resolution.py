@@ -1,0 +1,167 @@
+"""Check that raftfleet's resolution does not degrade with distance or cluster size.
+
+    python -m tests.bench.bench_resolution [distance|size] [--trials 5] [--nodes 15]
+
+Requires root. It runs `raftfleet drill` on etcd in a sandbox, one cluster at a time.
+
+``distance`` delays the packets between the controller and three hosts. The delay is asymmetric, and
+differs between the hosts. Each failover must be measured to one round trip plus 50 ms. The interval
+must contain the true time: from the kernel's timestamp of the leader's exit to the new leader's own
+log line.
+
+``size`` runs the same drills on a small and on a large cluster. Both must have the same threshold
+for outages, report an outage when the leader crashes, and report none when a follower crashes.
+
+The exit status is 1 if a target is missed.
+"""
+
+# ruff: noqa: T201
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+from contextlib import ExitStack, contextmanager
+from datetime import datetime
+from pathlib import Path
+from time import monotonic, time
+from typing import TYPE_CHECKING, Any
+
+from raftfleet import sandbox
+from raftfleet.analysis.drill import drills_of
+from raftfleet.analysis.outages import shortest_seen
+from raftfleet.analysis.run import Run
+from raftfleet.journal import read_journal
+from tests.accuracy import kernel
+from tests.e2e.links import delayed_links
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.sandbox import Sandbox, SandboxHost
+
+MARGIN = 0.05
+"""The seconds by which the width of a failover's interval is allowed to exceed the round trip."""
+
+
+class Etcd:
+    """An etcd cluster on the hosts of a sandbox."""
+
+    def __init__(self, box: Sandbox, folder: Path) -> None:
+        self.box, self.folder = box, folder
+        inventory = re.sub(r" +raft_node_id: .*\n", "", box.inventory())
+        (folder / "hosts.yml").write_text(inventory.replace("vars:", "vars:\n    raft_system: etcd"))
+        self._raftfleet("up").check_returncode()
+
+    def _raftfleet(self, *words: str) -> subprocess.CompletedProcess[bytes]:
+        argv = [sys.executable, "-m", "raftfleet", *words, "-i", "hosts.yml", "--runs", "runs"]
+        with (self.folder / "output.txt").open("ab") as output:
+            return subprocess.run(argv, cwd=self.folder, stdout=output, stderr=output, check=False)
+
+    def drill(self, *words: str) -> dict[str, Any]:
+        """Run a drill and return its summary."""
+        self._raftfleet("drill", *words)
+        summary: dict[str, Any] = json.loads((self.folder / "runs/latest/summary.json").read_text())
+        return summary
+
+    def outage_threshold(self) -> float:
+        """Return the shortest outage that the latest drill could detect, in seconds."""
+        (drill,) = drills_of(Run(read_journal(self.folder / "runs/latest")))
+        return shortest_seen(drill)
+
+    def elected_at(self, node: str, term: int) -> float:
+        """Return when a node logged its election, on this machine's monotonic clock."""
+        for path in (self.box.host(node).root / "opt/etcd").rglob("*.log"):
+            for line in path.read_text(errors="replace").splitlines():
+                if f'became leader at term {term}"' in line:
+                    stamp = datetime.fromisoformat(json.loads(line)["ts"]).timestamp()
+                    return stamp - (time() - monotonic())
+        raise LookupError(f"{node} did not log its election in term {term}")
+
+
+@contextmanager
+def etcd(nodes: int, folder: Path) -> Iterator[Etcd]:
+    """Run an etcd cluster during the block."""
+    folder.mkdir()
+    with sandbox.running(f"resolution-{os.getpid()}", nodes, disk_mb=256) as box:
+        yield Etcd(box, folder)
+
+
+def pid_of_etcd(host: SandboxHost) -> int:
+    """Return the pid on this machine of the etcd process on a sandbox host."""
+    listed = ["pgrep", "--ns", str(host.init_pid), "--nslist", "pid", "--exact", "etcd"]
+    return int(subprocess.check_output(listed))
+
+
+def distance(folder: Path, round_trip: float, trials: int, drill: str) -> bool:
+    """Measure failovers from afar, and return whether all were precise and correct."""
+    met = True
+    with ExitStack() as stack:
+        cluster = stack.enter_context(etcd(3, folder))
+        stack.enter_context(delayed_links(cluster.box, round_trip))
+        trace = stack.enter_context(kernel.Kernel())
+        for via in ("direct", "ssh") * trials:
+            pids = {host.name: pid_of_etcd(host) for host in cluster.box.hosts}
+            trace.forget()
+            summary = cluster.drill(drill, "-e", f"api_via={via}")
+            failover = summary["failovers"][0]
+            lo, hi = failover["seconds_after_exit"]
+            line = f"{via:6} {summary['verdict']:4} {lo:.3f}-{hi:.3f} s, {1e3 * (hi - lo):3.0f} ms wide"
+            is_right = hi - lo <= round_trip + MARGIN and summary["verdict"] == "pass"
+            if failover["counted_from"] == "exit":
+                elected = cluster.elected_at(failover["new_leader"], failover["term"][1])
+                truth = elected - kernel.ended(trace.seen(), pids[failover["victim"]])
+                line += f", true {truth:.3f} s"
+                is_right = is_right and lo - 0.002 <= truth <= hi  # etcd logs whole milliseconds
+            print(line if is_right else f"{line}  NOT MET", flush=True)
+            met = met and is_right
+    return met
+
+
+def size(folder: Path, nodes: int, trials: int) -> tuple[bool, float]:
+    """Crash leaders and followers. Return whether the outages were right, and their threshold."""
+    met = True
+    with etcd(nodes, folder) as cluster:
+        for victim in ("leader", "follower") * trials:
+            summary = cluster.drill("crash", "-e", f"victim={victim}")
+            threshold = cluster.outage_threshold()
+            outages = [round(o["seconds"], 2) for o in summary["outages"] if not o["via"]]
+            is_right = bool(outages) == (victim == "leader") and summary["verdict"] == "pass"
+            line = (
+                f"{nodes:2} nodes, crash of {victim:8} {summary['verdict']:4} "
+                f"threshold {threshold:.2f} s, outages {outages}"
+            )
+            print(line if is_right else f"{line}  NOT MET", flush=True)
+            met = met and is_right
+    return met, threshold
+
+
+def main() -> int:
+    """Measure and print."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))  # hosts are removed
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("what", nargs="?", choices=("distance", "size"))
+    parser.add_argument("--trials", type=int, default=5)
+    parser.add_argument("--round-trip", type=float, default=0.085, help="in seconds")
+    parser.add_argument("--drill", default="crash", help="the drill to run from afar")
+    parser.add_argument("--nodes", type=int, nargs="+", default=[3, 15])
+    asked = parser.parse_args()
+    folder = Path(tempfile.mkdtemp(prefix="resolution-"))
+    print(f"load average {os.getloadavg()[0]:.1f}; run directories: {folder}", flush=True)
+    met = True
+    if asked.what != "size":
+        met = distance(folder / "distance", asked.round_trip, asked.trials, asked.drill)
+    if asked.what != "distance":
+        results = [size(folder / f"size-{nodes}", nodes, asked.trials) for nodes in asked.nodes]
+        thresholds = {round(threshold, 2) for _, threshold in results}
+        met = met and all(right for right, _ in results) and len(thresholds) == 1
+    return 0 if met else 1
+
+
+if __name__ == "__main__":
+    raise SystemExit(main())
