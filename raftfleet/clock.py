@@ -17,7 +17,10 @@ from raftfleet.record import Record
 if TYPE_CHECKING:
     import threading
 
-__all__ = ["Clock", "Deadline", "FakeClock", "HostClock", "SystemClock", "seconds_in"]
+__all__ = ["DRIFT", "Clock", "Deadline", "FakeClock", "HostClock", "SystemClock", "seconds_in"]
+
+DRIFT = 500e-6
+"""The maximum rate at which a kernel adjusts its clock (NTP), in seconds per second."""
 
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
 _DURATION = re.compile(r"(\d+(?:\.\d+)?)(ms|s|m|h|d|w)")

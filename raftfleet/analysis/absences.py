@@ -33,6 +33,7 @@ class FaultSpan(Record, frozen=True):
     Attributes:
         index: The position of its `FaultIntent` event in the journal.
         confirmed: When the fault took effect, or None if that was not confirmed.
+        host_times: When the fault took effect on each target node, on the clock of its host.
         undone: When the fault was undone, or None if that was not recorded.
         undone_index: The position of the undo event in the journal.
         undone_by: ``deadman`` if the safety timer on the host undid the fault before raftfleet did.
@@ -53,6 +54,7 @@ class FaultSpan(Record, frozen=True):
     failed: bool = False
     clock_ahead: int = 0
     settings: Mapping[str, float] = field(default_factory=dict)
+    host_times: Mapping[str, Interval] = field(default_factory=dict)
 
     @property
     def isolates(self) -> bool:
@@ -134,7 +136,7 @@ def fault_spans(events: Iterable[tuple[int, ev.Event]]) -> list[FaultSpan]:
                 "settings": event.settings,
             }
         elif isinstance(event, ev.FaultConfirmed) and event.fault in faults:
-            faults[event.fault]["confirmed"] = event.at
+            faults[event.fault] |= {"confirmed": event.at, "host_times": event.host_times}
         elif isinstance(event, ev.FaultUndone) and event.fault in faults:
             faults[event.fault] |= {
                 "undone": event.at,

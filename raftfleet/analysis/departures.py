@@ -47,6 +47,8 @@ class Departure(Record):
     """Whether something other than raftfleet restarted the node, possibly later than ``back``."""
     stays_up: bool = False
     """Whether the node was removed from the cluster while its process kept running."""
+    host_time: Interval | None = None
+    """When the node exited or lost contact, on the clock of its host. None if that is unknown."""
 
     @property
     def counts_from(self) -> str:
@@ -116,6 +118,7 @@ def _ended(process: NodeProcess, following: list[NodeProcess]) -> Departure:
             cause,
             back,
             restart_unseen=restart_unseen,
+            host_time=process.exited.host_time,
         )
     cause = "kill" if plain_signal(signalled.signal) == "KILL" else "stop"
     # Skip the signals that the process survived, because it may have remained leader long after
@@ -129,6 +132,7 @@ def _ended(process: NodeProcess, following: list[NodeProcess]) -> Departure:
         cause,
         back,
         restart_unseen=restart_unseen,
+        host_time=process.exited.host_time,
     )
 
 
@@ -146,4 +150,5 @@ def _vanished(process: NodeProcess, found_gone: float, following: list[NodeProce
 def _cut(fault: FaultSpan, target: str) -> Departure:
     gone = fault.confirmed or Interval(fault.intended, fault.intended)
     back = fault.undone.hi if fault.undone else None
-    return Departure(target, fault.intended, gone, fault.kind, back, isolated=True)
+    host_time = fault.host_times.get(target)
+    return Departure(target, fault.intended, gone, fault.kind, back, isolated=True, host_time=host_time)

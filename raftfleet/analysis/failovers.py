@@ -19,6 +19,7 @@ from raftfleet.journal.values import Interval, Role, reaction_of
 from raftfleet.record import Record
 
 from .departures import Departure, departures
+from .host_timing import failover_seconds
 from .spans import overlapping, within
 
 if TYPE_CHECKING:
@@ -379,7 +380,12 @@ class _Tracker:
         if before.vote(event.node, term) <= before.vote(departure.node, pending.term):
             return False
         earliest = self._earliest_election(pending, event, term)
-        elected = Interval(earliest, event.t).minus(gone)
+        polled = Interval(earliest, event.t)
+        elected = (
+            polled.minus(gone)
+            if earliest < event.since  # another node may have been elected first
+            else failover_seconds(self._window, departure, event.node, pending.group, polled)
+        )
         if departure.cause == LOST:  # it may have remained leader until just before the election
             elected = Interval(0.0, elected.hi)
         timing = self._cluster_timing
@@ -539,9 +545,9 @@ class _Tracker:
         for fault in self._window.degrading_faults:
             killed = fault.confirmed if fault.kind == PROCESS_KILL else None
             if killed and node in fault.targets and fault.lo <= event.t <= fault.hi:
-                pending = _PendingFailover(
-                    Departure(node, fault.lo, killed, fault.kind), group, term
-                )
+                host_time = fault.host_times.get(node)
+                departure = Departure(node, fault.lo, killed, fault.kind, host_time=host_time)
+                pending = _PendingFailover(departure, group, term)
                 return self._decided(pending, event, event.groups[group].term or term, before)
         return False
 

@@ -32,6 +32,7 @@ from .start import Starter
 from .stop import Ending, Stopped, signal_number
 from .supervisors import is_externally_managed
 from .tunable_settings import tunable_settings
+from .watch.election_timer import ElectionTimer
 from .watch.observer import PERIOD, TIMEOUT, Observer
 from .watch.watch import ClusterWatch
 
@@ -221,6 +222,7 @@ class Cluster:
         self._accesses = {
             node.name: access_to(node, system.ports(node), transports[node.name]) for node in nodes
         }
+        elections = ElectionTimer(system.leadership, self._accesses, recorder, clock)
         observer = Observer(
             system,
             self._accesses,
@@ -230,11 +232,12 @@ class Cluster:
             reconcile=lambda name: self._processes[name].reconcile(),
             period=period,
             timeout=timeout,
+            on_status=elections.saw,
         )
         self.clock = clock
         steps = AfterStartSteps(system, self._accesses, recorder)
         self._watching = ClusterWatch(
-            system, observer, self._shells, self._accesses, self._logs, recorder, clock, steps
+            system, observer, self._shells, self._accesses, self._logs, recorder, clock, steps, elections
         )
         self.led: dict[str, Mapping[str, int]] = {}
         self.dependent_nodes: _DependentNodes | None = None

@@ -11,7 +11,7 @@ import threading
 from collections import deque
 from typing import TYPE_CHECKING
 
-from raftfleet.clock import HostClock
+from raftfleet.clock import DRIFT, HostClock
 from raftfleet.journal.events import HostClockRead
 from raftfleet.journal.values import Interval
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from .host_shell import HostShell, Reply
     from .processes import ExitRecord
 
-__all__ = ["METHODS", "HostClocks", "bounds", "combined", "meet"]
+__all__ = ["METHODS", "SHELL_TICK", "HostClocks", "bounds", "combined", "meet"]
 
 
 def meet(trusted: Interval, other: Interval) -> Interval:
@@ -42,8 +42,7 @@ METHODS = ("python", "perl", "shell")
 _READING = ("perl", "python", "shell")
 """The interpreters with which a host can read its clocks, fastest to start first."""
 
-_SHELL_TICK = 0.01  # /proc/uptime is truncated to two decimals
-_DRIFT = 500e-6  # the maximum rate at which a kernel adjusts its clock (NTP)
+SHELL_TICK = 0.01  # /proc/uptime is truncated to two decimals
 _ANOTHER_BOOT = 2.0
 """A jump of the estimated boot time by more than this many seconds indicates a reboot."""
 _FRESH = 5.0
@@ -62,10 +61,10 @@ def bounds(reply: Reply) -> list[HostClock]:
     if "began" not in reply or "ended" not in reply:
         return []
     began, ended = float(reply.last("began")), float(reply.last("ended"))
-    tick = _SHELL_TICK if reply.last("method") == "shell" else 0.0
+    tick = SHELL_TICK if reply.last("method") == "shell" else 0.0
     samples = [_bound(reply, began, ended, tick)]
     if "up" in reply:
-        samples.append(_bound(reply, float(reply.last("up")), ended, _SHELL_TICK))
+        samples.append(_bound(reply, float(reply.last("up")), ended, SHELL_TICK))
     return samples
 
 
@@ -90,7 +89,7 @@ def combined(samples: Iterable[HostClock], host_time: float) -> HostClock | None
     """
     lows, highs = [], []
     for sample in samples:
-        drift = abs(host_time - sample.host_time) * _DRIFT
+        drift = abs(host_time - sample.host_time) * DRIFT
         lo, hi = sample.to_controller_time(host_time)
         lows.append(lo - drift)
         highs.append(hi + drift)

@@ -21,6 +21,7 @@ from raftfleet.journal import phrases
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
+from .host_clocks import SHELL_TICK
 from .host_resets import await_boots
 from .node_network import NodeNetwork, read_network
 from .privileges import missing_privileges
@@ -196,7 +197,11 @@ class HostFaults:
             self._recorder.record(ev.FaultFailed(fault=fault, reason=failed))
             return False
         at = _hull(injected_at.values()) if injected_at else _span(replies.values())
-        self._recorder.record(ev.FaultConfirmed(fault=fault, at=at, struck=injected_at))
+        self._recorder.record(
+            ev.FaultConfirmed(
+                fault=fault, at=at, struck=injected_at, host_times=_host_times(replies)
+            )
+        )
         if plan.reboots:
             back = Interval(at.hi, self._cluster.clock.monotonic())
             self._recorder.record(ev.FaultUndone(fault=fault, at=back))
@@ -343,6 +348,18 @@ def _too_far_apart(injected_at: Mapping[str, Interval]) -> str:
         return ""
     apart = max(at.lo for at in injected_at.values()) - min(at.hi for at in injected_at.values())
     return f"its hosts were {apart * 1000:.0f} ms apart" if apart > _APART else ""
+
+
+def _host_times(replies: Mapping[str, Reply]) -> dict[str, Interval]:
+    """Return, by target node, when its host injected a fault, in seconds since that host booted."""
+    times = {}
+    for node, reply in replies.items():
+        if "cut_at" in reply:
+            times[node] = Interval(*reply.pair("cut_at"))
+        elif "injecting" in reply:
+            since, until = reply.pair("injecting")
+            times[node] = Interval(since, until + SHELL_TICK)
+    return times
 
 
 def _hull(spans: Collection[Interval]) -> Interval:

@@ -207,6 +207,7 @@ class NodeProcess:
                 incarnation=incarnation,
                 at=self._clocks.of_exit(self.shell, ended),
                 status=ended.status,
+                host_time=ended.at,
             )
         )
 

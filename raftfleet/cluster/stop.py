@@ -287,5 +287,6 @@ class _StopRecord(Record, frozen=True):
                 status=status,
                 latency=latency,
                 signal=self.signal,
+                host_time=self._gone,
             )
         )

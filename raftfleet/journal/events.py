@@ -566,7 +566,8 @@ class NodeExited(Event, frozen=True, kw_only=True, tag="node.exited"):
 
     ``status`` is its exit status, the negated number of the signal that killed it, or None if
     unknown. ``latency`` is the time from raftfleet's ``signal`` to the exit, measured on the host.
-    It is None if raftfleet sent no signal.
+    It is None if raftfleet sent no signal. ``host_time`` is the time of the exit in seconds since
+    the host booted.
     """
 
     node: str
@@ -575,6 +576,7 @@ class NodeExited(Event, frozen=True, kw_only=True, tag="node.exited"):
     status: int | None
     latency: Interval | None = None
     signal: str = ""
+    host_time: Interval | None = None
 
 
 class NodeNotExited(Event, frozen=True, kw_only=True, tag="node.not_exited"):
@@ -786,12 +788,14 @@ class FaultConfirmed(Event, frozen=True, kw_only=True, tag="fault.confirmed"):
     """A fault took effect at time ``at``. For a partition, that is when contact was lost.
 
     If the fault targeted several nodes simultaneously, ``struck`` holds the time at which it took
-    effect on each node, as measured on that node's host.
+    effect on each node, as measured on that node's host. ``host_times`` holds, for each target
+    node, when the fault was injected in seconds since that node's host booted.
     """
 
     fault: str
     at: Interval
     struck: dict[str, Interval] = {}
+    host_times: dict[str, Interval] = {}
 
 
 class FaultFailed(Event, frozen=True, kw_only=True, tag="fault.failed"):

@@ -21,14 +21,14 @@ from raftfleet.errors import TaskError
 from raftfleet.journal.values import VoteOrder, Votes
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
     from datetime import tzinfo
     from pathlib import Path
 
     from raftfleet.journal import Recorder
     from raftfleet.journal.log_rules import LogRule
     from raftfleet.journal.tuning import Setting
-    from raftfleet.journal.values import GroupStatus, MayLose, NodeIdentity, Port, Timing
+    from raftfleet.journal.values import GroupStatus, Interval, MayLose, NodeIdentity, Port, Timing
     from raftfleet.transport.protocol import Command
 
     from .queries import Query, Response
@@ -50,6 +50,7 @@ __all__ = [
     "Digests",
     "Discovery",
     "ExitTimes",
+    "Leadership",
     "Listing",
     "Locks",
     "Logs",
@@ -248,12 +249,14 @@ class SeenStatus:
     """A node's Raft status, with the time interval in which the node reported it.
 
     The interval runs from ``asked`` (before the request) to ``answered`` (after the response), in
-    seconds on the controller's monotonic clock.
+    seconds on the controller's monotonic clock. If the node's host sent the request, ``host_time``
+    is the same interval in seconds since that host booted.
     """
 
     groups: Mapping[str, GroupStatus]
     asked: float
     answered: float
+    host_time: Interval | None = None
 
 
 class Recording(Protocol):
@@ -351,6 +354,7 @@ class System(Protocol):
     reads: Reads | None = None
     swaps: Swaps | None = None
     locks: Locks | None = None
+    leadership: Leadership | None = None
     store: Store | None = None
     digests: Digests | None = None
     listing: Listing | None = None
@@ -750,6 +754,25 @@ class Locks(Protocol):
 
     def release(self, at: Access, lock: str, holder: int, *, timeout: float) -> WriteOutcome:
         """Release the lock."""
+        ...
+
+
+class Leadership(Protocol):
+    """An optional adapter component with a single query that shows whether a node is leader.
+
+    If the hosts are far from the controller, each host repeats this query to time elections
+    precisely. Adapters that implement `System.latest_status` do not need it.
+    """
+
+    def query(self, at: Access) -> Query:
+        """Return the query for this node, with the current credentials. Must not send a request."""
+        ...
+
+    def groups(self, response: Response) -> Collection[str]:
+        """Return the Raft groups that a node leads according to its response to the query.
+
+        Raises `AccessError` if the response is an error or is malformed.
+        """
         ...
 
 

@@ -6,7 +6,10 @@ A query's text is sent verbatim. The caller must quote any values in it.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
+
+if TYPE_CHECKING:
+    from raftfleet.journal.values import Interval
 
 __all__ = ["MARK", "HttpQuery", "ProgramQuery", "Query", "Response", "TcpQuery"]
 
@@ -78,6 +81,7 @@ class Response:
         asked: A time before the query was sent, in seconds on the controller's monotonic clock.
         answered: A time after the response arrived, on the same clock.
         error: Why the query failed, for polled queries that fail without raising an exception.
+        host_time: The start and end of a polled query, in seconds since the node's host booted.
     """
 
     text: str
@@ -85,3 +89,4 @@ class Response:
     asked: float
     answered: float
     error: str = ""
+    host_time: Interval | None = None

@@ -79,7 +79,7 @@ def delayed_links(made: Sandbox, round_trip: float) -> Iterator[None]:
 @contextmanager
 def _delay(host: SandboxHost, queue: str, hook: str, match: str, seconds: float) -> Iterator[None]:
     table = f"delay_{queue}"
-    chains = f"chain late {{ }}; chain all {{ type filter hook {hook} priority -400; {match} goto late; }};"
+    chains = f"chain late {{ }}; chain every {{ type filter hook {hook} priority -400; {match} goto late; }};"
     nft(host, rules=f"table inet {table} {{ {chains} }}\n")
     enter = ["nsenter", "--target", str(host.init_pid), "--net"]
     program = [sys.executable, "-c", queue_program("slow_queue"), table, str(seconds), "0", "0"]

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from raftfleet.transport.protocol import Tunnel
 
     from .exchange import Exchanged
+    from .helper_session import Watch
     from .host_queries import HostQueries
     from .routes import Route
 
@@ -116,6 +117,14 @@ class NodeAccess:
         The first call starts the loop.
         """
         return self._on_host.latest(questions, timeout=timeout)
+
+    def watch(self, question: Query, *, every: float, timeout: float) -> Watch:
+        """Make the node's host repeat a query every ``every`` seconds, until that is cancelled."""
+        return self._on_host.watch(question, every=every, timeout=timeout)
+
+    def send_time(self, token: str, peers: Sequence[tuple[str, int]], *, timeout: float) -> str:
+        """Make the node's host send its time to other hosts, and report the times it has received."""
+        return self._on_host.send_time(token, peers, timeout=timeout)
 
     def renew(self) -> None:
         """Restart the command-line clients, such as `psql`, that query the node on its host."""

@@ -12,7 +12,7 @@ import queue
 import threading
 import time
 from contextlib import suppress
-from functools import cache
+from functools import cache, partial
 from itertools import count
 from typing import TYPE_CHECKING, Any, Final
 
@@ -20,13 +20,14 @@ from raftfleet.clock import HostClock
 from raftfleet.cluster.host_clocks import combined
 from raftfleet.cluster.host_shell import host_script, plain
 from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
+from raftfleet.journal.values import Interval
 from raftfleet.systems.protocol import AccessError, UnsentError
 from raftfleet.systems.queries import Response
 from raftfleet.transport.old_python import for_old_python
 from raftfleet.transport.protocol import Command, Exited, TimedOut
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.transport.protocol import Stream, Transport
 
@@ -96,10 +97,12 @@ class _Clock:
 class Watch:
     """A subscription to queries that a node's host runs in a loop.
 
-    Each call of `next` returns the responses of one iteration.
+    Each call of `next` returns the responses of one iteration. ``unwatch`` is a function that ends
+    the loop on the host.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, unwatch: Callable[[], None] = lambda: None) -> None:
+        self._unwatch = unwatch
         self._answers: Sequence[_Message] = ()
         self._rounds: queue.SimpleQueue[Sequence[Response] | str] = queue.SimpleQueue()
         self.over = False
@@ -135,6 +138,7 @@ class Watch:
                     answer.get("status", 0),
                     *clock.to_controller_time(at["began"], at["ended"], received),
                     answer.get("error", ""),
+                    Interval(at["began"], at["ended"]),
                 )
                 for answer, at in zip(self._answers, times, strict=True)
             ]
@@ -150,6 +154,12 @@ class Watch:
         """End this subscription to query results. Readers get an `AccessError` with ``reason``."""
         self.over = True
         self._put(reason)
+
+    def cancel(self) -> None:
+        """Make the host stop repeating the queries, and end this subscription."""
+        if not self.over:
+            self.end("the host no longer repeats the queries")
+            self._unwatch()
 
 
 class HelperSession:
@@ -225,22 +235,29 @@ class HelperSession:
         (answer,) = message["answers"]
         return answer, sent, received
 
-    def watch(self, questions: Sequence[Mapping[str, object]], *, timeout: float) -> Watch:
+    def watch(self, questions: Sequence[Mapping[str, object]], *, timeout: float, every: float = EVERY) -> Watch:
         """Make the host run these queries in a loop, and return a subscription to the responses.
 
-        Raises the same errors as `ask`.
+        The loop repeats every ``every`` seconds. Raises the same errors as `ask`.
         """
         until = time.monotonic() + timeout
         stream = self._ready(until)
-        number, watch = next(self._numbers), Watch()
+        number = next(self._numbers)
+        watch = Watch(partial(self._unwatch, stream, number))
         with self._lock:
             if self._end:
                 raise UnsentError(self._end)
             self._watches[number] = watch
         within = _HOST_TIMEOUT_SHARE * timeout
-        order = {"watch": number, "questions": questions, "every": EVERY, "within": within}
+        order = {"watch": number, "questions": questions, "every": every, "within": within}
         self._send(stream, order, until)
         return watch
+
+    def _unwatch(self, stream: Stream, number: int) -> None:
+        with self._lock:
+            self._watches.pop(number, None)
+        with suppress(UnsentError):
+            self._send(stream, {"unwatch": number}, time.monotonic() + _PING)
 
     def _ready(self, until: float) -> Stream:
         if not self._begun.wait(max(0.0, until - time.monotonic())):

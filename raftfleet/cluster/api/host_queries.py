@@ -51,6 +51,7 @@ class HostQueries:
         tls: Mapping[int, object] = MappingProxyType({}),
         as_root: Collection[int] = (),
     ) -> None:
+        self._node = node
         self._variables = node.variables
         self._transport = transport
         self._route = route
@@ -81,6 +82,20 @@ class HostQueries:
             with self._lock:
                 self._watches[key] = watch
         return watch.next(max(0.0, until - time.monotonic()))
+
+    def watch(self, question: Query, *, every: float, timeout: float) -> Watch:
+        """Make the node's host repeat a query every ``every`` seconds, until that is cancelled."""
+        question = self._in_container(question)
+        return self._helper([question]).watch([self._message(question)], timeout=timeout, every=every)
+
+    def send_time(self, token: str, peers: Sequence[tuple[str, int]], *, timeout: float) -> str:
+        """Make the node's host send its time to the UDP addresses ``peers``.
+
+        Returns a JSON report of the datagrams that the host has received with the same ``token``.
+        """
+        node = self._node
+        question = {"way": "time", "at": [token, node.name, node.identity.address], "peers": peers}
+        return self._helper([]).ask(question, timeout=timeout).text
 
     def _in_container(self, question: Query) -> Query:
         """Wrap a command-line query so that it runs inside the node's container, if it has one."""

@@ -8,6 +8,7 @@ per line:
     {"watch": 2, "questions": [QUESTION], "every": SECONDS, "within": SECONDS}
         ->  {"watch": 2, "answers": [ANSWER], "before": [TIMES]}  when the responses change
         ->  {"watch": 2, "again": [TIMES]}                        periodically while they do not
+    {"unwatch": 2}  ends that loop
     {"ping": 3}  ->  {"ping": 3, "began": TIME, "ended": TIME}
     {"renew": true}  the node was restarted: discard open connections and client programs
     {"end": 4}
@@ -25,6 +26,7 @@ controller has sent nothing for `SILENCE` seconds.
 from __future__ import annotations
 
 import base64
+import contextlib
 import json
 import os
 import re
@@ -396,7 +398,43 @@ def printed(*chunks: bytes) -> str:
     return b"".join(chunks).decode("utf-8", "replace")
 
 
-CONNECTION_TYPES: Any = {"http": Http, "tcp": Tcp, "program": Program}
+class TimeExchange:
+    """A UDP socket over which the hosts of a cluster send each other their time.
+
+    It never replies to a datagram, and ignores every datagram without the controller's token.
+    """
+
+    reusable = True
+
+    def __init__(self, question: Any, _: float) -> None:
+        self.token, self.name, address = question["at"]
+        self.socket = socket.socket(socket.getaddrinfo(address, None)[0][0], socket.SOCK_DGRAM)
+        self.socket.bind(("", 0))
+        self.socket.settimeout(1.0)
+        self.stale, self.close = bool, self.socket.close
+        self.received: Any = {}
+        threading.Thread(target=self.receive, daemon=True).start()
+
+    def receive(self) -> None:
+        """Store when each host's latest datagram was sent and received, until the socket is closed."""
+        while self.socket.fileno() >= 0:
+            with contextlib.suppress(OSError, ValueError):
+                datagram, arrived = self.socket.recv(1024), now()
+                token, sent, sender = datagram.decode().split(" ", 2)
+                if token == self.token:
+                    self.received[sender] = (float(sent), arrived)
+
+    def ask(self, question: Any, _: float) -> Any:
+        """Send this host's time to its peers, and return the times received since the last call."""
+        received, self.received = self.received, {}
+        for peer in question["peers"]:
+            with contextlib.suppress(OSError):  # a firewall or a partition can block it
+                self.socket.sendto(f"{self.token} {now()!r} {self.name}".encode(), tuple(peer))
+        port = self.socket.getsockname()[1]
+        return json.dumps({"port": port, "now": now(), "received": dict(received)}), 0
+
+
+CONNECTION_TYPES: Any = {"http": Http, "tcp": Tcp, "program": Program, "time": TimeExchange}
 
 
 class Node:
@@ -406,6 +444,7 @@ class Node:
         self.lock = threading.Lock()
         self.idle: Any = {}
         self.generation = 0
+        self.unwatched: Any = set()
 
     def renew(self) -> None:
         """Close all pooled connections and client programs, because the node has restarted."""
@@ -496,6 +535,8 @@ def main() -> None:
             break
         if "renew" in order:
             node.renew()
+        elif "unwatch" in order:
+            node.unwatched.add(order["unwatch"])
         elif "ping" in order:
             send_message({"ping": order["ping"], "began": began, "ended": now()})
         else:
@@ -526,11 +567,11 @@ def answer(node: Node, order: Any) -> None:
 
 
 def watch(node: Node, order: Any) -> None:
-    """Query the node in an endless loop, and report changed responses to the controller."""
+    """Query the node in a loop, and report changed responses to the controller."""
     reported: Any = None
     unreported: Any = []
     reported_at = due = now()
-    while True:
+    while order["watch"] not in node.unwatched:
         began = now()
         answers = [node.ask(question, order["within"]) for question in order["questions"]]
         took = now() - began

@@ -9,7 +9,10 @@ case $act in
   arm) arm "$fault" && echo armed ;;
   inject)
     # Skip the injection if deadman.sh has already disarmed the fault, because nothing would undo it.
+    read -r injecting_since _ </proc/uptime
     [ ! -f "$state/armed/$fault" ] || { fault_inject 9>&- && echo injected; }
+    read -r injecting_until _ </proc/uptime
+    echo "injecting $injecting_since $injecting_until"
     ;;
   holds) fault_holds && echo holds ;;
   undo)

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
-    from raftfleet.systems.protocol import Access, System
+    from raftfleet.systems.protocol import Access, SeenStatus, System
 
 __all__ = ["PERIOD", "TIMEOUT", "Observer"]
 
@@ -46,7 +46,8 @@ class Observer:
     """Polls every node's status in background threads. It can be stopped and started again.
 
     ``names`` maps the product's node IDs to node names. ``reconcile(node)`` is a callback that
-    checks on the host whether a node's process is running.
+    checks on the host whether a node's process is running. ``on_status`` is called with a node's
+    name and each of its responses.
     """
 
     def __init__(
@@ -60,6 +61,7 @@ class Observer:
         reconcile: Callable[[str], object],
         period: float = PERIOD,
         timeout: float = TIMEOUT,
+        on_status: Callable[[str, SeenStatus], None] = lambda *_: None,
     ) -> None:
         self._recorder = recorder
         self._clock = clock
@@ -82,6 +84,7 @@ class Observer:
                 clock,
                 period=period,
                 timeout=timeout,
+                on_status=on_status,
             )
             for name, access in accesses.items()
         }

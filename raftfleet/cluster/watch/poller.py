@@ -14,7 +14,7 @@ from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.systems.protocol import AccessError, SeenStatus
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
     from raftfleet.clock import Clock
     from raftfleet.journal import Recorder, StatusRecorder
@@ -88,7 +88,8 @@ class Poller:
     """Polls the status that one node reports, and records the responses.
 
     ``period`` and ``timeout`` are in seconds. Each call of `poll` sends one request, and returns
-    the time at which the next one is due.
+    the time at which the next one is due. ``on_status`` is called with the node's name and each
+    response.
     """
 
     def __init__(
@@ -102,7 +103,9 @@ class Poller:
         *,
         period: float,
         timeout: float,
+        on_status: Callable[[str, SeenStatus], None] = lambda *_: None,
     ) -> None:
+        self._on_status = on_status
         self.name = access.node.name
         self.defect: Exception | None = None
         self.tally = Tally(clock.monotonic())
@@ -211,6 +214,7 @@ class Poller:
         self._password_rejected = False
         self._mean_latency += 0.2 * (seen.answered - seen.asked - self._mean_latency)
         self.tally.count(seen.answered, answered=True)
+        self._on_status(self.name, seen)
 
     def _since(self, began: float) -> float:
         """Return the earliest time at which the node can have changed to its newly polled status.

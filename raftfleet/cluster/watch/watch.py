@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import System
 
+    from .election_timer import ElectionTimer
     from .observer import Observer
 
 __all__ = ["ClusterWatch"]
@@ -39,7 +40,9 @@ class ClusterWatch:
         recorder: Recorder,
         clock: Clock,
         after_start: AfterStartSteps,
+        elections: ElectionTimer,
     ) -> None:
+        self._elections = elections
         self._after_start = after_start
         self.observer = observer
         markers = system.logs.markers if system.logs else {}
@@ -63,6 +66,7 @@ class ClusterWatch:
             self._watchers += 1
             if self._watchers == 1:
                 self.observer.start()
+                self._elections.start()
                 self._after_start.start()
         try:
             yield self.observer.check
@@ -72,6 +76,7 @@ class ClusterWatch:
                 self._watchers -= 1
                 if not self._watchers:
                     self._after_start.stop()
+                    self._elections.stop()
                     self.observer.stop()
                     self._activities.stop()
                     self.close()

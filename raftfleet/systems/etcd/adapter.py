@@ -22,7 +22,7 @@ from .logs import Logs, redact
 from .membership import Membership
 from .recommendations import tunable_settings
 from .settings import ENVIRONMENT_FILE, Settings, settings_of, variable_of
-from .status import GROUP, NodeView, read_cluster_id, read_version
+from .status import GROUP, Leadership, NodeView, read_cluster_id, read_version
 from .store import delete, put, read_keys, stored_keys, swap, write_nothing
 from .timing import exit_times_of, timing_of
 from .variables import PREFIX, home_of, read_variables
@@ -72,6 +72,7 @@ class Etcd(System):
         self.reads = _Reads()
         self.swaps = _Swaps()
         self.locks = Locks()
+        self.leadership = Leadership()
         self.store = _Store()
         self.digests = _Digests()
         self.logs = Logs()

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.protocol import Access, Answer
 
-__all__ = ["USER", "post"]
+__all__ = ["USER", "current_token", "post"]
 
 USER = f"{PREFIX}user"
 
@@ -114,6 +114,13 @@ def post(at: Access, path: str, body: bytes, *, timeout: float) -> Answer:
     if response.status == _OK or not any(error in response.body for error in _LOGIN_REQUIRED):
         return response
     return _post(at, path, body, session.renew(at, token, until), until)
+
+
+def current_token(at: Access) -> str:
+    """Return the token of the latest login to an etcd member, or "" if there was no login."""
+    with _sessions_lock:
+        session = _sessions.get(at)
+    return (session and session.token) or ""
 
 
 def _logged_in_peers(at: Access) -> list[Access]:

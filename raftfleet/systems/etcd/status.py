@@ -18,15 +18,19 @@ import msgspec
 
 from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.systems.protocol import AccessError
+from raftfleet.systems.queries import HttpQuery
 
 from .gateway import call, read_peer_port
+from .login import current_token
+from .settings import settings_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from raftfleet.systems.protocol import Access
+    from raftfleet.systems.queries import Response
 
-__all__ = ["GROUP", "Member", "NodeView", "read_cluster_id", "read_members", "read_version"]
+__all__ = ["GROUP", "Leadership", "Member", "NodeView", "read_cluster_id", "read_members", "read_version"]
 
 GROUP = "raft"
 _ALARM = re.compile(r"alarm:(\w+)")
@@ -219,6 +223,29 @@ class NodeView:
         """Return a member's name, or its peer URL if no name is known."""
         url = next(iter(member.peer_urls), str(member.id))
         return member.name or self._by_peer_url.get(url, url)
+
+
+class Leadership:
+    """Finds out with a single status request whether an etcd member is leader."""
+
+    def __init__(self) -> None:
+        self._ports: dict[Access, int] = {}
+
+    def query(self, at: Access) -> HttpQuery:
+        """Return the status request for a member, with its authentication token if there is one."""
+        if at not in self._ports:
+            self._ports[at] = settings_of(at.node).ports[0].number
+        token = current_token(at)
+        headers = (("Authorization", token),) if token else ()
+        return HttpQuery(self._ports[at], "/v3/maintenance/status", "POST", "{}", headers)
+
+    def groups(self, response: Response) -> tuple[str, ...]:
+        """Return etcd's only Raft group if the member that responded is leader."""
+        try:
+            status = msgspec.json.decode(response.text, type=_Status, strict=False)
+        except (msgspec.MsgspecError, RecursionError):
+            raise AccessError(f"the status request returned HTTP status {response.status}") from None
+        return (GROUP,) if status.leader == status.header.member_id else ()
 
 
 def _read_raft(at: Access, *, timeout: float) -> _Raft:

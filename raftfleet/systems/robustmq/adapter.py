@@ -22,7 +22,7 @@ from .config_files import SERVER, files_of
 from .discovery import PRESET, Discovery
 from .program_version import SIMULATOR_NAME, program_name, program_version
 from .settings import settings_of
-from .status import read_status
+from .status import Leadership, read_status
 from .store import delete_register, read_registers, set_register, stored_tenants
 from .timing import ERAS, UNKNOWN, VOTE_ORDER, era_name, era_of_version, exit_times_of, timing_of
 from .variables import PREFIX, check_certificates, home_of, read_variables
@@ -65,6 +65,7 @@ class RobustMQ(System):
     def __init__(self) -> None:
         self.admins = admins = _Admins()
         self.writes = _Writes(admins)
+        self.leadership = Leadership()
         self.store = _Store()
         self.listing = _Listing(admins)
         self.peers = _Peers(admins)

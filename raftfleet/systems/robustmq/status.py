@@ -8,6 +8,7 @@ indices and is updated once per second.
 
 from __future__ import annotations
 
+import json
 import re
 import time
 from functools import lru_cache
@@ -17,17 +18,20 @@ import msgspec
 
 from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.systems.protocol import AccessError
+from raftfleet.systems.queries import HttpQuery
 
 from .grpcweb import HEADERS, SERVICE, NotGrpcError, frame, messages, string_field
+from .settings import settings_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from raftfleet.systems.protocol import Access, Answer
+    from raftfleet.systems.queries import Response
 
     from .admin import Admin
 
-__all__ = ["cluster_status", "info_view", "metrics_view", "read_status"]
+__all__ = ["Leadership", "cluster_status", "info_view", "metrics_view", "read_status"]
 
 _CLUSTER_STATUS = f"{SERVICE}ClusterStatus"
 _ROLES = {
@@ -139,6 +143,32 @@ def cluster_status(at: Access, *, timeout: float) -> dict[str, GroupStatus]:
     if len(payloads) != 1:
         raise AccessError(f"expected one message from ClusterStatus, but received {len(payloads)}")
     return dict(_status_in(payloads[0], at.node.identity.id))
+
+
+class Leadership:
+    """Finds out with a single ClusterStatus request which Raft groups a RobustMQ node leads."""
+
+    def __init__(self) -> None:
+        self._queries: dict[Access, HttpQuery] = {}
+
+    def query(self, at: Access) -> HttpQuery:
+        """Return the ClusterStatus request for a node."""
+        if at not in self._queries:
+            port = next(port for _, port in settings_of(at.node).ports() if port.name == "grpc")
+            body, headers = frame().decode(), tuple(HEADERS.items())
+            self._queries[at] = HttpQuery(port.number, _CLUSTER_STATUS, "POST", body, headers)
+        return self._queries[at]
+
+    def groups(self, response: Response) -> list[str]:
+        """Return the Raft groups that the node leads according to its ClusterStatus response."""
+        # The host returns the response as text, in which only the JSON inside the frame is intact.
+        start = max(0, response.text.find('{"'))
+        try:
+            _, end = json.JSONDecoder().raw_decode(response.text, start)
+        except (ValueError, RecursionError):
+            raise AccessError("the node's response to ClusterStatus contains no status") from None
+        groups = _decoded(response.text[start:end])
+        return [name for name, metrics in groups.items() if _status(metrics).role is Role.LEADER]
 
 
 @lru_cache(maxsize=32)  # most polls return the same response as the previous poll

@@ -1,0 +1,90 @@
+"""Compares the clocks of a cluster's hosts by letting the hosts send timestamps to each other.
+
+A timestamp arrives after it was sent. One datagram in each direction therefore gives a lower and an
+upper bound on the difference between two clocks, without assuming that the delays are equal. All
+hosts send at about the same time, so a stateful firewall accepts the datagrams as replies.
+"""
+
+from __future__ import annotations
+
+import json
+from concurrent.futures import ThreadPoolExecutor
+from secrets import token_hex
+from typing import TYPE_CHECKING, Any, Final
+
+from raftfleet.clock import DRIFT
+from raftfleet.errors import RaftfleetError
+from raftfleet.journal.timing_events import HostClocksCompared
+from raftfleet.journal.values import Interval
+from raftfleet.systems.protocol import AccessError
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from raftfleet.cluster.api.connections import NodeAccess
+
+__all__ = ["ClockComparison"]
+
+_TIMEOUT: Final = 1.0
+_ROUNDS_TO_START: Final = 3
+"""The rounds after a host has opened its port: to open the firewalls, to send, and to collect."""
+
+_Report = dict[str, Any]
+"""A host's UDP ``port``, its time ``now``, and the (sent, received) times of each sender's datagram."""
+
+
+class ClockComparison:
+    """Makes the hosts of a cluster exchange timestamps over UDP, one round per call of `exchange`."""
+
+    def __init__(self, accesses: Mapping[str, NodeAccess]) -> None:
+        self._accesses = dict(accesses)
+        self._token = token_hex(16)
+        self._ports: dict[str, int] = {}
+        self._rounds_left = 0
+
+    @property
+    def is_starting(self) -> bool:
+        """Whether a host has just opened its port, so that the next round should follow at once."""
+        return self._rounds_left > 0
+
+    def exchange(self) -> list[HostClocksCompared]:
+        """Make every host send its time, and return the comparisons from the datagrams so far."""
+        names = [*self._accesses]
+        with ThreadPoolExecutor(max(1, len(names)), "compare clocks") as pool:
+            replies = dict(zip(names, pool.map(self._ask, names), strict=True))
+        reports = {node: report for node, report in replies.items() if report}
+        ports = {node: report["port"] for node, report in reports.items()}
+        has_new_port = not ports.items() <= self._ports.items()
+        self._rounds_left = _ROUNDS_TO_START if has_new_port else self._rounds_left - 1
+        self._ports |= ports
+        compared = (_compared(node, reports) for node in reports)
+        return [comparison for comparison in compared if comparison.ahead]
+
+    def _ask(self, node: str) -> _Report | None:
+        access = self._accesses[node]
+        peers = [
+            (peer.node.identity.address, self._ports[name])
+            for name, peer in [*self._accesses.items()]
+            if name != node and name in self._ports
+        ]
+        try:
+            report: _Report = json.loads(access.send_time(self._token, peers, timeout=_TIMEOUT))
+        except AccessError:
+            return None
+        except RaftfleetError:  # the host cannot run the helper process at all
+            del self._accesses[node]
+            return None
+        return report
+
+
+def _compared(node: str, reports: Mapping[str, _Report]) -> HostClocksCompared:
+    """Return how far the other hosts' clocks are ahead of the clock on the host of ``node``."""
+    now, ahead = reports[node]["now"], {}
+    for peer, (peer_sent, received) in reports[node]["received"].items():
+        if peer in reports and node in reports[peer]["received"]:
+            sent, peer_received = reports[peer]["received"][node]
+            lo = peer_sent - received - DRIFT * abs(now - received)
+            hi = peer_received - sent + DRIFT * abs(now - sent)
+            if lo <= hi:
+                ahead[peer] = Interval(round(lo, 6), round(hi, 6))
+    return HostClocksCompared(node=node, host_time=now, ahead=ahead)

@@ -1,0 +1,176 @@
+"""Times elections on the hosts if the controller is far away from them.
+
+From the controller, a status poll takes one or more round trips, and each host's clock is known
+only to one round trip. Both errors are avoided here. Each host polls its own node for leadership,
+and the hosts compare their clocks directly with each other. Nothing runs if the hosts are near.
+
+These measurements only narrow the interval that ordinary status polls give. If they fail, for
+example because a host has no python3, the drill continues with the wider interval.
+"""
+
+from __future__ import annotations
+
+import logging
+import threading
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import RaftfleetError
+from raftfleet.journal.timing_events import ElectionTimed
+from raftfleet.journal.values import Interval, Role
+from raftfleet.systems.protocol import AccessError
+
+from .clock_comparison import ClockComparison
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Mapping
+
+    from raftfleet.clock import Clock
+    from raftfleet.cluster.api.connections import NodeAccess
+    from raftfleet.cluster.api.helper_session import Watch
+    from raftfleet.journal import Recorder
+    from raftfleet.systems.protocol import Leadership, SeenStatus
+
+__all__ = ["ElectionTimer"]
+
+_log = logging.getLogger(__name__)
+_FAR: Final = 0.01
+"""A host is far away if even its fastest status poll has a round trip of more seconds than this."""
+_FIRST_LOOK: Final = 0.5
+"""Seconds of polling before distance is first judged. One slow poll does not prove distance."""
+_COMPARE_EVERY: Final = 2.0
+_POLL_EVERY: Final = 0.02
+_TIMEOUT: Final = 1.0
+_FORMER_LEADER: Final = 10.0
+"""For how many seconds after a node was last leader its clock comparisons are still recorded."""
+
+
+class ElectionTimer:
+    """Records when nodes become leader, on their hosts' clocks, and how those clocks differ.
+
+    ``leadership`` is the adapter component that polls a node for leadership. It is None for systems
+    whose whole status is already polled on the hosts.
+    """
+
+    def __init__(
+        self,
+        leadership: Leadership | None,
+        accesses: Mapping[str, NodeAccess],
+        recorder: Recorder,
+        clock: Clock,
+    ) -> None:
+        self._leadership = leadership
+        self._accesses = accesses
+        self._recorder = recorder
+        self._clock = clock
+        self._round_trips: dict[str, float] = {}
+        self._previous: dict[str, tuple[Collection[str], float, float]] = {}
+        self._last_led: dict[str, float] = {}
+        self._watches: dict[str, Watch] = {}
+        self._active = False
+        self._stopping = threading.Event()
+        self._thread: threading.Thread | None = None
+
+    def start(self) -> None:
+        """Start a background thread that times elections for as long as any host is far away."""
+        self._stopping.clear()
+        self._previous.clear()
+        self._thread = _started("elections", self._run)
+
+    def stop(self) -> None:
+        """Stop timing elections, and wait for the background threads."""
+        self._stopping.set()
+        if self._thread is not None:
+            self._thread.join()
+
+    def saw(self, node: str, seen: SeenStatus) -> None:
+        """Take note of a successful status poll, which shows how far away the node's host is."""
+        round_trip = seen.answered - seen.asked
+        if seen.host_time is not None:
+            round_trip -= seen.host_time.width
+            led = [group for group, status in seen.groups.items() if status.role is Role.LEADER]
+            self._note(node, led, Interval(seen.asked, seen.answered), seen.host_time)
+        self._round_trips[node] = min(round_trip, self._round_trips.get(node, round_trip))
+
+    def _note(self, node: str, led: Collection[str], at: Interval, host_time: Interval) -> None:
+        """Record an election for each Raft group in ``led`` that the node did not lead before."""
+        before, since, host_since = self._previous.get(node, (led, at.lo, host_time.lo))
+        self._previous[node] = (led, at.lo, host_time.lo)
+        if led:
+            self._last_led[node] = self._clock.monotonic()
+        for group in led:
+            if self._active and group not in before and host_since <= host_time.hi:
+                self._recorder.record(
+                    ElectionTimed(
+                        node=node,
+                        group=group,
+                        at=Interval(since, at.hi),
+                        host_time=Interval(host_since, host_time.hi),
+                    )
+                )
+
+    def _is_needed(self) -> bool:
+        is_far = max([0.0, *self._round_trips.values()]) > _FAR
+        is_possible = self._leadership is not None or bool(self._previous)
+        return is_far and is_possible and not self._stopping.is_set()
+
+    def _run(self) -> None:
+        while not self._stopping.wait(_FIRST_LOOK):
+            if self._is_needed():
+                self._time_elections()
+
+    def _time_elections(self) -> None:
+        self._active = True
+        pollers = [
+            _started(f"leadership of {node}", self._poll, self._leadership, node)
+            for node in self._accesses
+            if self._leadership is not None
+        ]
+        try:
+            comparison = ClockComparison(self._accesses)
+            while self._is_needed():
+                recently = self._clock.monotonic() - _FORMER_LEADER
+                for compared in comparison.exchange():
+                    if self._last_led.get(compared.node, recently) > recently:
+                        self._recorder.record(compared)
+                self._stopping.wait(0.0 if comparison.is_starting else _COMPARE_EVERY)
+        finally:
+            self._active = False
+            for watch in [*self._watches.values()]:
+                watch.cancel()
+            for poller in pollers:
+                poller.join()
+
+    def _poll(self, leadership: Leadership, node: str) -> None:
+        while self._active:
+            try:
+                self._follow(leadership, node)
+            except AccessError:
+                self._stopping.wait(_TIMEOUT)
+            except RaftfleetError as error:
+                _log.debug("the elections of %s are not timed on its host: %s", node, error.message)
+                return
+
+    def _follow(self, leadership: Leadership, node: str) -> None:
+        """Make a node's host poll it for leadership until the query changes, as after a login."""
+        access = self._accesses[node]
+        query = leadership.query(access)
+        watch = self._watches[node] = access.watch(query, every=_POLL_EVERY, timeout=_TIMEOUT)
+        try:
+            while self._active and query == leadership.query(access):
+                try:
+                    (response,) = watch.next(_TIMEOUT)
+                except AccessError:
+                    if watch.over:
+                        raise
+                    continue  # the node is down, and its host keeps trying
+                if response.host_time is not None:
+                    at = Interval(response.asked, response.answered)
+                    self._note(node, leadership.groups(response), at, response.host_time)
+        finally:
+            watch.cancel()
+
+
+def _started(name: str, body: Callable[..., None], *arguments: object) -> threading.Thread:
+    thread = threading.Thread(target=body, args=arguments, name=f"observe: {name}", daemon=True)
+    thread.start()
+    return thread
