@@ -151,4 +151,6 @@ def _cut(fault: FaultSpan, target: str) -> Departure:
     gone = fault.confirmed or Interval(fault.intended, fault.intended)
     back = fault.undone.hi if fault.undone else None
     host_time = fault.host_times.get(target)
-    return Departure(target, fault.intended, gone, fault.kind, back, isolated=True, host_time=host_time)
+    return Departure(
+        target, fault.intended, gone, fault.kind, back, isolated=True, host_time=host_time
+    )

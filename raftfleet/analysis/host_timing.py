@@ -48,8 +48,12 @@ def _on_clock_of(node: str, departure: Departure, window: Window) -> Interval | 
     for compared in window.run.journal.of(HostClocksCompared):
         is_recent = abs(compared.t - departure.gone.hi) <= _RECENT
         if is_recent and compared.node == departure.node and node in compared.ahead:
-            lows.append(gone.lo + compared.ahead[node].lo - DRIFT * abs(gone.lo - compared.host_time))
-            highs.append(gone.hi + compared.ahead[node].hi + DRIFT * abs(gone.hi - compared.host_time))
+            lows.append(
+                gone.lo + compared.ahead[node].lo - DRIFT * abs(gone.lo - compared.host_time)
+            )
+            highs.append(
+                gone.hi + compared.ahead[node].hi + DRIFT * abs(gone.hi - compared.host_time)
+            )
     # The comparisons contradict each other if a host rebooted between them.
     return Interval(max(lows), min(highs)) if lows and max(lows) <= min(highs) else None
 

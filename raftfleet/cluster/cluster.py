@@ -237,7 +237,15 @@ class Cluster:
         self.clock = clock
         steps = AfterStartSteps(system, self._accesses, recorder)
         self._watching = ClusterWatch(
-            system, observer, self._shells, self._accesses, self._logs, recorder, clock, steps, elections
+            system,
+            observer,
+            self._shells,
+            self._accesses,
+            self._logs,
+            recorder,
+            clock,
+            steps,
+            elections,
         )
         self.led: dict[str, Mapping[str, int]] = {}
         self.dependent_nodes: _DependentNodes | None = None

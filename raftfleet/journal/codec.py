@@ -12,7 +12,7 @@ from typing import Any, Union
 
 import msgspec
 
-from . import endpoint_events, events, load_events, probe_events
+from . import endpoint_events, events, load_events, probe_events, timing_events, watch_events
 from .events import Event, UnknownEvent
 
 __all__ = ["TRAFFIC", "Stamps", "decode", "decode_lines", "encode", "skim"]
@@ -26,7 +26,7 @@ TRAFFIC: tuple[type[Event], ...] = (
 )
 """The high-volume events that make up most of a journal: status polls, writes and reads."""
 
-_MODULES = (events, endpoint_events, load_events, probe_events)
+_MODULES = (events, endpoint_events, load_events, probe_events, timing_events, watch_events)
 _KINDS: dict[str, type[Event]] = {
     str(kind.__struct_config__.tag): kind
     for module in _MODULES

@@ -55,7 +55,9 @@ class Etcd:
     def __init__(self, box: Sandbox, folder: Path) -> None:
         self.box, self.folder = box, folder
         inventory = re.sub(r" +raft_node_id: .*\n", "", box.inventory())
-        (folder / "hosts.yml").write_text(inventory.replace("vars:", "vars:\n    raft_system: etcd"))
+        (folder / "hosts.yml").write_text(
+            inventory.replace("vars:", "vars:\n    raft_system: etcd")
+        )
         self._raftfleet("up").check_returncode()
 
     def _raftfleet(self, *words: str) -> subprocess.CompletedProcess[bytes]:

@@ -235,7 +235,9 @@ class HelperSession:
         (answer,) = message["answers"]
         return answer, sent, received
 
-    def watch(self, questions: Sequence[Mapping[str, object]], *, timeout: float, every: float = EVERY) -> Watch:
+    def watch(
+        self, questions: Sequence[Mapping[str, object]], *, timeout: float, every: float = EVERY
+    ) -> Watch:
         """Make the host run these queries in a loop, and return a subscription to the responses.
 
         The loop repeats every ``every`` seconds. Raises the same errors as `ask`.

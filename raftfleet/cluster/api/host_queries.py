@@ -86,7 +86,9 @@ class HostQueries:
     def watch(self, question: Query, *, every: float, timeout: float) -> Watch:
         """Make the node's host repeat a query every ``every`` seconds, until that is cancelled."""
         question = self._in_container(question)
-        return self._helper([question]).watch([self._message(question)], timeout=timeout, every=every)
+        return self._helper([question]).watch(
+            [self._message(question)], timeout=timeout, every=every
+        )
 
     def send_time(self, token: str, peers: Sequence[tuple[str, int]], *, timeout: float) -> str:
         """Make the node's host send its time to the UDP addresses ``peers``.

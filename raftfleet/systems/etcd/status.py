@@ -30,7 +30,15 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
     from raftfleet.systems.queries import Response
 
-__all__ = ["GROUP", "Leadership", "Member", "NodeView", "read_cluster_id", "read_members", "read_version"]
+__all__ = [
+    "GROUP",
+    "Leadership",
+    "Member",
+    "NodeView",
+    "read_cluster_id",
+    "read_members",
+    "read_version",
+]
 
 GROUP = "raft"
 _ALARM = re.compile(r"alarm:(\w+)")
@@ -244,7 +252,9 @@ class Leadership:
         try:
             status = msgspec.json.decode(response.text, type=_Status, strict=False)
         except (msgspec.MsgspecError, RecursionError):
-            raise AccessError(f"the status request returned HTTP status {response.status}") from None
+            raise AccessError(
+                f"the status request returned HTTP status {response.status}"
+            ) from None
         return (GROUP,) if status.leader == status.header.member_id else ()
 
 
