@@ -1,7 +1,9 @@
 """Find write outages, which last from one acknowledged write to the next.
 
 Outages are measured for each node and for the whole cluster. The test clients (writers) send at
-staggered times, so together they detect shorter outages than a single client can.
+staggered times, so together they detect shorter outages than a single client can. On a large
+cluster they send extra writes while none is acknowledged, so that the shortest detectable outage
+does not depend on the number of nodes.
 
 Part of an outage may be unobserved, for example because the controller was stalled. Its duration is
 then a range. The lower bound is the longest period in which writes were seen to fail, and the upper
@@ -21,6 +23,7 @@ from typing import TYPE_CHECKING, Self
 from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
+from raftfleet.journal.timing_events import GapWritesStarted
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
@@ -194,7 +197,7 @@ def shortest_seen(window: Window) -> float:
 
     The result is in seconds, and is 0 if no test client wrote.
     """
-    periods = [span.period for span in writing(window) if span.period]
+    periods = [span.period for span in _joined(_sampled(window)) if span.period]
     return max(SHORTEST_SEEN, PERIODS_SEEN * min(periods)) if periods else 0.0
 
 
@@ -204,7 +207,7 @@ def shortest_always_detectable(window: Window) -> float:
     An outage that fits between two test writes goes unnoticed, so the drill's lowest write rate
     sets this duration. Test clients slow down, for example, when a node has been down for long.
     """
-    each = _written(window)
+    each = _sampled(window)
     periods = [_period(each, (span.lo + span.hi) / 2) for span in each if span.period]
     return PERIODS_SEEN * max(periods, default=0.0)
 
@@ -236,6 +239,21 @@ def _written(window: Window, via: str = "") -> list[Writing]:
     return [span for span in spans if span.hi >= window.start]
 
 
+def _sampled(window: Window, via: str = "") -> list[Writing]:
+    """Return when each test client was writing, with its period during a cluster-wide outage.
+
+    That period is shorter than usual if the client then sends extra writes.
+    """
+    fills = window.of(GapWritesStarted)
+    return [
+        replace(
+            span,
+            period=min([span.period, *(e.period for e in fills if span.lo <= e.t <= span.hi)]),
+        )
+        for span in _written(window, via)
+    ]
+
+
 def _without_recorded_start(window: Window, via: str) -> list[Writing]:
     # A damaged journal may have lost a client's start event, so infer it from the writes.
     started = {event.writer for event in window.run.journal.of(ev.WriterStarted)}
@@ -262,7 +280,7 @@ def _through(
     window: Window, via: str, tried: _Attempts, seen: Sequence[Writing]
 ) -> Iterator[Outage]:
     skipped = [e for e in window.of(ev.WriteSkipped) if via in {"", e.via}]
-    each = [] if via else _written(window)
+    each = [] if via else _sampled(window)
     for span in seen:
         acked = [
             times[bisect_left(times, span.lo) : bisect_right(times, span.hi)]
@@ -270,7 +288,8 @@ def _through(
         ]
         acks = sorted(chain.from_iterable(acked))
         points = [max(span.lo, window.start), *acks[bisect_right(acks, window.start) :], span.hi]
-        usual = max(span.period, _usual(acked))
+        has_gap_writes = not via and window.of(GapWritesStarted)
+        usual = span.period if has_gap_writes else max(span.period, _usual(acked))
         shortest = _SHORTEST if via else max(SHORTEST_SEEN, PERIODS_SEEN * usual)
         for position in [at for at, gap in enumerate(_gaps(points)) if gap > shortest]:
             start, end = points[position : position + 2]
@@ -307,7 +326,7 @@ def _widened(
     observation_gaps: ObservationGaps,
 ) -> list[Outage]:
     # Extend outages into unobserved periods, and add outages that those periods could hide.
-    each, widened = _written(window, via), list[Outage]()
+    each, widened = _written(window, via) if via else _sampled(window), list[Outage]()
     for earliest, start, end, ended in _between_acks(
         window, via, gaps, observation_gaps.suspensions
     ):
@@ -395,7 +414,10 @@ def _seen_writing(
     window: Window, via: str, unsent: Mapping[str, Sequence[TimeSpan]]
 ) -> list[Writing]:
     vias = [via] if via else sorted(unsent.keys() - {""})
-    spans = [span for name in vias for span in _arriving(writing(window, name), unsent[name])]
+    written = _written if via else _sampled
+    spans = [
+        span for name in vias for span in _arriving(_joined(written(window, name)), unsent[name])
+    ]
     return _arriving(_joined(spans), unsent[""])
 
 

@@ -1,4 +1,4 @@
-"""The journal events with which failovers are timed on the hosts, when those are far away.
+"""The journal events that keep measurements precise on distant hosts and on large clusters.
 
 A host's time is in seconds since that host booted. Unlike a time on the controller's clock, it is
 not affected by the network delay between the controller and the host.
@@ -9,7 +9,7 @@ from __future__ import annotations
 from .events import Event
 from .values import Interval
 
-__all__ = ["ElectionTimed", "HostClocksCompared"]
+__all__ = ["ElectionTimed", "GapWritesStarted", "HostClocksCompared"]
 
 
 class ElectionTimed(Event, frozen=True, kw_only=True, tag="status.election_timed"):
@@ -35,3 +35,12 @@ class HostClocksCompared(Event, frozen=True, kw_only=True, tag="host.clocks_comp
     node: str
     host_time: float
     ahead: dict[str, Interval]
+
+
+class GapWritesStarted(Event, frozen=True, kw_only=True, tag="write.gap_writes_started"):
+    """The test clients that have just started also send extra writes, to detect short outages.
+
+    Whenever no write has been acknowledged for ``period`` seconds, every node is sent a write.
+    """
+
+    period: float

@@ -26,11 +26,11 @@ import signal
 import subprocess
 import sys
 import tempfile
+import threading
 from contextlib import ExitStack, contextmanager
-from datetime import datetime
 from pathlib import Path
-from time import monotonic, time
-from typing import TYPE_CHECKING, Any
+from time import monotonic
+from typing import TYPE_CHECKING, Any, BinaryIO
 
 from raftfleet import sandbox
 from raftfleet.analysis.drill import drills_of
@@ -76,14 +76,34 @@ class Etcd:
         (drill,) = drills_of(Run(read_journal(self.folder / "runs/latest")))
         return shortest_seen(drill)
 
-    def elected_at(self, node: str, term: int) -> float:
-        """Return when a node logged its election, on this machine's monotonic clock."""
-        for path in (self.box.host(node).root / "opt/etcd").rglob("*.log"):
-            for line in path.read_text(errors="replace").splitlines():
-                if f'became leader at term {term}"' in line:
-                    stamp = datetime.fromisoformat(json.loads(line)["ts"]).timestamp()
-                    return stamp - (time() - monotonic())
-        raise LookupError(f"{node} did not log its election in term {term}")
+
+@contextmanager
+def logged_elections(box: Sandbox) -> Iterator[dict[int, tuple[float, float]]]:
+    """Follow the members' logs during the block, and collect when each term's leader appeared.
+
+    etcd 3.4 logs elections with a resolution of one second, so the files are polled instead.
+    """
+    elections: dict[int, tuple[float, float]] = {}
+    ending = threading.Event()
+
+    def follow(logs: list[BinaryIO]) -> None:
+        before = monotonic()
+        while not ending.wait(0.002):
+            began = monotonic()
+            for term in re.findall(
+                rb"became leader at term (\d+)", b"".join(f.read() for f in logs)
+            ):
+                elections[int(term)] = (before, monotonic())
+            before = began
+
+    with ExitStack() as stack:
+        paths = (host.root / "opt/etcd/logs/console.log" for host in box.hosts)
+        logs = [stack.enter_context(path.open("rb")) for path in paths]
+        thread = threading.Thread(target=follow, args=(logs,))
+        thread.start()
+        stack.callback(thread.join)
+        stack.callback(ending.set)
+        yield elections
 
 
 @contextmanager
@@ -110,16 +130,17 @@ def distance(folder: Path, round_trip: float, trials: int, drill: str) -> bool:
         for via in ("direct", "ssh") * trials:
             pids = {host.name: pid_of_etcd(host) for host in cluster.box.hosts}
             trace.forget()
-            summary = cluster.drill(drill, "-e", f"api_via={via}")
+            with logged_elections(cluster.box) as elections:
+                summary = cluster.drill(drill, "-e", f"api_via={via}")
             failover = summary["failovers"][0]
             lo, hi = failover["seconds_after_exit"]
             line = f"{via:6} {summary['verdict']:4} {lo:.3f}-{hi:.3f} s, {1e3 * (hi - lo):3.0f} ms wide"
             is_right = hi - lo <= round_trip + MARGIN and summary["verdict"] == "pass"
             if failover["counted_from"] == "exit":
-                elected = cluster.elected_at(failover["new_leader"], failover["term"][1])
-                truth = elected - kernel.ended(trace.seen(), pids[failover["victim"]])
-                line += f", true {truth:.3f} s"
-                is_right = is_right and lo - 0.002 <= truth <= hi  # etcd logs whole milliseconds
+                gone = kernel.ended(trace.seen(), pids[failover["victim"]])
+                earliest, latest = (t - gone for t in elections[failover["term"][1]])
+                line += f", true {earliest:.3f}-{latest:.3f} s"
+                is_right = is_right and lo <= latest and earliest <= hi
             print(line if is_right else f"{line}  NOT MET", flush=True)
             met = met and is_right
     return met

@@ -86,7 +86,8 @@ def _delay(host: SandboxHost, queue: str, hook: str, match: str, seconds: float)
     with subprocess.Popen([*enter, *program]) as process:
         try:
             until = time.monotonic() + 30
-            while nft(host, "-a", "list", "chain", "inet", table, "late").count("# handle") < 2:
+            listing = ("sh", "-c", f"nft -a list chain inet {table} late 2>/dev/null")
+            while in_network(host, *listing).count("# handle") < 2:
                 assert process.poll() is None, "the program that delays packets has ended"
                 assert time.monotonic() < until, "the program that delays packets did not start"
                 time.sleep(0.02)

@@ -11,6 +11,8 @@ import pytest
 from raftfleet.journal.values import Role
 from raftfleet.systems import AccessError, Answer
 from raftfleet.systems.etcd import Adapter
+from raftfleet.systems.etcd.status import Leadership
+from raftfleet.systems.queries import Response
 
 if TYPE_CHECKING:
     from tests.systems.etcd.conftest import At
@@ -148,3 +150,14 @@ def test_another_server_on_the_port_is_an_error(at: At, body: bytes) -> None:
     node.answers = {("client", f"/v3/{STATUS}"): Answer(200, {}, body)}
     with pytest.raises(AccessError, match="maintenance/status returned HTTP status 200 with"):
         Adapter().status(node, timeout=1)
+
+
+def test_one_status_request_shows_whether_a_member_is_leader(at: At) -> None:
+    def led(body: bytes) -> tuple[str, ...]:
+        return Leadership().groups(Response(body.decode(), 200, 0, 0))
+
+    assert Leadership().query(at({})).port == 2379
+    assert led(b'{"header": {"cluster_id": "1", "member_id": "7"}, "leader": "7"}') == ("raft",)
+    assert led(b'{"header": {"cluster_id": "1", "member_id": "7"}, "leader": "8"}') == ()
+    with pytest.raises(AccessError):
+        led(b'{"message": "etcdserver: invalid auth token"}')

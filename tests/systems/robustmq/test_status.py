@@ -9,9 +9,10 @@ import pytest
 
 from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.systems import AccessError, Answer
+from raftfleet.systems.queries import Response
 from raftfleet.systems.robustmq.admin import Admin
 from raftfleet.systems.robustmq.grpcweb import frame
-from raftfleet.systems.robustmq.status import info_view, metrics_view, read_status
+from raftfleet.systems.robustmq.status import Leadership, info_view, metrics_view, read_status
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -262,3 +263,21 @@ def test_metrics_without_groups_are_no_view(ask: Ask, answer: Answer) -> None:
 def test_metrics_may_lack_one_of_the_two_indices() -> None:
     body = b'raft_last_applied{machine="data_0"} 5\n'
     assert metrics_view(Answer(200, {}, body)) == {"data_0": GroupStatus(last_applied=5)}
+
+
+def test_leadership_is_read_from_a_response_that_the_host_decoded_as_text(
+    recorded_answer: Recorded, make_node: MakeNode, fake_access: type[RecordedAccess]
+) -> None:
+    def led(body: bytes) -> set[str]:
+        return set(Leadership().groups(Response(body.decode("utf-8", "replace"), 200, 0, 0)))
+
+    assert led(recorded_answer("cluster-status-n1.json").body) == {
+        "metadata_0",
+        "data_0",
+        "offset_0",
+    }
+    assert led(recorded_answer("cluster-status-n2.json").body) == set()
+    with pytest.raises(AccessError, match="contains no status"):
+        led(OK)
+    query = Leadership().query(fake_access(make_node(1), {}))
+    assert (query.path, query.body.encode()) == (STATUS[1], frame())
