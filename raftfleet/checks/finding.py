@@ -39,6 +39,7 @@ class Finding(Record, frozen=True):
         hint: What the user should do next. If it is empty, the check's default hint is used.
         during: The end of ``message`` if that names the probable cause, as in "while n1 was
             paused".
+        endpoint: The client endpoint that it concerns, if any.
     """
 
     check: str
@@ -51,6 +52,7 @@ class Finding(Record, frozen=True):
     stated: bool = False
     hint: str = ""
     during: str = ""
+    endpoint: str = ""
 
 
 class Check(Record, frozen=True):

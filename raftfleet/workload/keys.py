@@ -88,7 +88,7 @@ class Creates:
     """Generates keys that are each written only once, with the key itself as the value."""
 
     @classmethod
-    def names(cls, prefix: str, known: Iterable[str]) -> list[str]:
+    def names(cls, prefix: str, known: Iterable[str], in_flight: int = MAX_IN_FLIGHT) -> list[str]:
         """Return the names of all write-once keys that an interrupted writer may have created.
 
         The keys are numbered consecutively. The result goes beyond the highest number in ``known``,
@@ -102,7 +102,7 @@ class Creates:
         return [
             f"{begins}{number:05}"
             for begins, latest in last.items()
-            for number in range(1, latest + MAX_IN_FLIGHT + 1)
+            for number in range(1, latest + in_flight + 1)
         ]
 
     def __init__(self, prefix: str) -> None:

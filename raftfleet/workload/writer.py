@@ -166,11 +166,15 @@ class Writer(ABC, Generic[C]):
         )
         self._thread.start()
 
-    def end(self) -> None:
-        """Stop sending and wait for writes in flight. Re-raise any write thread's exception."""
+    def stop_sending(self) -> None:
+        """Send no further writes. Unlike `end`, this does not wait for writes in flight."""
         with self._wakeup:
             self._ending = True
             self._wakeup.notify_all()
+
+    def end(self) -> None:
+        """Stop sending and wait for writes in flight. Re-raise any write thread's exception."""
+        self.stop_sending()
         if self._thread is not None:
             self._thread.join()
             self._thread = None

@@ -1,0 +1,176 @@
+"""Parses and validates the inventory variable `raft_endpoints`."""
+
+from __future__ import annotations
+
+import math
+import re
+from contextlib import nullcontext
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Final, NoReturn
+
+from msgspec.structs import replace
+
+from raftfleet.clock import seconds_in
+from raftfleet.errors import UsageError
+from raftfleet.inventory.marked import plain
+from raftfleet.systems.client import Target
+from raftfleet.systems.drivers import client_class
+from raftfleet.systems.setting_errors import mark_at, nearest_hint, setting_error
+from raftfleet.unavailable import Unavailable
+
+from .connection import describe_error
+from .credentials import conceal_passwords, without_login
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection
+    from contextlib import AbstractContextManager
+
+    from raftfleet.errors import Mark
+    from raftfleet.systems.client import Client
+    from raftfleet.systems.protocol import System
+
+__all__ = ["VARIABLE", "Endpoint", "parse_endpoints"]
+
+VARIABLE: Final = "raft_endpoints"
+_KEYS: Final = ("address", "options", "client", "via", "timeout", "recovery_timeout")
+_NAME: Final = re.compile(r"[A-Za-z][A-Za-z0-9_-]{0,31}")
+_EXAMPLE: Final = f'for example `{VARIABLE}: {{app: {{address: "db.example:5000"}}}}`'
+_TIMEOUT: Final = 2.0
+
+
+@dataclass(frozen=True, kw_only=True)
+class Endpoint:
+    """An address through which applications reach the cluster, and the client class that uses it.
+
+    Attributes:
+        via: The inventory host through which clients connect, or "" for the controller.
+        recovery_timeout: How long a drill waits for the endpoint to work, in seconds. None means
+            the cluster's default timeout for waits.
+        routed: Returns a context manager that lasts for one drill. It yields the given target, or a
+            copy whose `Target.route` leads through the host ``via``.
+    """
+
+    target: Target
+    client: type[Client]
+    via: str = ""
+    recovery_timeout: float | None = None
+    routed: Callable[[Target], AbstractContextManager[Target]] = nullcontext
+
+    @property
+    def name(self) -> str:
+        """The endpoint's name in the inventory and in verdicts."""
+        return self.target.name
+
+    @property
+    def shown_address(self) -> str:
+        """The endpoint's address without credentials, for journals and reports."""
+        return without_login(self.target.address)
+
+
+def parse_endpoints(
+    value: object, system: System, hosts: Collection[str], base: Path, mark: Mark | None = None
+) -> tuple[Endpoint, ...]:
+    """Return the endpoints that a value of `raft_endpoints` defines. No connection is opened.
+
+    ``hosts`` are the names of all inventory hosts. A client's file is relative to the file that
+    names it, or else to the directory ``base``. ``mark`` is the position of the variable. Raises
+    `UsageError` if a setting is invalid or a client class cannot be loaded.
+    """
+    if isinstance(value, Unavailable):
+        value.fail()
+    if value is None:
+        return ()
+    conceal_passwords(value)
+    if not isinstance(value, dict):
+        _reject(f"`{VARIABLE}` must map each endpoint's name to its settings", mark, _EXAMPLE)
+    return tuple(
+        _endpoint(_Settings(name, settings, mark_at(value, name) or mark), system, hosts, base)
+        for name, settings in value.items()
+    )
+
+
+def _reject(message: str, mark: Mark | None, hint: str | None) -> NoReturn:
+    # The error must not quote the file, because neighbouring lines can hold a password.
+    raise setting_error(message, mark and replace(mark, source=None), hint) from None
+
+
+class _Settings:
+    """The settings of one endpoint. An invalid value is rejected with its position in the file."""
+
+    def __init__(self, name: object, values: object, mark: Mark | None) -> None:
+        if not (isinstance(name, str) and _NAME.fullmatch(name)):
+            hint = "use up to 32 letters, digits, hyphens and underscores, beginning with a letter"
+            _reject(f"`{VARIABLE}`: {without_login(str(name))!r} is not a valid name", mark, hint)
+        if not isinstance(values, dict):
+            _reject(
+                f"endpoint {name}: its settings must be a mapping with `address`", mark, _EXAMPLE
+            )
+        self.name, self.values, self._mark = str(name), values, mark
+        for key in values.keys() - set(_KEYS):
+            known = f"the keys are {', '.join(_KEYS)}; a client's own settings go under `options`"
+            self.reject(key, f"unknown key `{key}`", nearest_hint(str(key), _KEYS, known))
+
+    def mark(self, key: str) -> Mark | None:
+        return mark_at(self.values, key) or self._mark
+
+    def reject(self, key: str, problem: str, hint: str | None) -> NoReturn:
+        _reject(f"endpoint {self.name}: {problem}", self.mark(key), hint)
+
+    def text(self, key: str) -> str:
+        value = self.values.get(key)
+        if not isinstance(value, str | None):
+            self.reject(key, f"`{key}` must be a string", "put the value in quotes")
+        return (value or "").strip()
+
+    def duration(self, key: str) -> float | None:
+        if (value := self.values.get(key)) is None:
+            return None
+        seconds = seconds_in(value)
+        if seconds is None or not 0 < seconds < math.inf:
+            problem = f"`{key}` must be a positive duration, not {value!r}"
+            self.reject(key, problem, "write it as 500ms, 5s or 2m")
+        return seconds
+
+
+def _endpoint(settings: _Settings, system: System, hosts: Collection[str], base: Path) -> Endpoint:
+    if not (address := settings.text("address")):
+        hint = "set it to HOST:PORT or a connection string"
+        settings.reject("address", "`address` is missing", hint)
+    options = settings.values.get("options") or {}
+    if not isinstance(options, dict):
+        hint = "for example `options: {user: app}`"
+        settings.reject("options", "`options` must be a mapping", hint)
+    if (via := settings.text("via")) and via not in hosts:
+        hint = nearest_hint(via, hosts, "add that host to the inventory, or remove `via`")
+        settings.reject("via", f"`via` names {via}, which is not a host of the inventory", hint)
+    target = Target(
+        name=settings.name,
+        address=address,
+        options=plain(options),
+        prefix="raftfleet-",
+        timeout=settings.duration("timeout") or _TIMEOUT,
+    )
+    return Endpoint(
+        target=target,
+        client=_client(settings, target, system, base),
+        via=via,
+        recovery_timeout=settings.duration("recovery_timeout"),
+    )
+
+
+def _client(settings: _Settings, target: Target, system: System, base: Path) -> type[Client]:
+    """Load an endpoint's client class, and let its constructor validate the target."""
+    name, source = settings.text("client"), settings.mark("client")
+    directory = Path(source.file).parent if source and Path(source.file).is_file() else base
+    try:
+        client = client_class(name or None, system, directory)
+    except UsageError as error:
+        settings.reject("client", error.message, error.hint)
+    try:
+        client(target)
+    except Exception as error:  # noqa: BLE001 - a user's class can raise anything
+        hint = error.hint if isinstance(error, UsageError) else None
+        hint = hint or "check the endpoint's `address`, `options` and `client`"
+        settings.reject("address", describe_error(error, client, target), hint)
+    return client
