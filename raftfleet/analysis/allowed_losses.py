@@ -61,11 +61,15 @@ class AllowedLosses:
 
         For a leader change, the caller still has to check that the write's age is within the limit.
         """
+        return self.lost_at(write.t)
+
+    def lost_at(self, t: float) -> Takeover | None:
+        """Return the leader change or power failure that can lose a write acknowledged at ``t``."""
         for takeover in self.power_cuts:
-            if takeover.lost.lo - self._forgets <= write.t <= takeover.lost.hi:
+            if takeover.lost.lo - self._forgets <= t <= takeover.lost.hi:
                 return takeover
         for takeover in self.takeovers:
-            if self._earliest(takeover) <= write.t <= self.until(takeover):
+            if self._earliest(takeover) <= t <= self.until(takeover):
                 return takeover
         return None
 

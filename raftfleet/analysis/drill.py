@@ -20,6 +20,7 @@ from .fault_periods import FaultPeriod, fault_periods
 from .kubernetes_writes import AppliedChanges, applied_changes
 from .latency import PathLatency, path_latency
 from .log_lines import LogLines, log_lines
+from .lost_load import with_lost_load
 from .lost_writes import StoresChecked, check_stores
 from .observation_gaps import ObservationGaps
 from .outages import Outage, outages
@@ -150,9 +151,10 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
     @cached_property
     def stores_checked(self) -> StoresChecked:
         """The lost writes and other defects found by comparing each node's data with the writes sent."""
-        return check_stores(
+        checked = check_stores(
             self, self.read_rounds, self.run.writes, self.allowed_losses, self.leadership_changes
         )
+        return with_lost_load(checked, self, self.read_rounds, self.allowed_losses)
 
 
 def drills_of(run: Run, first: int = 0, until: int | None = None) -> Iterator[DrillFacts]:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.replica_reads import ReadRound, keys_known_to_exist, last_values
+from raftfleet.analysis.write_rate import generated_writes
 
 from .finding import Check, Finding, Severity
 
@@ -82,7 +83,8 @@ def _beyond_objective(window: DrillFacts) -> Iterator[Finding]:
 
 def _how_many(lost: Sequence[FailoverLoss], window: DrillFacts) -> str:
     count, first = sum(loss.count for loss in lost), max(lost, key=lambda loss: loss.oldest)
-    text = f"{count} of {len(window.acknowledged)} acknowledged writes are missing from every node"
+    acknowledged = len(window.acknowledged) + generated_writes(window)
+    text = f"{count} of {acknowledged} acknowledged writes are missing from every node"
     if first.oldest:
         ended = "failed" if first.takeover.new else "lost power"
         text += f", the oldest from {first.oldest:.1f} s before {first.takeover.old} {ended}"

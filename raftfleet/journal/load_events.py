@@ -19,6 +19,7 @@ __all__ = [
     "LoadThrottled",
     "bucket_limit",
     "latency_bucket",
+    "loss_group",
 ]
 
 _BUCKETS_PER_DOUBLING = 8
@@ -35,6 +36,11 @@ def bucket_limit(bucket: int) -> float:
     return _MICROSECOND * math.pow(2, bucket / _BUCKETS_PER_DOUBLING)
 
 
+def loss_group(t: float) -> int:
+    """Return the number of the 0.1 s period in which a lost write was acknowledged at time ``t``."""
+    return math.floor(t * 10)
+
+
 class LoadStarted(Event, frozen=True, kw_only=True, tag="load.started"):
     """A drill began to write to the nodes at ``rate`` writes per second in total.
 
@@ -43,7 +49,7 @@ class LoadStarted(Event, frozen=True, kw_only=True, tag="load.started"):
             recorded individually, as `WriteEnded` events.
         prefix: The prefix of the load generator's keys. Each key ends with a number, from 1 up.
         value_size: The number of bytes to which values are padded, or 0 if they are not padded.
-        key_count: How many keys are overwritten in turn through each node.
+        key_count: How many keys are overwritten in turn through each node, or 0 for the default.
         unavailable: Why the load generator is not used although the rate calls for it, or "".
     """
 
@@ -56,14 +62,16 @@ class LoadStarted(Event, frozen=True, kw_only=True, tag="load.started"):
 
 
 class LoadThrottled(Event, frozen=True, kw_only=True, tag="load.throttled"):
-    """raftfleet deliberately changed the write rate to the fraction ``share`` of the requested rate.
+    """raftfleet set the write rate to the fraction ``share`` of the requested rate.
 
-    ``reason`` is the cause of a reduction, such as a storage quota. It is "" if the full rate was
-    restored, or if writing was paused to read the data back.
+    ``reason`` is the cause of a reduction, such as a storage quota. It is "" for the full rate, and
+    if writing was paused or stopped to read the data back. ``cpu`` is the CPU time that the
+    controller's main process has used so far, in seconds.
     """
 
     share: float
     reason: str = ""
+    cpu: float = 0.0
 
 
 class LoadSampled(Event, frozen=True, kw_only=True, tag="load.sampled"):
@@ -100,8 +108,8 @@ class LoadRead(Event, frozen=True, kw_only=True, tag="load.read"):
     Attributes:
         round: The round number of the `StoreRead` events that were recorded just before.
         keys: The number of keys that were read.
-        lost: The acknowledged writes that the node is missing, in groups of (time of the first
-            acknowledgement, time of the last acknowledgement, number of writes).
+        lost: The acknowledged writes that the node is missing, as (time of the first
+            acknowledgement, time of the last one, number of writes) for each `loss_group`.
         examples: Some of the keys whose acknowledged writes are missing.
         corrupt: Some of the keys that hold a value which was never written to them.
         error: Why not all keys were read, or "".

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from raftfleet.checks import judge
+from raftfleet.cluster.api.direct_address import direct_address
 from raftfleet.cluster.heal import take_over
 from raftfleet.errors import ExitCode, worst
 from raftfleet.faults import undo_residue
@@ -102,7 +104,9 @@ def _remove_keys(control: Control, run: ResidualKeys, report: Callable[[str], No
         return ExitCode.PASSED
     try:
         accesses = {name: access for name, (access, _) in control.accesses().items()}
-        done = control.recorder.record(remove(control.system, accesses, control.cluster.clock, run))
+        system, clock = control.system, control.cluster.clock
+        locate = partial(direct_address, system, accesses)
+        done = control.recorder.record(remove(system, accesses, clock, run, locate))
     except AccessError as error:
         say(f"could not remove the keys of run {run.run}: {error}")
         return ExitCode.UNREACHABLE

@@ -48,7 +48,8 @@ The checks need the names, because whether a loss is allowed depends on when the
 class ReadBack:
     """Reads the drill's keys back from all nodes in parallel, and records what each node holds.
 
-    All keys of the drill begin with ``prefix``. Setting ``stop`` ends a read early.
+    All keys of the drill begin with ``prefix``. Setting ``stop`` ends a read early. The
+    attribute ``round`` is the number of the latest read.
     """
 
     def __init__(
@@ -73,12 +74,12 @@ class ReadBack:
         self._digests = DigestReader(
             system, accesses, recorder, clock, settings=settings, stop=stop
         )
-        self._round = 0
+        self.round = 0
 
     def read(self, nodes: Sequence[str], keys: WrittenKeys) -> dict[str, int]:
         """Read the workload's keys from these nodes; return each node's count of lost writes."""
-        self._round += 1
-        number = self._round
+        self.round += 1
+        number = self.round
         with ThreadPoolExecutor(max(1, len(nodes)), "read") as pool:
             counts = list(pool.map(lambda name: self._node(name, number, keys), nodes))
         self._digests.read(nodes, number)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from raftfleet.errors import JournalError
 from raftfleet.journal import events as ev
 from raftfleet.journal import list_runs, runs_of
+from raftfleet.journal.load_events import LoadSampled, LoadStarted
 from raftfleet.journal.reader import journal_of, parse_journal, unpacked
 from raftfleet.journal.values import MissingKeys
 from raftfleet.record import Record
@@ -17,6 +18,7 @@ from raftfleet.systems.protocol import AccessError, needed
 
 from .client import WriteClient
 from .keys import Creates, Registers
+from .load.supervisor import delete_keys, keys_at_most
 from .shared_key import SharedKey
 
 if TYPE_CHECKING:
@@ -27,6 +29,8 @@ if TYPE_CHECKING:
     from raftfleet.journal import Journal
     from raftfleet.journal.values import NodeIdentity
     from raftfleet.systems.protocol import Access, System
+
+    from .load.plan import Locate
 
 __all__ = ["ResidualKeys", "find_residual_keys", "remove"]
 
@@ -46,6 +50,8 @@ class ResidualKeys(Record, frozen=True):
             setting is unknown. Such keys are not deleted by default.
         created: The names of the keys that were written once, for products that cannot search
             by prefix.
+        generated: For the keys of the load generator, how many it reported, and how many it may
+            have used. They consist of ``prefix`` and a number, from 1 up.
     """
 
     run: str
@@ -54,6 +60,7 @@ class ResidualKeys(Record, frozen=True):
     prefixes: Sequence[str]
     unclear: bool = False
     created: Sequence[str] = ()
+    generated: tuple[int, int] | None = None
 
 
 def find_residual_keys(
@@ -85,6 +92,7 @@ def find_residual_keys(
     for name, journal in journals.items():
         described = journal.of(ev.ClusterDescribed)
         if described and (nodes is None or set(described[-1].nodes) == set(nodes)):
+            yield from _generated_residue(name, journal, later)
             yield from _residue_of(name, journal, later)
 
 
@@ -110,8 +118,12 @@ def _residue_of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[
     registers: dict[bool, list[str]] = {False: [], True: []}
     prefixes: dict[bool, list[str]] = {False: [], True: []}
     shared_keys = SharedKey.names(use.key for use in journal.of(ev.SharedKeyUsed))
+    most = max(
+        (load.key_count for load in journal.of(LoadStarted) if not load.generated), default=0
+    )
+    additional = max(0, min(most - Registers.COUNT, len(writes)))
     for writer, keep in _left_behind(journal):
-        if keep or writer.prefix.startswith(later):
+        if keep or writer.prefix.startswith(later) or isinstance(writer, LoadStarted):
             continue
         for prefix in [
             candidate for candidate in shared_keys if writer.prefix.startswith(candidate)
@@ -120,7 +132,8 @@ def _residue_of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[
         if writer.kind == "create":
             prefixes[keep is None].append(writer.prefix)
         else:
-            registers[keep is None] += Registers.names(writer.prefix, unknown[writer.writer])
+            replaced = unknown[writer.writer] + additional
+            registers[keep is None] += Registers.names(writer.prefix, replaced)
     for unclear in (False, True):
         both = [*registers[unclear], *prefixes[unclear]]
         if both:
@@ -140,7 +153,24 @@ def _residue_of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[
             )
 
 
-def _left_behind(journal: Journal) -> Iterator[tuple[ev.WriterStarted, bool | None]]:
+def _generated_residue(
+    run: str, journal: Journal, later: tuple[str, ...]
+) -> Iterator[ResidualKeys]:
+    """Yield the keys that a run's load generators may have left in the cluster."""
+    counts, prefix = dict[str, int](), ""
+    for event in journal.events:
+        if isinstance(event, LoadStarted):
+            prefix = event.prefix
+        elif isinstance(event, LoadSampled):
+            counts[prefix] = event.keys
+    for load, keep in _left_behind(journal):
+        if isinstance(load, LoadStarted) and not (keep or load.prefix.startswith(later)):
+            count = counts.get(load.prefix, 0)
+            generated = (count, keys_at_most(count, load.generated))
+            yield ResidualKeys(run, load.prefix, (), (), keep is None, generated=generated)
+
+
+def _left_behind(journal: Journal) -> Iterator[tuple[ev.WriterStarted | LoadStarted, bool | None]]:
     """Yield (start event, keep) for each writing client of a run whose keys may still exist.
 
     ``keep`` is whether the keys were meant to stay (the drill's `keep_data` setting), or None if
@@ -152,19 +182,28 @@ def _left_behind(journal: Journal) -> Iterator[tuple[ev.WriterStarted, bool | No
     for event in journal.events:
         if isinstance(event, ev.DrillStarted):
             keep = event.keep_data
-        elif isinstance(event, ev.WriterStarted) and event.prefix:  # every key begins with ""
+        elif isinstance(event, ev.WriterStarted | LoadStarted) and event.prefix:  # "" matches all
             stayed = [count for prefix, count in left.items() if event.prefix.startswith(prefix)]
             if any(stayed) or not (stayed or ended):
                 yield event, False if stayed else keep
 
 
 def remove(
-    system: System, accesses: Mapping[str, Access], clock: Clock, what: ResidualKeys
+    system: System,
+    accesses: Mapping[str, Access],
+    clock: Clock,
+    what: ResidualKeys,
+    locate: Locate = lambda _node, _port: None,
 ) -> ev.WritesRemoved:
     """Delete the keys that an earlier run left behind, and return the result as a journal event.
 
-    Raises `AccessError` if no node responds.
+    ``locate`` returns the address of a node's port for the load generator. Raises `AccessError` if
+    no node responds.
     """
+    if what.generated:
+        count, most = what.generated
+        rest = delete_keys(system, accesses, list(accesses), locate, what.prefix, most)
+        return ev.WritesRemoved(prefix=what.prefix, count=max(0, count - rest.count), left=rest)
     left = _still_stored(system, accesses, what)
     total = len(left)
     client = WriteClient(system, accesses, clock)

@@ -2,7 +2,7 @@
 
 Writing continues while nodes are stopped and started. If a stopped node falls so far behind that it
 would soon need a snapshot, the writers slow down and finally stop. They also pause while the
-replicas' data is compared.
+replicas' data is compared. At high rates, a separate process sends most of the writes (see `load`).
 """
 
 from __future__ import annotations
@@ -11,20 +11,24 @@ import logging
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
 
 from raftfleet.clock import Deadline
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import MissingKeys
-from raftfleet.record import Record
 from raftfleet.systems.protocol import needed
 
 from .client import WriteClient, write_timeout
 from .clients import Clients
 from .entry_budget import EntryBudget, Pace
 from .keys import MAX_IN_FLIGHT, Creates, Registers, WrittenKeys
+from .load.supervisor import LoadSupervisor
 from .node_writer import NodeWriter
+from .rates import Rates
 from .read_back import ReadBack
 from .reader import Reader
 from .verification import Verification
@@ -37,6 +41,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access, System
 
     from .keys import Keys
+    from .load.plan import Locate
 
 __all__ = ["Rates", "Traffic"]
 
@@ -47,36 +52,11 @@ _LONGEST_NAME = 60
 """Maximum bytes of a node name within a key. Some products limit keys to 128 characters."""
 
 
-class Rates(Record, frozen=True):
-    """The write rates of a drill.
-
-    ``total`` is the number of writes per second through all nodes together. ``creates`` is how many
-    of these create new keys; the rest overwrite existing keys.
-
-    ``entries`` limits the Raft log entries that are written while a node is down, so that the node
-    can catch up without a snapshot. None means half of the entries that the log retains.
-    """
-
-    total: float = 10.0
-    creates: float = 2.0
-    entries: int | None = None
-
-    def of(self, kind: str, kinds: Sequence[str]) -> float:
-        """Return the writes per second for one kind of write.
-
-        ``kind`` is "create" (new keys) or "register" (overwrites). ``kinds`` lists the kinds that
-        the system supports. If it supports only one, all writes are of that kind.
-        """
-        creates = min(self.creates, self.total / 2)
-        if len(kinds) == 1:
-            return self.total
-        return creates if kind == "create" else self.total - creates
-
-
 class Traffic:
     """Runs a drill's writers, readers and lock clients, and deletes their keys afterwards.
 
     Every key begins with ``prefix``. Setting the event ``stop`` interrupts long-running calls.
+    ``locate`` returns the address of a node's port for the load generator. Call `close` at the end.
 
     The attribute ``vias`` names the nodes that receive client requests. It excludes witnesses. It
     also excludes learners if the product's learners do not serve clients.
@@ -93,6 +73,7 @@ class Traffic:
         rates: Rates,
         stop: threading.Event,
         verification: Verification | None = None,
+        locate: Locate = lambda _node, _port: None,
     ) -> None:
         self.prefix = prefix
         self.written = WrittenKeys()
@@ -114,6 +95,11 @@ class Traffic:
         self._clock = clock
         self._rates = rates
         self._stop = stop
+        self._verification = verification or Verification()
+        self._load = LoadSupervisor(
+            system, serving, recorder, prefix=prefix, rates=rates, locate=locate
+        )
+        system = self._load.system
         self._client = WriteClient(system, accesses, clock)
         self._reading = ReadBack(
             system,
@@ -121,7 +107,7 @@ class Traffic:
             recorder,
             clock,
             prefix=prefix,
-            settings=verification or Verification(),
+            settings=self._verification,
             stop=stop,
         )
         self._reader = Reader(system, serving, recorder, clock)
@@ -139,6 +125,11 @@ class Traffic:
 
     def start(self) -> None:
         """Start writing through every node."""
+        self._load.start()
+        if self._load.rate:
+            total = self._rates.total - self._load.rate
+            self._rates = replace(self._rates, total=total, key_count=0)
+            self.budget.most = self._rates.entries  # the default would stop the load in seconds
         self._writers = [
             self._writer(f"{kind} via {via}", kind, via)
             for kind in self._kinds
@@ -156,6 +147,7 @@ class Traffic:
         if self._pacing is not None:
             self._pacing.join()
             self._pacing = None
+        self._load.end()
         self._set_pace(None)
         self._reader.end()
         if self._error is not None:
@@ -178,12 +170,12 @@ class Traffic:
         return self._running.is_set()
 
     def _writer(self, name: str, kind: str, via: str, keys: Keys | None = None) -> NodeWriter:
-        prefix = self._key_prefix(kind, via)
+        prefix, count = self._key_prefix(kind, via), self._rates.key_count or Registers.COUNT
         return NodeWriter(
             name,
             kind,
             via,
-            keys or (Creates(prefix) if kind == "create" else Registers(prefix)),
+            keys or (Creates(prefix) if kind == "create" else Registers(prefix, count)),
             self._client,
             self._recorder,
             self._clock,
@@ -216,6 +208,7 @@ class Traffic:
                 with turn:
                     self._clock.wait(turn, _CHECK_INTERVAL)
                 with self._lock:
+                    self._load.look()
                     pace = self.budget.look(self._recorder.cluster_state)
                     if self._running.is_set() and self._pace is not None and pace is not self._pace:
                         self._set_pace(pace)
@@ -226,8 +219,10 @@ class Traffic:
     def _set_pace(self, pace: Pace | None) -> None:
         """Restart every writer at this fraction of its configured rate. None stops the writers."""
         with self._lock:
+            acts: list[Callable[[], None]] = [partial(self._load.set_pace, pace and pace.value)]
             if self._pace not in {None, Pace.STOP}:
-                _run_concurrently([self._clients.end, *(writer.end for writer in self._writers)])
+                acts += [self._clients.end, *(writer.end for writer in self._writers)]
+            _run_concurrently(acts)
             self._pace = pace
             self.on_pause(pace in {None, Pace.STOP})
             if pace not in {None, Pace.STOP} and pace is not None:
@@ -315,10 +310,15 @@ class Traffic:
     def read_back(self, nodes: Sequence[str]) -> dict[str, int]:
         """Read the workload's keys from these nodes; return each node's count of lost writes."""
         witnesses = self._recorder.cluster_state.witnesses
-        return self._reading.read([name for name in nodes if name not in witnesses], self.written)
+        nodes = [name for name in nodes if name not in witnesses]
+        lost = self._reading.read(nodes, self.written)
+        timeout = self._verification.timeout
+        generated = self._load.read_back(nodes, self._reading.round, timeout, self._stop)
+        return {name: count + generated.get(name, 0) for name, count in lost.items()}
 
     def remove(self) -> int:
         """Delete the workload's keys from the cluster, and return how many could not be deleted."""
+        generated = self._load.remove()
         self.written.add(self._clients.keys, "register")
         for _ in range(_REMOVE_ATTEMPTS):
             left = self.written.left
@@ -333,7 +333,11 @@ class Traffic:
             self._recorder.record(
                 ev.WritesRemoved(prefix=self.prefix, count=gone, left=MissingKeys.of(rest))
             )
-        return len(keys)
+        return len(keys) + generated
+
+    def close(self) -> None:
+        """End the load generator's process, after which no keys can be read back or deleted."""
+        self._load.close()
 
     def _live_vias(self) -> list[str]:
         return [name for name in self._recorder.cluster_state.live() if name in self.vias]

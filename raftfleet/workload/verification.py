@@ -13,7 +13,7 @@ from raftfleet.record import Record
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["REQUEST_TIMEOUT", "VARIABLES", "Verification", "format_size"]
+__all__ = ["REQUEST_TIMEOUT", "VARIABLES", "Verification", "bytes_in", "format_size"]
 
 VARIABLES: Final = ("compare_data", "compare_data_max_size", "read_back_timeout")
 """The playbook variables that configure how the nodes' data is verified after a drill."""
@@ -93,12 +93,20 @@ def _enabled(given: object) -> bool:
 
 
 def _size(given: object) -> int:
-    match = _SIZE.fullmatch(str(given).strip().upper())
-    if match is None:
+    size = bytes_in(given)
+    if size is None:
         raise UsageError(
             f"`compare_data_max_size` must be a size, not {given!r}",
             hint="for example: 500MB or 2GiB. To skip comparing the nodes' data, set `compare_data=false`",
         )
+    return size
+
+
+def bytes_in(given: object) -> int | None:
+    """Return the number of bytes in a size such as 256, 500MB or 2GiB, or None if it is invalid."""
+    match = _SIZE.fullmatch(str(given).strip().upper())
+    if match is None:
+        return None
     number, prefix, binary = match.groups()
     power = "KMGT".index(prefix) + 1 if prefix else 0
     return int(float(number) * (1024 if binary else 1000) ** power)

@@ -32,8 +32,10 @@ __all__ = [
     "ApiSettings",
     "access_to",
     "api_settings_of",
+    "certified_name",
     "check_api_settings",
     "route_to",
+    "tls_context",
 ]
 
 _PREFIX = "api_"
@@ -136,7 +138,7 @@ def check_api_settings(system: System, nodes: Sequence[Node]) -> list[str]:
         settings = api_settings_of(node, ports)
         tls = settings.tls_ports(ports)
         if tls:
-            _context(node, settings)
+            tls_context(node, settings)
         if tls and not settings.verify:
             warnings.append(
                 f"{node.name}: api_verify is off: an answer from another server would be trusted"
@@ -163,7 +165,7 @@ def _tls_on_host(node: Node, settings: ApiSettings) -> dict[str, object]:
     def text(*names: str) -> str:
         return "\n".join(Path(path).expanduser().read_text() for path in names if path)
 
-    name, ca = _certified_name(node, settings), text(settings.ca_file) or settings.ca
+    name, ca = certified_name(node, settings), text(settings.ca_file) or settings.ca
     if settings.asks_on_host:
         files = {
             "ca": settings.host_ca_file or None,
@@ -179,7 +181,8 @@ def _tls_on_host(node: Node, settings: ApiSettings) -> dict[str, object]:
     }
 
 
-def _certified_name(node: Node, settings: ApiSettings) -> str:
+def certified_name(node: Node, settings: ApiSettings) -> str:
+    """Return the host name for which a node's TLS certificate must be valid."""
     # With SSH the address is the host's loopback address, which no certificate includes.
     return settings.server_name or settings.address or node.identity.address
 
@@ -206,12 +209,13 @@ def route_to(node: Node, ports: Collection[str], transport: Transport) -> Route:
         route = SplitRoute(route, tunnels)
     tls = settings.tls_ports(ports)
     if tls:
-        name = _certified_name(node, settings)
-        route = TlsRoute(route, node.name, _context(node, settings), name, tls)
+        name = certified_name(node, settings)
+        route = TlsRoute(route, node.name, tls_context(node, settings), name, tls)
     return route
 
 
-def _context(node: Node, settings: ApiSettings) -> ssl.SSLContext:
+def tls_context(node: Node, settings: ApiSettings) -> ssl.SSLContext:
+    """Return the TLS context for connections to a node. Raises `UsageError` for invalid files."""
     path = Path(settings.ca_file).expanduser() if settings.ca_file else None
     try:
         context = ssl.create_default_context(cafile=path)

@@ -1,0 +1,119 @@
+"""Add the lost writes of the load generator to those of the individually recorded writes.
+
+The same rules apply to both. A loss is allowed only if every node is missing the write, and the
+system's configuration allows a failover or power failure to lose it.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from typing import TYPE_CHECKING, TypeAlias
+
+from raftfleet.journal.load_events import LoadRead, LoadSampled, loss_group
+
+from .failover_losses import FailoverLoss
+from .lost_writes import StoreDefect
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from .allowed_losses import AllowedLosses
+    from .lost_writes import StoresChecked
+    from .replica_reads import ReadRound
+    from .takeovers import Takeover
+    from .window import Window
+
+__all__ = ["with_lost_load"]
+
+_Group: TypeAlias = tuple[float, float, int]
+
+
+def with_lost_load(
+    checked: StoresChecked, window: Window, rounds: Sequence[ReadRound], losses: AllowedLosses
+) -> StoresChecked:
+    """Update ``checked`` with the results of reading the load generator's keys back, and return it."""
+    samples = window.of(LoadSampled)
+    explained: dict[int, tuple[Takeover, _Group]] = {}
+    unexplained: dict[str, StoreDefect] = {}
+    corrupt: dict[str, StoreDefect] = {}
+    errors: dict[str, str] = {}
+    for read_round in rounds:
+        reads = [
+            read
+            for read in window.of(LoadRead)
+            if read.round == read_round.number and read.node not in read_round.catching_up
+        ]
+        errors |= {read.node: read.error for read in reads}
+        allowed = {
+            number: (cause, group)
+            for number, group in _lost_everywhere(reads).items()
+            if (cause := _cause(losses, samples, group))
+        }
+        explained |= allowed
+        for read in reads:
+            count = sum(
+                max(0, lost - allowed[loss_group(t)][1][2]) if loss_group(t) in allowed else lost
+                for t, _, lost in read.lost
+            )
+            data = f"the local data of {read.node}"
+            if count > (unexplained[read.node].lost if read.node in unexplained else 0):
+                writes = "write" if count == 1 else "writes"
+                text = f"{data} is missing {count} acknowledged {writes} of the load generator"
+                text += f", for example to {', '.join(read.examples)}"
+                unexplained[read.node] = StoreDefect(read.node, "load", text, read.t, count)
+            if read.corrupt:
+                text = f"{data} holds values that no client wrote: {', '.join(read.corrupt)}"
+                corrupt.setdefault(read.node, StoreDefect(read.node, "values", text, read.t, 0))
+    checked.defects += [*unexplained.values(), *corrupt.values()]
+    for name, defect in unexplained.items():
+        checked.lost[name] = checked.lost.get(name, 0) + defect.lost
+    for name, error in errors.items():
+        if error:
+            checked.not_read.setdefault(name, f"reading the load generator's keys failed: {error}")
+    for takeover in (*losses.power_cuts, *losses.takeovers):
+        if groups := [group for cause, group in explained.values() if cause is takeover]:
+            _add_loss(checked, losses, takeover, groups)
+    return checked
+
+
+def _lost_everywhere(reads: Sequence[LoadRead]) -> dict[int, _Group]:
+    """Return the groups of lost writes that all completely read nodes have in common."""
+    complete = [read for read in reads if not read.error] or reads
+    by_node = [{loss_group(group[0]): group for group in read.lost} for read in complete]
+    return {
+        number: min((groups[number] for groups in by_node), key=lambda group: group[2])
+        for number in (by_node[0] if by_node else ())
+        if all(number in groups for groups in by_node)
+    }
+
+
+def _cause(losses: AllowedLosses, samples: Sequence[LoadSampled], group: _Group) -> Takeover | None:
+    """Return the leader change or power failure that explains a group of lost writes, or None."""
+
+    def at(t: float) -> Takeover | None:
+        # The load generator may have received the acknowledgement long after the node sent it.
+        index = bisect_left(samples, t, key=lambda sample: sample.t)
+        earliest = t - max((s.slowest for s in samples[index : index + 2]), default=0.0)
+        failures = [change.lost.lo for change in (*losses.power_cuts, *losses.takeovers)]
+        times = [t, earliest, *(failed for failed in failures if earliest < failed < t)]
+        return next(filter(None, map(losses.lost_at, times)), None)
+
+    return at(group[0]) if at(group[1]) else None
+
+
+def _add_loss(
+    checked: StoresChecked, losses: AllowedLosses, takeover: Takeover, groups: Sequence[_Group]
+) -> None:
+    """Merge lost writes of the load generator into the loss of one failover or power failure."""
+    none = FailoverLoss(takeover, 0, 0.0, allowed=True)
+    known = next((loss for loss in checked.failovers if loss.takeover is takeover), none)
+    first, last = min(group[0] for group in groups), max(group[1] for group in groups)
+    count = sum(group[2] for group in groups)
+    oldest = max(known.oldest, takeover.lost.lo - first)
+    span = max(known.span, max(takeover.lost.lo, last) - first)
+    allowed = not takeover.new or oldest <= losses.limit
+    merged = FailoverLoss(takeover, known.count + count, oldest, allowed, span)
+    checked.failovers = [loss for loss in checked.failovers if loss is not known] + [merged]
+    if not allowed:
+        count += known.count if known.allowed else 0
+        checked.lost = {name: lost + count for name, lost in checked.lost.items()}

@@ -1,0 +1,37 @@
+"""Determines the address and TLS settings with which another process can connect to a node."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+from raftfleet.systems.protocol import Node
+from raftfleet.workload.load.plan import Address
+
+from .settings import api_settings_of, certified_name, tls_context
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from raftfleet.systems.protocol import Access, System
+
+__all__ = ["direct_address"]
+
+
+def direct_address(
+    system: System, accesses: Mapping[str, Access], name: str, number: int
+) -> Address | None:
+    """Return where the controller reaches the port ``number`` of a node, or None if it needs SSH."""
+    node = accesses[name].node
+    ports = {port.name: port.number for port in system.ports(node)}
+    port = next(port for port in ports if ports[port] == number)
+    settings = api_settings_of(node, ports)
+    host, tls = settings.address or node.identity.address, port in settings.tls_ports(ports)
+    tunnelled = settings.tunnels.get(port, host) != host and port not in settings.ports
+    if settings.via == "ssh" or tunnelled or (tls and settings.asks_on_host):
+        return None
+    number = settings.ports.get(port, number)
+    if not tls:
+        return Address(host, number, host)
+    context = partial(tls_context, Node(node.identity, node.home), settings)
+    return Address(host, number, certified_name(node, settings), context)

@@ -1,0 +1,85 @@
+"""The settings of a drill's write workload: its rates, value size and number of keys."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import UsageError
+from raftfleet.record import Record
+
+from .verification import bytes_in
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+__all__ = ["Rates", "key_count_of", "value_size_of"]
+
+_HIGHEST_RECORDED: Final = 100
+"""Up to this many writes per second, every write is recorded individually."""
+_RECORDED_PER_NODE: Final = 10
+"""The recorded overwrites per second and node at higher rates. They detect an outage of 0.25 s."""
+_LOWEST_GENERATED: Final = 20
+_MAX_VALUE_SIZE: Final = 1024 * 1024
+_MAX_KEY_COUNT: Final = 100_000
+
+
+class Rates(Record, frozen=True):
+    """The write rates of a drill, and the size and number of the keys that it overwrites.
+
+    ``total`` is the number of writes per second through all nodes together. ``creates`` is how many
+    of these create new keys; the rest overwrite existing keys.
+
+    ``entries`` limits the Raft log entries that are written while a node is down, so that the node
+    can catch up without a snapshot. None means half of the entries that the log retains.
+
+    ``value_size`` is the number of bytes to which values are padded, and ``key_count`` is how many
+    keys are overwritten in turn through each node. For both, 0 selects the default.
+    """
+
+    total: float = 10.0
+    creates: float = 2.0
+    entries: int | None = None
+    value_size: int = 0
+    key_count: int = 0
+
+    def of(self, kind: str, kinds: Sequence[str]) -> float:
+        """Return the writes per second for one kind of write.
+
+        ``kind`` is "create" (new keys) or "register" (overwrites). ``kinds`` lists the kinds that
+        the system supports. If it supports only one, all writes are of that kind.
+        """
+        creates = min(self.creates, self.total / 2)
+        if len(kinds) == 1:
+            return self.total
+        return creates if kind == "create" else self.total - creates
+
+    def generated(self, nodes: int) -> float:
+        """Return the writes per second that the load generator should send to ``nodes`` nodes."""
+        rest = self.total - self.creates - max(self.creates, _RECORDED_PER_NODE * nodes)
+        return rest if self.total > _HIGHEST_RECORDED and rest >= _LOWEST_GENERATED else 0.0
+
+
+def value_size_of(variables: Mapping[str, object]) -> int:
+    """Return the variable `write_value_size` in bytes, or 0 if it is unset."""
+    given = variables.get("write_value_size")
+    if given is None or given == "":
+        return 0
+    size = bytes_in(given)
+    if size is None or not 0 < size <= _MAX_VALUE_SIZE:
+        raise UsageError(
+            f"`write_value_size` must be a size from 1 byte to 1MiB, not {given!r}",
+            hint="for example: `write_value_size=256` or `write_value_size=4KiB`",
+        )
+    return size
+
+
+def key_count_of(variables: Mapping[str, object]) -> int:
+    """Return the variable `write_key_count`, or 0 if it is unset."""
+    given = variables.get("write_key_count")
+    if given is None or given == "":
+        return 0
+    if not str(given).isdecimal() or not 0 < int(str(given)) <= _MAX_KEY_COUNT:
+        raise UsageError(
+            f"`write_key_count` must be a whole number from 1 to {_MAX_KEY_COUNT}, not {given!r}"
+        )
+    return int(str(given))
