@@ -128,9 +128,10 @@ def check_names(text: MarkedStr, known: Collection[str], *, expression: bool = F
             raise TemplatingError(message, mark_at_offset(text, at), hint=hint)
 
 
-def names_in(template: str) -> set[str]:
+@functools.lru_cache(maxsize=_CACHED)
+def names_in(template: str) -> frozenset[str]:
     """Return the names of the variables that a template uses."""
-    return meta.find_undeclared_variables(_environment().parse(template))
+    return frozenset(meta.find_undeclared_variables(_environment().parse(template)))
 
 
 def _raise(problem: _Problem | None, text: MarkedStr, before: int) -> None:
