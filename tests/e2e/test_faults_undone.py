@@ -1,8 +1,8 @@
 """Hosts undo the faults of a dead controller, and leave existing firewall rules unchanged.
 
-The controller is killed during and after every step of every fault. Many faults are injected
-concurrently, so that they share the 15 s wait until the hosts act. `make soak` repeats this 20
-times, half of them on hosts with systemd.
+The controller is killed during and after the steps of every fault. Many faults are injected
+concurrently, so that they share the 15 s wait until the hosts act. `make soak` covers every step,
+and repeats this 20 times, half of them on hosts with systemd.
 """
 
 from __future__ import annotations
@@ -43,6 +43,10 @@ HOSTS = 8
 TIMES = 10 if SOAK else 1
 DEADMAN = 15.0 + 2.0
 """Seconds within which hosts must undo the faults of a dead controller."""
+OF_PROCESS = {"pause", "disk", "clock-jump", "stop", "kill", "power-off"}
+"""The faults that affect a node's process. A host can have only one of them at a time."""
+RISKIEST = {"during inject", "after inject", "during undo", "during stop", "after stop"}
+"""Outside a soak, the faults in `OF_PROCESS` are interrupted only at these steps."""
 SHAPES = {
     "a node alone": (["n1"], ["n2", "n3"], "both"),
     "halves": (["n1", "n2"], ["n3"], "both"),
@@ -88,17 +92,15 @@ def changed(fleet: Fleet, controller: str, *words: str) -> tuple[int, str]:
 
 
 def kills() -> list[list[str]]:
-    """Distribute all pairs of fault and step over as few controller kills as possible.
-
-    A host can have one fault of each kind, but only one fault that affects its node's process.
-    """
+    """Distribute the pairs of fault and step over as few controller kills as possible."""
     steps = {fault: STEPS_OF_STOPS if fault in {"stop", "kill"} else STEPS for fault in FAULTS}
     every = [(f, f"{when} {s}") for f in FAULTS for s in steps[f] for when in ("during", "after")]
     rounds: list[list[str]] = []
     placed: Counter[str] = Counter()
     for fault, step in every:
-        of_process = {"pause", "disk", "clock-jump", "stop", "kill", "power-off"}
-        kind = "process" if fault in of_process else fault
+        kind = "process" if fault in OF_PROCESS else fault
+        if kind == "process" and not SOAK and step not in RISKIEST:
+            continue
         number, place = divmod(placed[kind], HOSTS)
         placed[kind] += 1
         if number == len(rounds):

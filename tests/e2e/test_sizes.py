@@ -19,7 +19,8 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.hosts
 
 
-@pytest.mark.parametrize("hosts", [5, pytest.param(7, marks=only_in_soak)])
+@only_in_soak
+@pytest.mark.parametrize("hosts", [5, 7])
 def test_a_drill_passes_on_a_larger_cluster(tmp_path: Path, hosts: int) -> None:
     names = {f"n{number}" for number in range(1, hosts + 1)}
     with sandbox_fleet(tmp_path, f"e2e-{os.getpid()}-{hosts}", hosts) as fleet:

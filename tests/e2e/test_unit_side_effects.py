@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
-from tests.e2e.conftest import Fleet, Output, only_in_soak, sandbox_hosts
+from tests.e2e.conftest import Fleet, Output, only_in_soak, sandbox_hosts, soak_only
 from tests.e2e.test_attach import HOSTS, allow, log_in_as_ops
 from tests.e2e.test_drills import DRILL, events
 from tests.e2e.test_existing_cluster import SETTINGS, on
@@ -186,7 +186,7 @@ def test_a_dependent_that_does_not_start_prevents_a_pass_until_heal(fleet: Fleet
     assert states(fleet, "n2") == ["active"] * 3
 
 
-@pytest.mark.parametrize("by", ["heal", "host"])
+@pytest.mark.parametrize("by", [*soak_only("heal"), "host"])
 def test_dependents_are_restarted_after_the_controller_was_killed(fleet: Fleet, by: str) -> None:
     run = killed_drill(fleet, deadman=by == "host")
     target = next(event["node"] for event in events(run) if event["event"] == "node.exited")
@@ -219,7 +219,12 @@ def test_a_start_limit_is_reset_or_the_stop_is_refused(fleet: Fleet) -> None:
 
 
 @pytest.mark.parametrize(
-    ("fault", "restart"), [("raft_pause", "no"), ("raft_pause", "on-abnormal"), ("raft_disk", "no")]
+    ("fault", "restart"),
+    [
+        ("raft_pause", "no"),
+        pytest.param("raft_pause", "on-abnormal", marks=only_in_soak),
+        pytest.param("raft_disk", "no", marks=only_in_soak),
+    ],
 )
 def test_a_kill_by_the_watchdog_is_reported_as_such(fleet: Fleet, fault: str, restart: str) -> None:
     if fault == "raft_disk":
