@@ -9,14 +9,14 @@ INSTALL := sh tests/install_packages.sh
 # tests/conftest.py orders the files.
 PYTEST  := $(BIN)/python -m pytest --dist loadfile --no-loadscope-reorder
 # The tests in these directories and files start no cluster.
-NO_CLUSTER := $(addprefix tests/,analysis cli conformance grafana journal metrics modules portability report transport \
-	validate cluster/test_lock.py cluster/test_lock_hosts.py sandbox/test_create.py sandbox/test_hosts.py \
+NO_CLUSTER := $(addprefix tests/,analysis cli conformance grafana inventory journal metrics modules portability report \
+	serve transport validate cluster/test_lock.py cluster/test_lock_hosts.py sandbox/test_create.py sandbox/test_hosts.py \
 	sandbox/test_network.py sandbox/test_remove.py systems/robustmq/test_recording.py)
-# Compile ahead of time, as pip does, because PYTHONDONTWRITEBYTECODE would slow down every command.
-COMPILE := $(BIN)/python -m compileall -q raftfleet
+# Without cached bytecode, every command and every test worker would compile its modules again.
+unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: help demo test test-rest test-all lint portability soak real-broker published accuracy bench screenshots clean \
-	slow-with-clusters slow-without-clusters python packages
+	quick slow-with-clusters slow-without-clusters python packages
 .DEFAULT_GOAL := help
 
 help:
@@ -39,7 +39,11 @@ help:
 demo: packages $(VENV)/.run
 	@$(BIN)/raftfleet demo
 
-test: packages-test lint
+# The type checker uses one core, so it runs beside the tests.
+test: packages-test $(VENV)/.dev
+	@$(MAKE) --no-print-directory --keep-going --jobs 2 lint quick
+
+quick:
 	@$(PYTEST) -n 3 -m quick
 
 test-rest: packages-all $(VENV)/.dev
@@ -118,10 +122,8 @@ $(VENV)/.pip: | python
 
 $(VENV)/.run: pyproject.toml | $(VENV)/.pip
 	@$(BIN)/python -m pip install --quiet --editable .
-	@$(COMPILE)
 	@touch $@
 
 $(VENV)/.dev: pyproject.toml | $(VENV)/.pip
 	@$(BIN)/python -m pip install --quiet --editable . --group dev
-	@$(COMPILE)
 	@touch $@ $(VENV)/.run

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import ctypes
+import gc
 import os
 import sys
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -12,6 +14,10 @@ from raftfleet import redaction
 from raftfleet.inventory.vault import VAULT
 from raftfleet.transport import passwords
 from tests.requirements import need, need_hosts, table
+
+if TYPE_CHECKING:
+    from collections.abc import Generator
+    from pathlib import Path
 
 pytest_plugins = ["raftfleet.testing.fixtures"]
 
@@ -23,6 +29,26 @@ _EXAMPLE_NETWORKS = ("192.0.2.", "198.51.100.", "203.0.113.")
 _refused: set[str] = set()
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Keep the garbage collector away from the collected tests, which live until the end."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Do not even import the slow files if only the quick tests are selected."""
+    if config.option.markexpr != "quick" or not collection_path.is_relative_to(config.rootpath):
+        return None
+    file = collection_path.relative_to(config.rootpath).as_posix()
+    is_slow = collection_path.is_file() and _listed_seconds(file)
+    return True if is_slow and b"mark.quick" not in collection_path.read_bytes() else None
+
+
 @pytest.hookimpl(tryfirst=True)  # before -m deselects tests
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Mark the tests that `make test` runs as `quick`, and move the longest files to the front."""
@@ -30,12 +56,15 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         file = _file(item)
         on_hosts = item.get_closest_marker("hosts") is not None
-        listed = SLOW.get(file, SLOW.get(f"{file.rpartition('/')[0]}/"))
-        estimate = listed or (_DEFAULT_SECONDS_ON_HOSTS if on_hosts else 0)
+        estimate = _listed_seconds(file) or (_DEFAULT_SECONDS_ON_HOSTS if on_hosts else 0)
         if not estimate:
             item.add_marker("quick")
         seconds[file] = max(seconds.get(file, 0), estimate)
     items.sort(key=lambda item: -seconds[_file(item)])
+
+
+def _listed_seconds(file: str) -> int | None:
+    return SLOW.get(file, SLOW.get(f"{file.rpartition('/')[0]}/"))
 
 
 def _file(item: pytest.Item) -> str:
