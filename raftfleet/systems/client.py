@@ -79,5 +79,9 @@ class Client(ABC):
     def read(self, keys: Sequence[str]) -> Mapping[str, str]:
         """Return the value of each of these keys that exists. Raise an exception if that fails."""
 
-    def clean_up(self, keys: Sequence[str]) -> None:  # noqa: B027 - optional
+    def delete(self, keys: Sequence[str]) -> None:  # noqa: B027 - optional
+        """Delete those of these keys that exist. Raise an exception if that fails."""
+
+    def clean_up(self, keys: Sequence[str]) -> None:
         """Delete these keys and the objects that `set_up` created. Called once per drill."""
+        self.delete(keys)

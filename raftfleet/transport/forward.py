@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import UnreachableError
 from raftfleet.transport.protocol import Endpoint
-from raftfleet.transport.running_command import ConnectionLostError, Refused
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -33,6 +32,7 @@ class Forwarder:
         self,
         name: str,
         tunnel: Callable[[], tuple[SshConnection, paramiko.Channel]],
+        watch: Callable[[], Callable[[], bool]],
         forget: Callable[[Forwarder], None],
     ) -> None:
         self._name = name
@@ -42,11 +42,23 @@ class Forwarder:
         self._threads: set[threading.Thread] = set()
         self._sockets: set[socket.socket] = set()
         self._channels: dict[paramiko.Channel, SshConnection] = {}
+        self._reserved: list[tuple[SshConnection, paramiko.Channel]] = []
         self._closed = False
         self._listener = socket.create_server(("127.0.0.1", 0), backlog=64)
         port: int = self._listener.getsockname()[1]
-        self.endpoint = Endpoint("127.0.0.1", port, self.close)
+        self.endpoint = Endpoint("127.0.0.1", port, self.close, self._reserve, watch)
         self._spawn(self._accept)
+
+    def _reserve(self) -> None:
+        """Open the SSH channel for the next local client, in place of any unused one."""
+        reserved = self._tunnel()
+        with self._lock:
+            closed = self._closed
+            unused, self._reserved = ([reserved], []) if closed else (self._reserved, [reserved])
+        for link, channel in unused:
+            link.shut(channel)
+        if closed:
+            raise UnreachableError(f"the forwarded port to {self._name} was closed")
 
     def _spawn(self, target: Callable[..., None], *arguments: object) -> threading.Thread:
         def work() -> None:
@@ -78,9 +90,11 @@ class Forwarder:
 
     def _relay(self, client: socket.socket) -> None:
         """Relay one connection in both directions until both sides have closed it."""
+        with self._lock:
+            reserved = self._reserved.pop() if self._reserved else None
         try:
-            link, channel = self._tunnel()
-        except (UnreachableError, ConnectionLostError, Refused, TimeoutError) as error:
+            link, channel = reserved or self._tunnel()
+        except (UnreachableError, OSError) as error:
             _log.debug("cannot forward a connection through %s: %r", self._name, error)
             # Reset the connection, so that the client does not see an empty response.
             with contextlib.suppress(OSError):  # macOS refuses options after the client's reset
@@ -113,7 +127,8 @@ class Forwarder:
         with self._lock:
             self._closed = True
             sockets, threads = list(self._sockets), list(self._threads)
-            channels = list(self._channels.items())
+            channels = [*self._channels.items(), *((ch, link) for link, ch in self._reserved)]
+            self._reserved = []
         # Only shutdown wakes a thread that is blocked in recv, or in accept on Linux.
         for sock in [self._listener, *sockets]:
             with contextlib.suppress(OSError):

@@ -158,11 +158,20 @@ class Transfer:
 
 @dataclass(frozen=True, slots=True)
 class Endpoint:
-    """The local address of a forwarded TCP port. Call `close` to stop forwarding."""
+    """The local address of a forwarded TCP port. Call `close` to stop forwarding.
+
+    Attributes:
+        reserve: Connects to the remote port now, for the next local client. A client cannot tell
+            otherwise why a connection failed. It raises the errors of `Transport.tunnel`.
+        watch: Opens the SSH connection if necessary, and returns a function that tests whether
+            that same connection still works.
+    """
 
     host: str
     port: int
     close: Callable[[], None]
+    reserve: Callable[[], None] = lambda: None
+    watch: Callable[[], Callable[[], bool]] = lambda: lambda: True
 
 
 class Progress(Protocol):

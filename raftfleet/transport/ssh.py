@@ -28,6 +28,8 @@ from raftfleet.transport.ssh_command import SshCommand
 from raftfleet.transport.ssh_connection import GRACE
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from raftfleet.transport.capture import Sink
     from raftfleet.transport.options import SshOptions
     from raftfleet.transport.protocol import Command, Endpoint, Outcome
@@ -161,11 +163,14 @@ class SshTransport(CommandTransport):
         self.connect(timeout=timeout)
 
         def tunnel() -> tuple[SshConnection, paramiko.Channel]:
-            deadline = Deadline.after(timeout, _CLOCK)
-            link = self._connected(deadline)
-            return link, link.tunnel(host, port, deadline)
+            return self._open_channel(host, port, timeout)
 
-        forwarder = Forwarder(f"{self._host} {host}:{port}", tunnel, self._forwarders.discard)
+        def watch() -> Callable[[], bool]:
+            link = self._connected(Deadline.after(timeout, _CLOCK))
+            return lambda: link.alive and link.answers()
+
+        name = f"{self._host} {host}:{port}"
+        forwarder = Forwarder(name, tunnel, watch, self._forwarders.discard)
         self._forwarders.add(forwarder)
         return forwarder.endpoint
 
@@ -176,6 +181,11 @@ class SshTransport(CommandTransport):
         server cannot connect, `ForwardingError` if it prohibits forwarding, `UnreachableError` if
         the SSH connection fails, and `TimeoutError` on timeout.
         """
+        return ChannelTunnel(*self._open_channel(host, port, timeout))
+
+    def _open_channel(
+        self, host: str, port: int, timeout: float
+    ) -> tuple[SshConnection, paramiko.Channel]:
         deadline = Deadline.after(timeout, _CLOCK)
         link = self._connected(deadline)
         try:
@@ -192,7 +202,7 @@ class SshTransport(CommandTransport):
         except ConnectionLostError as error:
             raise UnreachableError(f"{self._host}: connection lost: {error}") from error
         _log.debug("%s: opened a tunnel to %s:%d", self._host, host, port)
-        return ChannelTunnel(link, channel)
+        return link, channel
 
     def close(self) -> None:
         """Kill all running commands and close the connection. The next use reconnects."""

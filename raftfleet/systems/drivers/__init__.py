@@ -34,6 +34,12 @@ class _Driver(NamedTuple):
 
 DRIVERS: Final = {
     "etcd": _Driver("EtcdClient"),
+    "mysql": _Driver("MysqlClient", "pymysql"),
+    "nats": _Driver("NatsClient", "nats"),
+    "postgresql": _Driver("PostgresqlClient", "psycopg"),
+    "redis": _Driver("RedisClient", "redis"),
+    "vault": _Driver("VaultClient"),
+    "zookeeper": _Driver("ZookeeperClient", "kazoo"),
 }
 """The built-in drivers by name. Each is implemented in the module of that name."""
 

@@ -47,7 +47,7 @@ class EtcdClient(HttpClient):
             for pair in response["response_range"].get("kvs", ())
         }
 
-    def clean_up(self, keys: Sequence[str]) -> None:
+    def delete(self, keys: Sequence[str]) -> None:
         """Delete these etcd keys."""
         list(self._for_each("request_delete_range", keys))
 
@@ -58,31 +58,30 @@ class EtcdClient(HttpClient):
             yield from self._call("kv/txn", {"success": requests})["responses"]
 
     def _call(self, path: str, body: Mapping[str, object]) -> Any:
-        until = self.deadline()
         if self.settings.user and not self._token:
-            self._log_in(until)
+            self._log_in()
         try:
-            return self._post(path, body, until)
+            return self._post(path, body)
         except GatewayError as error:
             if error.message not in _EXPIRED:
                 raise
         # etcd did not apply the request, so repeating it cannot duplicate a write.
-        self._log_in(until)
-        return self._post(path, body, until)
+        self._log_in()
+        return self._post(path, body)
 
-    def _log_in(self, until: float) -> None:
+    def _log_in(self) -> None:
         self._token = ""
         login = {"name": self.settings.user, "password": self.settings.password}
         try:
-            self._token = self._post("auth/authenticate", login, until)["token"]
+            self._token = self._post("auth/authenticate", login)["token"]
         except AccessError as error:
             if "authentication is not enabled" not in str(error):
                 raise UnsentError(f"cannot log in as {self.settings.user}: {error}") from error
 
-    def _post(self, path: str, body: Mapping[str, object], until: float) -> Any:
+    def _post(self, path: str, body: Mapping[str, object]) -> Any:
         headers = {"Authorization": self._token} if self._token else {}
         url = "/".join(filter(None, (self.settings.path, "v3", path)))
-        response, content = self.request("POST", f"/{url}", body, headers, until)
+        response, content = self.request("POST", f"/{url}", body, headers)
         # Only etcd's own response has a header. A proxy's status page must not count as success.
         if response.status == 200 and "header" in content:
             return content

@@ -6,7 +6,6 @@ import http.client
 import json
 import random
 import select
-import socket
 import time
 from abc import abstractmethod
 from typing import TYPE_CHECKING, Any
@@ -15,7 +14,7 @@ from raftfleet.systems.client import Client
 from raftfleet.systems.protocol import AccessError, Refused, UnsentError
 from raftfleet.transport.deadline_socket import left
 
-from .settings import Settings
+from .settings import Settings, connect_timeout, describe
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -38,14 +37,13 @@ class HttpClient(Client):
     def __init__(self, target: Target, port: int, options: Collection[str] = ()) -> None:
         super().__init__(target)
         self.settings = Settings(target, {"http": False, "https": True}, port, options)
-        self._tls = self.settings.tls_context() if self.settings.tls else None
         self._servers = random.sample(self.settings.servers, len(self.settings.servers))
         self._connection: http.client.HTTPConnection | None = None
         self._used = False
 
     def open(self) -> None:
         """Connect to the first server that accepts the connection."""
-        self._connect(self.deadline())
+        self._connect()
 
     def close(self) -> None:
         """Close the HTTP connection."""
@@ -64,17 +62,12 @@ class HttpClient(Client):
     def put(self, key: str, value: str) -> WriteOutcome:
         """Send the product's write request, and classify the response."""
 
-    def deadline(self) -> float:
-        """Return the monotonic time at which an operation that starts now times out."""
-        return time.monotonic() + self.target.timeout
-
     def request(
         self,
         method: str,
         path: str,
         body: object,
         headers: Mapping[str, str],
-        until: float,
         server: Server | None = None,
     ) -> tuple[http.client.HTTPResponse, Any]:
         """Send a JSON request, and return the response and its decoded body.
@@ -84,7 +77,8 @@ class HttpClient(Client):
         """
         if server or (self._used and self._closed_by_server()):
             self.close()
-        connection = self._connection or self._connect(until, server)
+        connection = self._connection or self._connect(server)
+        until = time.monotonic() + self.target.timeout
         self._used = True
         try:
             connection.sock.settimeout(left(until))
@@ -95,7 +89,7 @@ class HttpClient(Client):
             text = response.read().decode(errors="replace")
         except (OSError, http.client.HTTPException) as error:
             self._move_on()
-            raise AccessError(str(error) or "timed out") from error
+            raise AccessError(describe(error)) from error
         if response.status >= 500 and len(self._servers) > 1:
             self._move_on()
         elif response.will_close or server:
@@ -116,19 +110,15 @@ class HttpClient(Client):
         self.close()
         self._servers.append(self._servers.pop(0))
 
-    def _connect(self, until: float, only: Server | None = None) -> http.client.HTTPConnection:
+    def _connect(self, only: Server | None = None) -> http.client.HTTPConnection:
         problems = []
-        for remaining in range(1 if only else len(self._servers), 0, -1):
+        timeout = connect_timeout(self.target, len(self._servers))
+        for _ in range(1 if only else len(self._servers)):
             host, port = only or self._servers[0]
             try:
-                timeout = left(until) / remaining
-                sock = socket.create_connection(self.target.route(host, port), timeout)
-                sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                if self._tls:
-                    name = self.settings.server_name(host)
-                    sock = self._tls.wrap_socket(sock, server_hostname=name)
+                sock = self.settings.connect((host, port), timeout)
             except OSError as error:
-                problems.append(f"{host}:{port}: {error.strerror or str(error) or 'timed out'}")
+                problems.append(f"{host}:{port}: {describe(error)}")
                 self._move_on()
             else:
                 self._connection, self._used = http.client.HTTPConnection(host, port), False

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import logging
 import re
+import socket
 import ssl
+from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 from urllib.parse import parse_qsl, unquote
@@ -18,7 +21,15 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.client import Target
 
-__all__ = ["Server", "Settings", "invalid", "silence"]
+__all__ = [
+    "Server",
+    "Settings",
+    "connect_timeout",
+    "container_name",
+    "describe",
+    "invalid",
+    "silence",
+]
 
 Server = tuple[str, int]
 """A server's host name or IP address, and its port."""
@@ -35,6 +46,25 @@ _SERVER: Final = re.compile(r"(?:\[(?P<ipv6>[\w:.%]+)\]|(?P<host>[\w.-]+))(?::(?
 def invalid(target: Target, problem: str, hint: str) -> UsageError:
     """Return the error for a mistake in an endpoint's address or options."""
     return UsageError(f"endpoint {target.name}: {problem}", hint=hint)
+
+
+def container_name(target: Target) -> str:
+    """Return the name of the table, bucket or znode that a driver creates for an endpoint's keys."""
+    return "raftfleet_endpoint_" + re.sub(r"[^A-Za-z0-9_-]", "_", target.name)
+
+
+def connect_timeout(target: Target, servers: int) -> float:
+    """Return the time limit for connecting to one of an endpoint's servers.
+
+    Trying all of them takes at most twice the endpoint's timeout.
+    """
+    return target.timeout * min(1, 2 / servers)
+
+
+def describe(error: BaseException) -> str:
+    """Return the message of a library's exception on one line, or its class name if it has none."""
+    text = (isinstance(error, OSError) and error.strerror) or str(error)
+    return " ".join(text.split()) or type(error).__name__
 
 
 def silence(logger: str) -> None:
@@ -90,14 +120,8 @@ class Settings:
                 raise invalid(target, f"there is no option `{name}`", hint)
         self.user, self.password = self.text("user"), self.text("password")
         conceal(self.text(name) for name in known if name.endswith(("password", "token")))
-        self.tls = self.flag("tls", default=schemes[self.scheme] or any(map(self.text, _TLS_FILES)))
-        for name in _TLS_FILES:
-            if self.text(name) and not Path(self.file(name) or "").is_file():
-                raise invalid(
-                    target,
-                    f"the file {self.text(name)} in the option `{name}` does not exist",
-                    "give the path of a file on the controller",
-                )
+        implied = schemes[self.scheme] or any(map(self.text, _TLS_FILES))
+        self.tls = self._tls_context() if self.flag("tls", default=implied) else None
 
     def text(self, name: str, default: str = "") -> str:
         """Return an option's value as text, or ``default`` if the option is not set."""
@@ -115,23 +139,48 @@ class Settings:
             raise invalid(self._target, f"the option `{name}` is {value!r}", "use true or false")
         return value in {"true", "yes", "1"}
 
+    def number(self, name: str, default: int) -> int:
+        """Return the value of an option that is a non-negative integer."""
+        value = self.text(name, str(default))
+        if not value.isdecimal():
+            raise invalid(self._target, f"the option `{name}` is {value!r}", "use a whole number")
+        return int(value)
+
     def server_name(self, host: str) -> str:
         """Return the name that the TLS certificate of the server at ``host`` must contain."""
         return self.text("server_name", host)
 
-    def tls_context(self) -> ssl.SSLContext:
-        """Return a TLS context that verifies the server and presents the client certificate."""
-        files = self.file("ca_file"), self.file("cert_file"), self.file("key_file")
+    def connect(self, server: Server, timeout: float, *, tls: bool = True) -> socket.socket:
+        """Open a connection to a server, through the endpoint's SSH tunnel if it has one.
+
+        Set ``tls`` to false for a protocol that starts TLS later, after a plain-text greeting.
+        """
+        sock = socket.create_connection(self._target.route(*server), timeout)
+        with suppress(OSError):  # macOS refuses options after the server's reset
+            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls and self.tls:
+            return self.tls.wrap_socket(sock, server_hostname=self.server_name(server[0]))
+        return sock
+
+    def _tls_context(self) -> ssl.SSLContext:
+        files = [self.file(name) for name in _TLS_FILES]
         try:
-            context = ssl.create_default_context(cafile=files[0])
-            # Many private CAs omit extensions that Python requires by default since 3.13.
-            context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-            if files[1]:
-                context.load_cert_chain(files[1], files[2], password="")  # never prompt
+            return _load_context(*files, *(Path(file).stat().st_mtime for file in files if file))
         except OSError as error:
             raise invalid(
                 self._target,
                 f"cannot load its TLS files: {error}",
-                "`ca_file`, `cert_file` and `key_file` must be PEM files without a passphrase",
+                "`ca_file`, `cert_file` and `key_file` must be PEM files on the controller, without a passphrase",
             ) from None
-        return context
+
+
+@lru_cache(maxsize=32)  # loading the system's CAs for each new connection would take 20 ms
+def _load_context(
+    ca_file: str | None, cert_file: str | None, key_file: str | None, *_modified: float
+) -> ssl.SSLContext:
+    context = ssl.create_default_context(cafile=ca_file)
+    # Many private CAs omit extensions that Python requires by default since 3.13.
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    if cert_file:
+        context.load_cert_chain(cert_file, key_file, password="")  # never prompt
+    return context

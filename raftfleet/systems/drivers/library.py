@@ -1,0 +1,146 @@
+"""The base class of the drivers that wrap a client library, such as psycopg."""
+
+from __future__ import annotations
+
+import threading
+from abc import abstractmethod
+from concurrent.futures import Future, wait
+from typing import TYPE_CHECKING, Generic, TypeVar
+
+from raftfleet.systems.client import Client
+from raftfleet.systems.protocol import Refused, UnsentError
+
+from .settings import connect_timeout, describe
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from raftfleet.systems.client import Target
+    from raftfleet.systems.protocol import WriteOutcome
+
+    from .settings import Server
+
+__all__ = ["LibraryClient"]
+
+Connection = TypeVar("Connection")
+T = TypeVar("T")
+
+_BATCH = 500
+
+
+class LibraryClient(Client, Generic[Connection]):
+    """A client that calls a library in a background thread, so that every operation can time out.
+
+    The libraries' own timeouts apply to single steps, and miss some, such as name resolution. They
+    only make sure that an abandoned thread ends. ``servers`` are tried in order when connecting.
+    """
+
+    def __init__(self, target: Target, servers: Sequence[Server]) -> None:
+        super().__init__(target)
+        self._servers = servers
+        self._connection: Connection | None = None
+        self._abandoned: Future[object] | None = None
+
+    @abstractmethod
+    def connect(self, server: Server, timeout: float) -> Connection:
+        """Connect and log in to one server, and return the library's connection object."""
+
+    @abstractmethod
+    def disconnect(self, connection: Connection) -> None:
+        """Close a connection of the library. No other call is using it."""
+
+    def interrupt(self, connection: Connection) -> None:
+        """Wake a library call that has timed out, if the library has no timeout that ends it."""
+
+    @abstractmethod
+    def put(self, connection: Connection, key: str, value: str) -> WriteOutcome:
+        """Send one write without retries, and classify the response.
+
+        Raise `UnsentError` if the connection is unusable and the write was not sent.
+        """
+
+    @abstractmethod
+    def get(self, connection: Connection, keys: Sequence[str]) -> Mapping[str, str]:
+        """Read one batch of keys, and return the values of those that exist."""
+
+    def open(self) -> None:
+        """Connect to the first server that accepts the login."""
+        self._open()
+
+    def close(self) -> None:
+        """Close the connection. After a timeout, this does not wait for the server."""
+        connection, abandoned = self._connection, self._abandoned
+        self._connection = self._abandoned = None
+        if connection is None:
+            return
+        if abandoned:
+            self.interrupt(connection)
+            abandoned.add_done_callback(lambda _: _start(lambda: self.disconnect(connection)))
+        else:
+            wait([_start(lambda: self.disconnect(connection))], self.target.timeout)
+
+    def write(self, key: str, value: str) -> WriteOutcome:
+        """Store a value. The write is refused if it could not be sent."""
+        try:
+            return self.call(lambda connection: self.put(connection, key, value))
+        except UnsentError as error:
+            self.close()
+            return Refused(str(error))
+
+    def read(self, keys: Sequence[str]) -> Mapping[str, str]:
+        """Return the values of the keys that exist. Each batch of keys has its own timeout."""
+        batches = self.in_batches(self.get, keys)
+        return {key: value for values in batches for key, value in values.items()}
+
+    def in_batches(
+        self, operation: Callable[[Connection, Sequence[str]], T], keys: Sequence[str]
+    ) -> list[T]:
+        """Run ``operation`` with the connection for each batch of keys, and return the results."""
+
+        def run(batch: Sequence[str]) -> T:
+            return self.call(lambda connection: operation(connection, batch))
+
+        return [run(keys[start : start + _BATCH]) for start in range(0, len(keys), _BATCH)]
+
+    def call(self, operation: Callable[[Connection], T]) -> T:
+        """Run ``operation`` with the connection, and raise `TimeoutError` if it takes too long."""
+        connection = self._open() if self._connection is None else self._connection
+        running = _start(lambda: operation(connection))
+        if wait([running], self.target.timeout).done:
+            return running.result()
+        self._abandoned = running  # type: ignore[assignment]
+        self.close()
+        raise TimeoutError(f"no response within {self.target.timeout:g} s")
+
+    def _open(self) -> Connection:
+        problems = []
+        timeout = connect_timeout(self.target, len(self._servers))
+        for server in self._servers:
+            try:
+                self._connection = self._connect_within(server, timeout)
+            except Exception as error:  # noqa: BLE001 - each library has its own exceptions
+                problems.append(f"{server[0]}:{server[1]}: {describe(error)}")
+            else:
+                return self._connection
+        raise UnsentError(f"cannot connect to {'; '.join(problems)}")
+
+    def _connect_within(self, server: Server, timeout: float) -> Connection:
+        connecting = _start(lambda: self.connect(server, timeout))
+        if wait([connecting], timeout).done:
+            return connecting.result()
+        connecting.add_done_callback(lambda late: _start(lambda: self.disconnect(late.result())))
+        raise TimeoutError(f"no response within {timeout:.2g} s")
+
+
+def _start(function: Callable[[], T]) -> Future[T]:
+    """Call a function in a daemon thread. An executor's threads would delay the program's exit."""
+    future: Future[T] = Future()
+
+    def run() -> None:
+        try:
+            future.set_result(function())
+        except BaseException as error:  # noqa: BLE001 - raised again by `Future.result`
+            future.set_exception(error)
+
+    threading.Thread(target=run, name="driver", daemon=True).start()
+    return future

@@ -1,0 +1,131 @@
+"""The driver for MySQL and MariaDB, which uses PyMySQL."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
+
+import pymysql
+
+from raftfleet.systems.protocol import Ack, Refused, Unknown
+
+from .library import LibraryClient
+from .settings import Settings, container_name
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from raftfleet.systems.client import Target
+    from raftfleet.systems.protocol import WriteOutcome
+
+    from .settings import Server
+
+__all__ = ["MysqlClient"]
+
+_Connection: TypeAlias = "pymysql.Connection[Any]"
+
+_SCHEMES: Final = {"mysql": False, "mariadb": False, "mysql+pymysql": False}
+_ROLLED_BACK: Final = {
+    1044: "access to the database denied",
+    1047: "Galera node not ready",
+    1049: "unknown database",
+    1142: "access to the table denied",
+    1146: "unknown table",
+    1205: "lock wait timeout",
+    1213: "deadlock, or Galera certification failure",
+    1290: "read-only server",
+    1792: "read-only transaction",
+    1836: "read-only mode",
+}
+"""The codes of the errors after which a statement has certainly had no effect."""
+
+
+class MysqlClient(LibraryClient[_Connection]):
+    """Writes rows to a MySQL or MariaDB table, with one transaction for each write.
+
+    If the endpoint names no database, the client creates one for its table.
+    """
+
+    def __init__(self, target: Target) -> None:
+        self._settings = settings = Settings(target, _SCHEMES, 3306, ("database", "table"))
+        super().__init__(target, settings.servers)
+        database, table = settings.text("database", settings.path), settings.text("table")
+        self._owns_database, self._owns_table = not (database or table), not table
+        self._database = _quoted(database or container_name(target))
+        self._table = f"{self._database}.{_quoted(table or container_name(target))}"
+
+    def connect(self, server: Server, timeout: float) -> _Connection:
+        """Connect and log in to one server."""
+        settings = self._settings
+        connection = pymysql.Connection(
+            host=settings.server_name(server[0]),
+            port=server[1],
+            user=settings.user or None,
+            password=settings.password.encode(),
+            ssl=settings.tls,
+            ssl_disabled=not settings.tls,
+            autocommit=True,
+            read_timeout=self.target.timeout,
+            write_timeout=self.target.timeout,
+            defer_connect=True,
+        )
+        connection.connect(settings.connect(server, timeout, tls=False))
+        return connection
+
+    def disconnect(self, connection: _Connection) -> None:
+        """Close the PyMySQL connection."""
+        connection.close()
+
+    def set_up(self) -> None:
+        """Create the table for the keys, unless the option `table` names an existing one."""
+        if self._owns_database:
+            self._run(f"CREATE DATABASE IF NOT EXISTS {self._database}")
+        if self._owns_table:
+            self._run(
+                f"CREATE TABLE IF NOT EXISTS {self._table} "
+                "(name VARCHAR(255) PRIMARY KEY, value LONGTEXT) "
+                "ENGINE InnoDB CHARACTER SET utf8mb4 COLLATE utf8mb4_bin"
+            )
+
+    def put(self, connection: _Connection, key: str, value: str) -> WriteOutcome:
+        """Replace a row. The connection stays open after an error such as "read-only"."""
+        statement = f"REPLACE INTO {self._table} (name, value) VALUES (%s, %s)"  # noqa: S608
+        try:
+            _execute(connection, statement, key, value)
+        except pymysql.Error as error:
+            if not connection.open:
+                raise
+            reason = ": ".join(map(str, error.args))
+            return Refused(reason) if error.args[0] in _ROLLED_BACK else Unknown(reason)
+        return Ack()
+
+    def get(self, connection: _Connection, keys: Sequence[str]) -> Mapping[str, str]:
+        """Select the rows with these keys."""
+        statement = f"SELECT name, value FROM {self._table} WHERE name IN %s"  # noqa: S608
+        return dict(_execute(connection, statement, keys))
+
+    def clean_up(self, keys: Sequence[str]) -> None:
+        """Drop the objects that `set_up` created, or delete the keys from the user's table."""
+        if self._owns_database:
+            self._run(f"DROP DATABASE IF EXISTS {self._database}")
+        elif self._owns_table:
+            self._run(f"DROP TABLE IF EXISTS {self._table}")
+        else:
+            self.delete(keys)
+
+    def delete(self, keys: Sequence[str]) -> None:
+        """Delete the rows with these keys."""
+        statement = f"DELETE FROM {self._table} WHERE name IN %s"  # noqa: S608
+        self.in_batches(lambda connection, batch: _execute(connection, statement, batch), keys)
+
+    def _run(self, statement: str) -> None:
+        self.call(lambda connection: _execute(connection, statement))
+
+
+def _execute(connection: _Connection, statement: str, *values: object) -> Any:
+    with connection.cursor() as cursor:
+        cursor.execute(statement, values)
+        return cursor.fetchall()
+
+
+def _quoted(name: str) -> str:
+    return "`" + name.replace("`", "``").replace("%", "%%") + "`"

@@ -1,0 +1,217 @@
+"""The driver for the key-value store of NATS JetStream, which uses nats-py."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+
+from nats.aio.client import Client as Nats
+from nats.errors import Error as NatsError
+from nats.js.errors import APIError, KeyNotFoundError, NoStreamResponseError, NotFoundError
+
+from raftfleet.systems.protocol import Ack, Refused, Unknown, UnsentError
+
+from .library import LibraryClient
+from .settings import Settings, container_name, describe, silence
+
+if TYPE_CHECKING:
+    import socket
+    from collections.abc import Coroutine, Mapping, Sequence
+
+    from nats.js.kv import KeyValue
+
+    from raftfleet.systems.client import Target
+    from raftfleet.systems.protocol import WriteOutcome
+
+    from .settings import Server
+
+__all__ = ["NatsClient"]
+
+silence("nats")
+silence("asyncio")  # it warns whenever a TLS connection of nats-py ends
+
+T = TypeVar("T")
+
+_OPTIONS: Final = ("token", "bucket", "replicas")
+_NOT_CLUSTERED: Final = 10074  # "replicas > 1 not supported in non-clustered mode"
+
+
+class _Loop(asyncio.SelectorEventLoop):
+    """An event loop that gives nats-py an open socket in place of a new connection."""
+
+    def __init__(self, sock: socket.socket) -> None:
+        super().__init__()
+        self.sock = sock
+        self.transport: asyncio.Transport | None = None
+        self.set_exception_handler(lambda _loop, _context: None)
+
+    async def create_connection(self, protocol_factory: Any, *_: Any, **__: Any) -> Any:
+        self.transport, protocol = await super().create_connection(protocol_factory, sock=self.sock)
+        return self.transport, protocol
+
+
+class _Connection:
+    """A nats-py connection with its own event loop, which runs only during an operation."""
+
+    def __init__(self, sock: socket.socket, timeout: float) -> None:
+        self.loop = _Loop(sock)
+        self.nats = Nats()
+        self.jetstream = self.nats.jetstream(timeout=timeout)
+        self.bucket: KeyValue | None = None
+        self._timeout = timeout
+        self._failure: asyncio.Future[Exception] = self.loop.create_future()
+
+    async def fail(self, error: Exception | None = None) -> None:
+        """End the running operation, because nats-py reported an error or closed the connection."""
+        if not self._failure.done():
+            self._failure.set_result(error or self.nats.last_error or EOFError("connection closed"))
+
+    def run(self, operation: Coroutine[Any, Any, T]) -> T:
+        """Run an operation until it ends, the connection fails or the timeout expires."""
+        task = self.loop.create_task(operation)
+        either: list[asyncio.Future[Any]] = [task, self._failure]
+        self.loop.run_until_complete(
+            asyncio.wait(either, timeout=self._timeout, return_when=asyncio.FIRST_COMPLETED)
+        )
+        if task.done() and not task.cancelled() and not (task.exception() and self._failure.done()):
+            return task.result()
+        task.cancel()
+        if self._failure.done():
+            raise ConnectionError(describe(self._failure.result()))
+        raise TimeoutError(f"no response within {self._timeout:g} s")
+
+    def close(self) -> None:
+        """Close the connection and its event loop."""
+
+        async def finish() -> None:
+            if self.loop.transport:
+                self.loop.transport.abort()  # a TLS shutdown would wait for the server
+            with suppress(Exception):
+                await asyncio.wait_for(self.nats.close(), self._timeout)
+            tasks = asyncio.all_tasks() - {asyncio.current_task()}
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
+
+        self.loop.run_until_complete(finish())
+        self.loop.close()
+        self.loop.sock.close()
+
+
+class NatsClient(LibraryClient[_Connection]):
+    """Writes to a JetStream key-value bucket.
+
+    nats-py's reconnects are turned off, because they send buffered writes at an unknown later time.
+    """
+
+    def __init__(self, target: Target) -> None:
+        self._settings = settings = Settings(target, {"nats": False, "tls": True}, 4222, _OPTIONS)
+        super().__init__(target, random.sample(settings.servers, len(settings.servers)))
+        self._owns_bucket = not settings.text("bucket")
+        self._name = settings.text("bucket", container_name(target))
+        self._replicas = settings.number("replicas", 3)
+
+    def connect(self, server: Server, timeout: float) -> _Connection:
+        """Connect and log in to one server."""
+        settings = self._settings
+        # As in other NATS clients, a user name without a password is a token.
+        token = settings.text("token", "" if settings.password else settings.user)
+        connection = _Connection(settings.connect(server, timeout, tls=False), self.target.timeout)
+        connecting = connection.nats.connect(
+            "nats://127.0.0.1",  # only a placeholder, because the socket is already open
+            name="raftfleet",
+            user=settings.user if settings.password else None,
+            password=settings.password or None,
+            token=token or None,
+            tls=settings.tls,
+            tls_hostname=settings.server_name(server[0]),
+            allow_reconnect=False,
+            connect_timeout=timeout,  # type: ignore[arg-type]
+            error_cb=connection.fail,
+            closed_cb=connection.fail,
+        )
+        try:
+            connection.run(connecting)
+        except BaseException:
+            connection.close()
+            raise
+        return connection
+
+    def disconnect(self, connection: _Connection) -> None:
+        """Close the nats-py connection."""
+        connection.close()
+
+    def set_up(self) -> None:
+        """Create the bucket for the keys, unless the option `bucket` names an existing one."""
+
+        async def create(connection: _Connection) -> None:
+            # Without direct reads, only the stream's leader responds, so reads are not stale.
+            create_bucket = connection.jetstream.create_key_value
+            try:
+                await create_bucket(bucket=self._name, direct=False, replicas=self._replicas)
+            except APIError as error:
+                if error.err_code != _NOT_CLUSTERED:
+                    raise
+                await create_bucket(bucket=self._name, direct=False, replicas=1)
+
+        if self._owns_bucket:
+            self.call(lambda connection: connection.run(create(connection)))
+
+    def put(self, connection: _Connection, key: str, value: str) -> WriteOutcome:
+        """Put a key. The write is refused if no server is responsible for the bucket."""
+        bucket = self._bucket(connection)
+        try:
+            connection.run(bucket.put(key, value.encode()))
+        except NoStreamResponseError as error:
+            return Refused(describe(error))
+        except APIError as error:
+            return Unknown(describe(error))
+        return Ack()
+
+    def get(self, connection: _Connection, keys: Sequence[str]) -> Mapping[str, str]:
+        """Get the values of these keys concurrently."""
+        bucket, values = self._bucket(connection), {}
+
+        async def get_key(key: str) -> None:
+            with suppress(KeyNotFoundError):
+                values[key] = ((await bucket.get(key)).value or b"").decode()
+
+        async def get_all() -> None:
+            await asyncio.gather(*map(get_key, keys))
+
+        connection.run(get_all())
+        return values
+
+    def clean_up(self, keys: Sequence[str]) -> None:
+        """Delete the bucket that `set_up` created, or purge the keys from the user's bucket."""
+
+        def delete(connection: _Connection) -> None:
+            with suppress(NotFoundError):
+                connection.run(connection.jetstream.delete_key_value(self._name))
+
+        if self._owns_bucket:
+            self.call(delete)
+        else:
+            self.delete(keys)
+
+    def delete(self, keys: Sequence[str]) -> None:
+        """Purge these keys from the bucket's stream, which leaves no delete markers."""
+
+        async def purge(connection: _Connection, batch: Sequence[str]) -> None:
+            purge_stream, name = connection.jetstream.purge_stream, self._name
+            await asyncio.gather(
+                *(purge_stream(f"KV_{name}", subject=f"$KV.{name}.{key}") for key in batch)
+            )
+
+        self.in_batches(lambda opened, batch: opened.run(purge(opened, batch)), keys)
+
+    def _bucket(self, connection: _Connection) -> KeyValue:
+        if connection.bucket is None:
+            try:
+                connection.bucket = connection.run(connection.jetstream.key_value(self._name))
+            except (NatsError, OSError) as error:
+                problem = f"cannot open the bucket {self._name}: {describe(error)}"
+                raise UnsentError(problem) from error
+        return connection.bucket

@@ -1,0 +1,80 @@
+"""The driver for the key-value secrets engines of Vault and OpenBao, which uses the HTTP API."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final
+from urllib.parse import quote, urlsplit
+
+from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
+
+from .http import HttpClient
+from .settings import invalid
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from raftfleet.systems.client import Target
+    from raftfleet.systems.protocol import WriteOutcome
+
+__all__ = ["VaultClient"]
+
+_REFUSALS: Final = ("Vault is sealed", "active cluster node not found", "permission denied")
+
+
+class VaultClient(HttpClient):
+    """Writes secrets below the path in the endpoint's address, or to the token's cubbyhole."""
+
+    def __init__(self, target: Target) -> None:
+        super().__init__(target, 8200, ("token", "namespace", "kv_version"))
+        settings = self.settings
+        if not settings.text("token"):
+            raise invalid(target, "the option `token` is not set", "set it to a Vault token")
+        self._headers = {"X-Vault-Token": settings.text("token")}
+        if namespace := settings.text("namespace"):
+            self._headers["X-Vault-Namespace"] = namespace
+        self._versioned = settings.number("kv_version", 1) == 2
+        self._mount, _, self._directory = (settings.path or "cubbyhole").partition("/")
+
+    def put(self, key: str, value: str) -> WriteOutcome:
+        """Write a secret with the single field `value`."""
+        secret = {"value": value}
+        status, content = self._send("PUT", key, {"data": secret} if self._versioned else secret)
+        if status == 204 or (status == 200 and "request_id" in content):
+            return Ack()
+        reason = _reason(status, content)
+        certain = status == 307 or any(refusal in reason for refusal in _REFUSALS)
+        return Refused(reason) if certain else Unknown(reason)
+
+    def read(self, keys: Sequence[str]) -> Mapping[str, str]:
+        """Return the values of the secrets that exist. Each secret takes one request."""
+        values = {}
+        for key in keys:
+            status, content = self._send("GET", key)
+            if status == 200 and "data" in content:
+                secret = content["data"]["data"] if self._versioned else content["data"]
+                values[key] = secret["value"]
+            elif status != 404 or content.get("errors") != []:
+                raise AccessError(_reason(status, content))
+        return values
+
+    def delete(self, keys: Sequence[str]) -> None:
+        """Delete these secrets with all their versions."""
+        for key in keys:
+            status, content = self._send("DELETE", key)
+            if status != 204:
+                raise AccessError(_reason(status, content))
+
+    def _send(self, method: str, key: str, body: object = None) -> tuple[int, Any]:
+        """Send a request for a secret, and follow a standby's redirect to the active node."""
+        section = ("metadata" if method == "DELETE" else "data") if self._versioned else ""
+        path = quote("/".join(filter(None, ("/v1", self._mount, section, self._directory, key))))
+        response, content = self.request(method, path, body, self._headers)
+        active = urlsplit(response.getheader("Location", ""))
+        if response.status == 307 and active.hostname:
+            server = active.hostname, active.port or (443 if active.scheme == "https" else 80)
+            response, content = self.request(method, path, body, self._headers, server)
+        return response.status, content
+
+
+def _reason(status: int, content: Any) -> str:
+    return " ".join(" ".join(content.get("errors", ())).split()) or f"HTTP status {status}"

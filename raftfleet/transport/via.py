@@ -1,0 +1,90 @@
+"""Lets a client library on the controller reach its servers from another host, through SSH."""
+
+from __future__ import annotations
+
+import errno
+import os
+import threading
+from typing import TYPE_CHECKING
+
+from raftfleet.errors import UnreachableError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from .protocol import Endpoint, Transport
+
+__all__ = ["Via"]
+
+
+class Via:
+    """The forwarded ports through which one client reaches its servers from an SSH host.
+
+    The SSH host resolves the servers' names. ``timeout`` limits each connection attempt.
+    """
+
+    def __init__(self, transport: Transport, timeout: float) -> None:
+        self._transport = transport
+        self._timeout = timeout
+        self._lock = threading.Lock()
+        self._closed = False
+        self._ports: dict[tuple[str, int], Endpoint] = {}
+        self._is_connected: Callable[[], bool] = lambda: True
+        self._failure: UnreachableError | None = None
+
+    def route(self, host: str, port: int) -> tuple[str, int]:
+        """Connect to a server from the SSH host, and return the local address of that connection.
+
+        Call this before each connection. It raises `ConnectionRefusedError` or `TimeoutError` as a
+        direct connection would, and `ConnectionAbortedError` if the SSH connection fails.
+        """
+        # The caller might give up, and ask for the reason, while SSH is still connecting.
+        self._failure = UnreachableError(f"{self._transport.host} does not respond to SSH")
+        try:
+            try:
+                endpoint = self._forwarded(host, port)
+                self._is_connected = endpoint.watch()
+            except TimeoutError:
+                raise self._failure from None
+            self._failure = None
+            endpoint.reserve()
+        except UnreachableError as error:
+            self._failure = error
+            if stale := self._ports.pop((host, port), None):
+                stale.close()
+            raise ConnectionAbortedError(error.message) from error
+        except ConnectionRefusedError:
+            raise OSError(errno.ECONNREFUSED, os.strerror(errno.ECONNREFUSED)) from None
+        except TimeoutError:
+            raise TimeoutError("timed out") from None
+        return endpoint.host, endpoint.port
+
+    def failure(self) -> UnreachableError | None:
+        """Return the error of the client's SSH connection, or None if that connection works.
+
+        Call this after an operation has failed. An error means that the failure is no evidence
+        about the server. The check can take a second.
+        """
+        if self._failure or self._is_connected():
+            return self._failure
+        return UnreachableError(f"the SSH connection to {self._transport.host} was lost")
+
+    def close(self) -> None:
+        """Close the forwarded ports and their connections."""
+        with self._lock:
+            self._closed = True
+            ports, self._ports = self._ports, {}
+        for endpoint in ports.values():
+            endpoint.close()
+
+    def _forwarded(self, host: str, port: int) -> Endpoint:
+        if known := self._ports.get((host, port)):
+            return known
+        endpoint = self._transport.forward(host, port, timeout=self._timeout)
+        with self._lock:
+            kept = None if self._closed else self._ports.setdefault((host, port), endpoint)
+        if kept is not endpoint:
+            endpoint.close()
+        if kept is None:
+            raise UnreachableError(f"the tunnel through {self._transport.host} is closed")
+        return kept

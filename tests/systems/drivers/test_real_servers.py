@@ -1,0 +1,172 @@
+"""Every driver against a real server of its product, with a login and TLS."""
+
+from __future__ import annotations
+
+import signal
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+import pytest
+
+from raftfleet.systems import Ack, Refused, UnsentError
+from raftfleet.transport.via import Via
+from tests.e2e.conftest import only_in_soak
+from tests.transport.conftest import ssh, sshd  # noqa: F401 - fixtures
+from tests.transport.sshd import free_port
+
+from .servers import HERE, PATIENCE, Server, eventually, mariadb, psql, redis_cli, serving
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.systems.client import Client
+    from tests.transport.conftest import MakeTransport
+
+pytestmark = pytest.mark.hosts
+VALUES = {"k-1": "one", "k-2": 'it\'s "100%" ü\n', "k-3": "x" * 5000}
+QUICK = ("redis_sentinel", "postgresql", "nats", "etcd")
+SLOW = ("redis", "redis_cluster", "mysql", "zookeeper")
+
+
+@pytest.fixture(
+    scope="module", params=[*QUICK, *(pytest.param(name, marks=only_in_soak) for name in SLOW)]
+)
+def server(request: pytest.FixtureRequest) -> Iterator[Server]:
+    with serving(request.param) as started:
+        yield started
+
+
+@pytest.fixture
+def client(server: Server) -> Iterator[Client]:
+    with closing(server.client()) as opened:
+        opened.open()
+        opened.set_up()
+        yield opened
+        opened.clean_up(list(VALUES))
+
+
+def test_it_writes_reads_and_removes_keys_without_any_output(
+    client: Client, capfd: pytest.CaptureFixture[str]
+) -> None:
+    client.set_up()  # the objects exist after an interrupted run
+    assert client.write("k-1", "old") == Ack()
+    assert [client.write(key, value) for key, value in VALUES.items()] == [Ack()] * 3
+    assert client.read([*(f"absent-{number}" for number in range(600)), *VALUES]) == VALUES
+    client.delete(["k-2", "k-3", "absent"])
+    assert client.read(list(VALUES)) == {"k-1": "one"}
+    client.clean_up(list(VALUES))
+    client.set_up()
+    assert client.read(list(VALUES)) == {}
+    assert capfd.readouterr() == ("", "")
+
+
+@pytest.mark.usefixtures("client")
+@pytest.mark.parametrize("wrong", [{"password": "wrong"}, {"server_name": "other.test"}], ids=str)
+def test_a_wrong_password_or_certificate_refuses_the_write(
+    server: Server, wrong: dict[str, object]
+) -> None:
+    if server.driver == "zookeeper" and "password" in wrong:
+        pytest.skip("ZooKeeper accepts any digest login")
+    with closing(server.client(wrong)) as client:
+        outcome = client.write("k-1", "one")
+    assert isinstance(outcome, Refused)
+    words = ("certificate",) if "server_name" in wrong else ("password", "Authorization")
+    assert any(word in outcome.reason for word in words), outcome
+
+
+@pytest.mark.usefixtures("client")
+def test_a_server_that_is_down_is_skipped_or_refuses_the_write(server: Server) -> None:
+    scheme, separator, rest = server.address.rpartition("://")
+    hosts, slash, path = rest.partition("/")
+    down = f"{scheme}{separator}{HERE}:{free_port()}"
+    with closing(server.client(address=f"{down},{rest}")) as client:
+        assert client.write("k-1", "one") == Ack()
+    with closing(server.client(address=f"{down}{slash}{path}")) as client:
+        with pytest.raises(UnsentError, match="Connection refused"):
+            client.open()
+        assert isinstance(client.write("k-1", hosts), Refused)
+
+
+@pytest.mark.usefixtures("client")
+def test_a_silent_server_times_out_and_the_write_is_not_called_refused(server: Server) -> None:
+    with closing(server.client(timeout=0.5)) as client:
+        eventually(lambda: client.write("k-1", "one") == Ack())
+        server.send(signal.SIGSTOP)
+        try:
+            with pytest.raises(Exception, match=r"(?i)no response|timed? ?out"):
+                client.write("k-2", "two")
+            client.close()
+            with pytest.raises(UnsentError):
+                client.open()
+        finally:
+            server.send(signal.SIGCONT)
+        eventually(lambda: client.write("k-3", "three") == Ack())
+
+
+@pytest.mark.usefixtures("client")
+def test_it_reaches_every_server_through_ssh(server: Server, ssh: MakeTransport) -> None:  # noqa: F811
+    ports = set()
+
+    def route(host: str, port: int) -> tuple[str, int]:
+        ports.add(port)
+        return via.route(host.replace("db.test", HERE), port)
+
+    # The name in the address is checked against the certificate, and is not resolved locally.
+    discovers = "+" in server.address
+    address = server.address if discovers else server.address.replace(HERE, "db.test")
+    options = {} if discovers else {"server_name": None}
+    with (
+        closing(Via(ssh(), PATIENCE)) as via,
+        closing(server.client(options, address=address, route=route)) as client,
+    ):
+        assert [client.write(key, value) for key, value in VALUES.items()] == [Ack()] * 3
+        assert client.read(list(VALUES)) == VALUES
+        assert via.failure() is None
+    assert len(ports) == (2 if discovers else 1)
+
+
+def test_a_read_only_server_refuses_writes(server: Server, client: Client) -> None:
+    if server.driver == "postgresql":
+        setting = "-c default_transaction_read_only=on"
+        with closing(server.client({"options": setting})) as read_only:
+            outcome = read_only.write("k-1", "one")
+        primary_only = {"options": setting, "target_session_attrs": "read-write"}
+        with pytest.raises(UnsentError, match="read-only"):
+            server.client(primary_only).open()
+    elif server.driver == "mysql":
+        mariadb(server, "SET GLOBAL read_only = 1")
+        outcome = client.write("k-1", "one")
+        mariadb(server, "SET GLOBAL read_only = 0")
+    elif server.driver == "redis" and "cluster" not in server.address:
+        redis_cli(server, "replicaof", HERE, free_port())
+        outcome = client.write("k-1", "one")
+        redis_cli(server, "replicaof", "no", "one")
+    else:
+        pytest.skip("a single server of this product cannot be made read-only")
+    assert isinstance(outcome, Refused)
+    assert "read only" in outcome.reason.replace("-", " ")
+    assert client.read(["k-1"]) == {}
+
+
+def test_only_the_objects_that_the_driver_created_are_dropped(
+    server: Server, client: Client
+) -> None:
+    if server.driver == "postgresql":
+        psql(server, "CREATE TABLE mine (key text PRIMARY KEY, value text)")
+        query, options = psql, {"table": "mine"}
+        table, listing = "mine", "SELECT tablename FROM pg_tables WHERE schemaname = 'public'"
+    elif server.driver == "mysql":
+        mariadb(server, "CREATE DATABASE shop")
+        mariadb(server, "CREATE TABLE shop.mine (name VARCHAR(99) PRIMARY KEY, value TEXT)")
+        query, options = mariadb, {"database": "shop", "table": "mine"}
+        table, listing = "shop.mine", "SHOW DATABASES"
+    else:
+        pytest.skip("this product has no tables")
+    with closing(server.client(options)) as guest:
+        guest.set_up()
+        assert [guest.write("theirs", "kept"), guest.write("k-1", "one")] == [Ack()] * 2
+        guest.clean_up(["k-1"])
+    assert query(server, f"SELECT value FROM {table}") == "kept"
+    assert "raftfleet_endpoint_app" in query(server, listing)
+    client.clean_up([])
+    assert "raftfleet" not in query(server, listing)
