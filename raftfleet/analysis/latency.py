@@ -10,8 +10,9 @@ from __future__ import annotations
 import enum
 import math
 from bisect import bisect_left, bisect_right
-from itertools import accumulate, chain
-from operator import attrgetter
+from collections import defaultdict
+from itertools import accumulate, filterfalse
+from operator import attrgetter, sub
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from raftfleet.record import Record
@@ -19,7 +20,7 @@ from raftfleet.record import Record
 from .spans import total, within
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from .fault_periods import FaultPeriod
     from .window import Window
@@ -50,28 +51,40 @@ _SLOW_WRITES, _SLOW_SECONDS = 3, 0.3
 _DRAIN = 0.15
 """How much of a slow write a normal write cancels. One slow node out of seven still adds up."""
 _SETTLED, _LONG_GAP = 2.0, 2.0
-_POINTS, _SHORTEST_STEP, _WRITES_PER_POINT = 3000, 0.05, 4
+_POINTS, _WRITES_PER_POINT = 3000, 4
+_SHORTEST_STEP, _SUMMARISED_STEP = 0.05, 0.5
+_OFFSETS = tuple((part + 0.5) / 20 - 0.5 for part in range(20))
+"""Writes that were recorded as a total are spread evenly over these fractions of their interval."""
 _NO_ERROR = frozenset({"ok", "skipped"})
-_SCHEDULED = attrgetter("scheduled")
+_SCHEDULED, _ENDED = attrgetter("scheduled"), attrgetter("ended")
+_WRITES, _SPREAD = attrgetter("writes"), attrgetter("spread")
+
+
+def _cumulative(values: list[float], weights: list[float]) -> tuple[list[float], Sequence[float]]:
+    """Return the values sorted, and the running total of their weights, which begins with 0."""
+    if weights.count(1) == len(weights):  # the usual case, and several times faster
+        return sorted(values), range(len(values) + 1)
+    order = sorted(range(len(values)), key=values.__getitem__)
+    return [values[i] for i in order], [0, *accumulate(weights[i] for i in order)]
 
 
 class Latencies:
     """The distribution of the latencies of some writes, in seconds."""
 
     def __init__(self, samples: Iterable[Sample]) -> None:
-        waits = sorted(
-            (ended - scheduled, writes)
-            for scheduled, ended, outcome, writes in samples
-            if outcome in _NO_ERROR or ended - scheduled >= _TIMED_OUT
-        )
-        self._seconds = [seconds for seconds, _ in waits]
-        self._ranks = list(accumulate(writes for _, writes in waits))
-        self.count = self._ranks[-1] if waits else 0
+        counted = [
+            sample
+            for sample in samples
+            if sample.outcome in _NO_ERROR or sample.ended - sample.scheduled >= _TIMED_OUT
+        ]
+        waits = list(map(sub, map(_ENDED, counted), map(_SCHEDULED, counted)))
+        self._seconds, self._ranks = _cumulative(waits, list(map(_WRITES, counted)))
+        self.count = round(self._ranks[-1])
 
     def percentile(self, percent: int) -> float | None:
         """Return a percentile (1 to 100) by the nearest-rank method, or None without any writes."""
         rank = math.ceil(self.count * percent / 100)
-        return self._seconds[bisect_left(self._ranks, rank)] if self.count else None
+        return self._seconds[bisect_left(self._ranks, rank) - 1] if self.count else None
 
 
 class Phase(Record, frozen=True):
@@ -225,7 +238,7 @@ def _recovery(
         return Recovery.UNKNOWN, None
     full = max(_SLOW_WRITES, _SLOW_SECONDS * rate)
     level, normal, rose, back = 0.0, 0, False, None
-    for scheduled, ended, outcome, writes in samples:
+    for scheduled, ended, outcome, writes, _ in samples:
         settled = back is not None and scheduled > max(back, fault.end) + _SETTLED
         if outcome in _NO_ERROR and ended - scheduled <= max(slow_above, settled * _TIMED_OUT):
             level = max(0.0, level - _DRAIN * writes)
@@ -241,17 +254,23 @@ def _recovery(
 
 
 class _Tally:
-    """Counts the writes in any period, given (time, number of writes) pairs."""
+    """Counts the writes in any period. ``time`` selects when a write counts: its start or its end."""
 
-    def __init__(self, counts: Iterable[tuple[float, int]]) -> None:
-        ordered = sorted(counts)
-        self._times = [t for t, _ in ordered]
-        self._totals = [0, *accumulate(count for _, count in ordered)]
+    def __init__(self, samples: Sequence[Sample], time: Callable[[Sample], float]) -> None:
+        exact = list(filterfalse(_SPREAD, samples))
+        times, weights = list(map(time, exact)), list(map(_WRITES, exact))
+        totals: dict[tuple[float, float], int] = defaultdict(int)
+        for sample in filter(_SPREAD, samples):
+            totals[round(time(sample), 2), sample.spread] += sample.writes
+        for (t, spread), count in totals.items():
+            times += [t + spread * offset for offset in _OFFSETS]
+            weights += [count / len(_OFFSETS)] * len(_OFFSETS)
+        self._times, self._totals = _cumulative(times, weights)
         self.total = self._totals[-1]
 
     def between(self, start: float, end: float) -> int:
         first, last = bisect_left(self._times, start), bisect_left(self._times, end)
-        return self._totals[last] - self._totals[first]
+        return round(self._totals[last] - self._totals[first])
 
 
 class _Meter:
@@ -259,10 +278,10 @@ class _Meter:
 
     def __init__(self, path: WritePath) -> None:
         self._path = path
-        every = list(chain(path.samples, path.to_absent, path.unobserved))
-        self._scheduled = _Tally((sample.scheduled, sample.writes) for sample in every)
-        self._acknowledged = _Tally((s.ended, s.writes) for s in every if s.outcome == "ok")
-        self._unobserved = _Tally((s.scheduled, s.writes) for s in path.unobserved)
+        every = [*path.samples, *path.to_absent, *path.unobserved]
+        self._scheduled = _Tally(every, _SCHEDULED)
+        self._acknowledged = _Tally([s for s in every if s.outcome == "ok"], _ENDED)
+        self._unobserved = _Tally(path.unobserved, _SCHEDULED)
         self.rate = max(1, self._scheduled.total) / max(_SHORTEST_STEP, total(path.writing))
 
     def phase(self, name: str, start: float, end: float, samples: Sequence[Sample]) -> Phase:
@@ -293,7 +312,9 @@ class _Meter:
 
     def step(self, run_seconds: float) -> float:
         """Return the seconds per point of a chart: enough for a few writes, and few points per run."""
-        least = max(_SHORTEST_STEP, _WRITES_PER_POINT / self.rate, run_seconds / _POINTS)
+        summarised = any(map(_SPREAD, self._path.samples))
+        shortest = _SUMMARISED_STEP if summarised else _SHORTEST_STEP
+        least = max(shortest, _WRITES_PER_POINT / self.rate, run_seconds / _POINTS)
         scale = 10.0 ** math.floor(math.log10(least))
         return next(scale * factor for factor in (1, 2, 5, 10) if scale * factor >= 0.999 * least)
 

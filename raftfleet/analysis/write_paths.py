@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from raftfleet.journal import endpoint_events
 from raftfleet.journal import events as ev
+from raftfleet.journal.load_events import LoadSampled, bucket_limit
 from raftfleet.record import Record
 
 from .outages import SHORTEST_SEEN, writing
@@ -28,19 +29,23 @@ __all__ = ["Sample", "WritePath", "partition_by_overlap", "path_name", "write_pa
 
 _MOST_STEPS = 50
 """A series of skipped writes is represented by at most this many samples."""
+_DROPPED_AFTER = 1.0001
+"""The load generator drops a write that it could not send within this many seconds."""
 
 
 class Sample(NamedTuple):
     """``writes`` writes that were due at the time ``scheduled``, and waited until ``ended``.
 
     ``outcome`` is ``ok``, ``skipped``, ``refused`` or ``unknown``. A skipped write waited until
-    its client was able to send again.
+    its client was able to send again. If the writes were recorded only as a total, their times are
+    the middle of an interval that is ``spread`` seconds long.
     """
 
     scheduled: float
     ended: float
     outcome: str
     writes: int = 1
+    spread: float = 0.0
 
 
 class WritePath(Record, frozen=True):
@@ -122,8 +127,28 @@ def _direct(window: Window, gaps: ObservationGaps, blind: list[TimeSpan]) -> Wri
         samples += seen
         to_absent += missed
         unobserved += unseen
+    for summary in window.of(LoadSampled):
+        # A load generator that is short of CPU delays all of its writes.
+        (unobserved if summary.late else samples).extend(_generated(summary))
     spans = [(span.lo, span.hi) for span in writing(window)]
     return WritePath("", "", sorted(samples), sorted(to_absent), sorted(unobserved), spans)
+
+
+def _generated(summary: LoadSampled) -> Iterator[Sample]:
+    """Yield samples for the load generator's writes in one interval, from their histogram."""
+    spread = summary.t - summary.since
+    ended = summary.t - spread / 2
+    for bucket, count in summary.latency.items():
+        yield Sample(ended - min(bucket_limit(bucket), summary.slowest), ended, "ok", count, spread)
+    # Writes are sent in order, so a dropped write waited about as long as the slowest one sent.
+    waited = min(_DROPPED_AFTER, summary.slowest) if summary.ok else _DROPPED_AFTER
+    for scheduled, outcome, count in (
+        (ended, "unknown", summary.unknown),
+        (ended - waited, "refused", summary.refused),
+        (ended - waited, "skipped", summary.blocked + summary.late),
+    ):
+        if count:
+            yield Sample(scheduled, ended, outcome, count, spread)
 
 
 def _avoidable(window: Window) -> dict[str, list[TimeSpan]]:

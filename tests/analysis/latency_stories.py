@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from raftfleet.journal import endpoint_events
 from raftfleet.journal import events as ev
+from raftfleet.journal.load_events import LoadSampled, latency_bucket
 from raftfleet.testing.journal import Story
 
 if TYPE_CHECKING:
@@ -23,6 +24,11 @@ class Workload:
         self.story.writer("n2")
         self.endpoint = endpoint
         if endpoint:
+            self.story.record(
+                endpoint_events.EndpointDescribed(
+                    endpoint=endpoint, address="127.0.0.1:1", client="Client", prefix="k"
+                )
+            )
             self._of_endpoint(endpoint_events.EndpointWriterStarted, period=PERIOD)
 
     def _of_endpoint(self, kind: Any, **fields: Any) -> None:
@@ -48,6 +54,19 @@ class Workload:
                 fields = {"intended": now, "sent": now, "t": now + took, "reason": reason}
                 self._of_endpoint(endpoint_events.EndpointWrite, key="k", outcome=result, **fields)
             self.story.let(PERIOD)
+        return self
+
+    def load(self, seconds: float, latency: dict[float, int], **counts: int) -> Self:
+        """Record the load generator's summaries. ``latency`` counts the writes of each one."""
+        for _ in range(round(seconds * 4)):
+            since = self.story.now
+            self.write(0.005).story.let(0.25)
+            histogram = {latency_bucket(took): count for took, count in latency.items()}
+            totals: dict[str, Any] = {"ok": sum(latency.values()), **counts}
+            slowest = max(latency, default=0.0)
+            self.story.record(
+                LoadSampled(since=since, latency=histogram, slowest=slowest, **totals)
+            )
         return self
 
     def fault(self, kind: str = "slow-link") -> Self:

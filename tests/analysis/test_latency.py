@@ -189,3 +189,23 @@ def test_an_endpoint_has_its_own_figures_metrics_and_finding() -> None:
     )
     assert values["raftfleet_latency_recovery_seconds", "app", "pooled"] == pytest.approx(1.01)
     assert ("raftfleet_latency_seconds", "app", "pooled", "during", "p99") not in values
+
+
+def test_the_load_generators_histograms_count_as_direct_writes() -> None:
+    usual = {0.002: 1200, 0.01: 50}
+    workload = Workload().load(2, usual).fault().load(1, {}).load(2, {}, refused=1250)
+    workload.load(0.25, {0.9: 2500, 0.4: 2500, 0.002: 1250}).load(1, usual).undo().load(3, usual)
+    (drill,) = judge(workload.journal()).drills
+    (path,) = drill.latency
+    before, during, after = path.faults[0].phases
+    assert (after.p50, after.p99) == pytest.approx((0.002, 0.01), rel=0.09)
+    assert (before.throughput, after.throughput) == pytest.approx((5004, 5004), rel=0.01)
+    assert (during.failed, during.max) == (10_000, pytest.approx(1, abs=0.01))
+    assert path.faults[0].recovered_after == pytest.approx(3, abs=0.3)
+    steady = [point.acknowledged / path.step for point in path.points[-4:]]
+    assert steady == pytest.approx([5004] * 4, rel=0.03)
+
+
+def test_a_load_generator_that_is_short_of_cpu_does_not_exceed_the_limit() -> None:
+    workload = Workload(latency=0.1).load(1, {0.002: 250}).fault().load(2, {0.9: 200}, late=50)
+    assert [f.severity for f in findings(workload.undo())] == [Severity.GAP]

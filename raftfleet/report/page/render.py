@@ -14,17 +14,18 @@ from raftfleet.report.text import seconds
 __all__ = ["render"]
 
 
-def render(template: str, script: str | None, **values: object) -> str:
+def render(template: str, script: str | tuple[str, ...] | None, **values: object) -> str:
     """Return an HTML page rendered from a Jinja template, with ``values`` HTML-escaped.
 
-    The style sheet, the D3 library and the JavaScript file named ``script`` are embedded in the
-    page. A page without a script gets only the style sheet.
+    The style sheet, the D3 library and the JavaScript files named by ``script`` are embedded in
+    the page. A page without a script gets only the style sheet.
     """
     environment = Environment(loader=FunctionLoader(_asset), autoescape=True)
     environment.filters |= {"allowed": _allowed, "seconds": seconds}
     environment.policies["json.dumps_function"] = _json
     if script is not None:
-        values |= {"library": _asset("d3.min.js"), "script": _asset(script)}
+        names = (script,) if isinstance(script, str) else script
+        values |= {"library": _asset("d3.min.js"), "script": "".join(map(_asset, names))}
     return environment.get_template(template).render(style=_asset("style.css"), **values)
 
 

@@ -7,8 +7,10 @@ from pathlib import PurePath
 from typing import TYPE_CHECKING, Final
 from urllib.parse import quote
 
+from raftfleet.analysis.write_paths import path_name
 from raftfleet.checks import Severity
 from raftfleet.journal import events as ev
+from raftfleet.report.latency_text import COLUMNS, phase_cells, recovery_text
 from raftfleet.report.verdict_lines import headline, result_rows, table_cells
 from raftfleet.report.verdict_summary import summarize_verdict
 
@@ -39,12 +41,21 @@ _LEGEND: Final = (
     ("write unknown", "outcome unknown"),
     ("outage", "outage"),
 )
+_IF_DRAWN: Final = (
+    ("write skipped", "writes not sent"),
+    ("read failed", "reads failed"),
+    ("read stale", "stale reads"),
+    ("attempt ok", "probe succeeded"),
+    ("attempt failed", "probe failed"),
+    ("attempt unknown", "probe could not run"),
+)
 
 
 def run_page(judgement: Judgement, journal: Journal) -> str:
     """Return the HTML report of a run, given its check results (``judgement``) and its journal."""
     summary = summarize_verdict(judgement, journal)
     drawn = timeline(judgement, journal)
+    kinds = {mark.kind for lane in drawn.lanes for mark in lane.marks}
     rows = failover_rows(judgement)
     leaders = [
         (leader_kind(position), f"{node} is leader") for position, node in enumerate(summary.nodes)
@@ -63,7 +74,7 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
 
     return render(
         "report.html",
-        "timeline.js",
+        ("charts.js", "timeline.js"),
         summary=summary,
         headline=headline(summary) if summary.drills else "no drill",
         answers=result_rows(summary),
@@ -72,7 +83,17 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
         by_severity=_by_severity,
         timeline=drawn,
         moment=moment,
-        legend=[*leaders, *_LEGEND],
+        legend=[*leaders, *_LEGEND, *(entry for entry in _IF_DRAWN if entry[0] in kinds)],
+        latency=[
+            (drill.drill, path_name(path), fault)
+            for drill in judgement.drills
+            for number in range(len(drill.latency[0].faults) if drill.latency else 0)
+            for path in drill.latency
+            for fault in [path.faults[number]]
+        ],
+        latency_columns=COLUMNS,
+        phase_cells=phase_cells,
+        recovery_text=recovery_text,
         failovers=rows,
         longest=max((row.until for row in rows), default=1.0),
         logs=_logs(journal),

@@ -12,6 +12,8 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
 from raftfleet.report.text import duration_range
 
+from .application_lanes import EndpointLanes, probe_lanes
+from .curves import Curve, curves, shaded_faults
 from .marks import Lane, Mark, in_rows
 from .node_states import NodeStates
 from .roles import Roles
@@ -35,7 +37,7 @@ class Timeline(msgspec.Struct, frozen=True):
     Times are in seconds since the start of the first drill. ``zero`` is that start on the
     controller's monotonic clock, and ``wall`` is the same start in Unix time. ``whole`` is the
     (start, end) of the run. ``drills`` extends from the start of the first drill to the end of the
-    last.
+    last. ``curves`` and ``faults`` are drawn in the charts of latency and throughput.
     """
 
     zero: float
@@ -44,6 +46,8 @@ class Timeline(msgspec.Struct, frozen=True):
     drills: tuple[float, float]
     groups: list[str]
     lanes: list[Lane]
+    curves: list[Curve]
+    faults: list[tuple[float, float, str]]
 
 
 def timeline(judgement: Judgement, journal: Journal) -> Timeline:
@@ -57,35 +61,42 @@ def timeline(judgement: Judgement, journal: Journal) -> Timeline:
     over = Interval(ended, math.inf)
     described = journal.of(ev.ClusterDescribed)
     nodes = [node.name for node in described[-1].nodes] if described else []
-    roles, writes = _traffic(journal, nodes)
-    lanes = [lane for lane in _lanes(judgement, journal, nodes, roles, writes, over) if lane.marks]
+    roles, writes, endpoints = _traffic(journal, nodes)
+    lanes = [
+        *_lanes(judgement, journal, nodes, roles, writes, over),
+        *endpoints.lanes(),
+        *probe_lanes(journal),
+        *_finding_lanes(judgement, journal),
+    ]
     return Timeline(
         zero=zero,
         wall=round(wall, 3),
         whole=(began - zero, ended - zero),
         drills=(0.0, drills_end - zero),
         groups=roles.groups,
-        lanes=[_counted_from(zero, lane) for lane in lanes],
+        lanes=[_counted_from(zero, lane) for lane in lanes if lane.marks],
+        curves=curves(judgement, zero),
+        faults=shaded_faults(judgement, zero),
     )
 
 
-def _traffic(journal: Journal, nodes: list[str]) -> tuple[Roles, WriteRuns]:
+def _traffic(journal: Journal, nodes: list[str]) -> tuple[Roles, WriteRuns, EndpointLanes]:
     """Collect the nodes' roles and the client writes in one pass, because journals can be large."""
-    roles, writes = Roles(nodes), WriteRuns()
+    roles, writes, endpoints = Roles(nodes), WriteRuns(), EndpointLanes()
     for event in journal.events:
         match event:
             case ev.StatusSeen():
                 roles.saw(event)
             case ev.WriteEnded():
-                writes.add(event)
+                writes.add(event.via, event)
             case ev.StatusMissed():
                 roles.missed(event)
             case ev.WriteSkipped():
-                writes.skipped(event)
+                writes.skipped(event.via, event, event.reason)
             case _:
-                pass
+                endpoints.add(event)
     roles.finish()
-    return roles, writes
+    return roles, writes, endpoints
 
 
 def _lanes(
@@ -120,6 +131,9 @@ def _lanes(
     for via in writes.vias:
         via_outages = [_outage(outage) for outage in outages if outage.via == via]
         yield Lane("Writes through", via, [*via_outages, *writes.through(via)])
+
+
+def _finding_lanes(judgement: Judgement, journal: Journal) -> Iterator[Lane]:
     yield from shared_uses(_placed(judgement), journal)
     findings = [(finding.check == _LOGS, _finding(finding)) for finding in _placed(judgement)]
     others = [mark for of_logs, mark in findings if not of_logs]

@@ -1,9 +1,12 @@
-"""Bars on the HTML timeline for writes. Consecutive writes with the same outcome share one bar."""
+"""Bars on the HTML timeline for writes and other operations.
+
+Consecutive operations with the same outcome share one bar.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec import field
 
@@ -13,14 +16,15 @@ from raftfleet.record import Record
 from .marks import Mark
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator, Mapping
 
     from raftfleet.journal import events as ev
+    from raftfleet.journal.endpoint_events import EndpointWrite, EndpointWritesSkipped
 
-__all__ = ["WriteRuns"]
+__all__ = ["Attempt", "WriteRuns", "outcome_bars"]
 
 _PAUSE: Final = 2.0
-"""Writes that are more than this many seconds apart are not merged."""
+"""Operations are not merged if the second is more than this many seconds overdue."""
 _LATE: Final = 1.0
 """A write with a latency above this many seconds is shown as slow."""
 _WORDS: Final = {
@@ -28,7 +32,18 @@ _WORDS: Final = {
     "late": "acknowledged slowly",
     "refused": "refused",
     "unknown": "with unknown outcome",
+    "skipped": "not sent",
 }
+
+
+class Attempt(NamedTuple):
+    """A write, a read or a run of a health probe, or ``times`` of them with the same outcome."""
+
+    sent: float
+    ended: float
+    outcome: str
+    reason: str
+    times: int = 1
 
 
 class _Run(Record):
@@ -41,47 +56,62 @@ class _Run(Record):
 
 
 class WriteRuns(Record):
-    """Groups a run's client writes by the node that received them, for the HTML timeline."""
+    """Groups a run's writes by the node or endpoint that received them, for the HTML timeline."""
 
-    _writes: dict[str, list[tuple[float, float, str, str, int]]] = field(default_factory=dict)
+    _writes: dict[str, list[Attempt]] = field(default_factory=dict)
 
-    def add(self, event: ev.WriteEnded) -> None:
-        """Record a completed write."""
+    def add(self, via: str, event: ev.WriteEnded | EndpointWrite) -> None:
+        """Record a completed write that was sent to the node or endpoint ``via``."""
         late = event.outcome == "ok" and event.t - event.sent > _LATE
-        write = (event.sent, event.t, "late" if late else event.outcome, event.reason, 1)
-        self._writes.setdefault(event.via, []).append(write)
+        write = Attempt(event.sent, event.t, "late" if late else event.outcome, event.reason)
+        self._writes.setdefault(via, []).append(write)
 
-    def skipped(self, event: ev.WriteSkipped) -> None:
-        """Record scheduled writes that could not be sent."""
-        write = (event.intended, event.until, "skipped", event.reason, event.count)
-        self._writes.setdefault(event.via, []).append(write)
+    def skipped(
+        self, via: str, event: ev.WriteSkipped | EndpointWritesSkipped, reason: str
+    ) -> None:
+        """Record scheduled writes that could not be sent to the node or endpoint ``via``."""
+        write = Attempt(event.intended, event.until, "skipped", reason, event.count)
+        self._writes.setdefault(via, []).append(write)
 
     @property
     def vias(self) -> list[str]:
-        """The names of the nodes that writes were sent to."""
+        """The names of the nodes or endpoints that writes were sent to."""
         return sorted(self._writes)
 
     def through(self, via: str) -> Iterator[Mark]:
-        """Yield timeline bars for the writes sent to the node ``via``.
+        """Yield timeline bars for the writes that were sent to the node or endpoint ``via``."""
+        return outcome_bars(self._writes.get(via, ()), "write", f"through {via}", _WORDS)
 
-        Consecutive writes with the same outcome share one bar.
-        """
-        for run in _runs(sorted(self._writes[via])):
-            writes = "1 write" if run.count == 1 else f"{run.count} writes"
-            became = _WORDS.get(run.outcome, "not sent")
+
+def outcome_bars(
+    attempts: Iterable[Attempt],
+    noun: str,
+    about: str,
+    words: Mapping[str, str],
+    interval: float = 0.0,
+) -> Iterator[Mark]:
+    """Yield one timeline bar for each series of operations with the same outcome.
+
+    The tooltip reads like "3 writes through n1 refused". It consists of ``noun``, ``about`` and the
+    outcome's entry in ``words``. Outcomes without an entry get no bar. ``interval`` is the usual
+    number of seconds between two operations.
+    """
+    for run in _runs(sorted(attempts), _PAUSE + interval):
+        if run.outcome in words:
+            counted = f"1 {noun}" if run.count == 1 else f"{run.count} {noun}s"
             reasons = "; ".join(reason[:200] for reason, _ in run.reasons.most_common(2))
             yield Mark(
-                kind=f"write {run.outcome}",
+                kind=f"{noun} {run.outcome}",
                 start=Interval(run.first, run.first),
                 end=Interval(max(run.last, run.first), max(run.ended, run.last)),
-                text=f"{writes} through {via} {became}{f': {reasons}' if reasons else ''}",
+                text=f"{counted} {about} {words[run.outcome]}{f': {reasons}' if reasons else ''}",
             )
 
 
-def _runs(writes: list[tuple[float, float, str, str, int]]) -> Iterator[_Run]:
+def _runs(attempts: list[Attempt], pause: float) -> Iterator[_Run]:
     run: _Run | None = None
-    for sent, ended, outcome, reason, count in writes:
-        if run is None or outcome != run.outcome or sent - run.last > _PAUSE:
+    for sent, ended, outcome, reason, count in attempts:
+        if run is None or outcome != run.outcome or sent - run.last > pause:
             if run is not None:
                 yield run
             run = _Run(outcome, sent, sent, ended)

@@ -10,7 +10,8 @@
 
   const LANE = 22, GROUP_ROW = 7, GAP = 4, SECTION = 20, STRIP = 26, AXIS = 24, SHORTEST = 0.002;
   // The vertical extent of a mark as fractions of its row. Kinds that are not listed fill the row.
-  const PART = { write: [0.28, 0.72], expected: [0.84, 1], strained: [0.8, 1], term: [0, 0.4] };
+  const PART = { write: [0.28, 0.72], expected: [0.84, 1], strained: [0.8, 1], term: [0, 0.4],
+    attempt: [0.28, 0.72], read: [0, 0.3] };
 
   const [first, last] = data.whole;
   const whole = [first, Math.max(last, first + 0.1)];
@@ -107,7 +108,7 @@
       lanes.push({ lane, marks, split, y, height, row: height / rows, section });
       y += height + GAP;
     }
-    return y + 2;
+    return charts.layOut(y, SECTION) + 2;
   }
 
   const partOf = (mark) => PART[mark.kind.split(" ")[0]] || [0, 1];
@@ -154,6 +155,7 @@
   const names = svg.append("g").attr("class", "names");
   const axis = svg.append("g").attr("class", "axis");
   const grid = svg.append("g").attr("class", "grid");
+  const charts = writeCharts(svg, data, () => draw());
   const sections = svg.append("g").attr("class", "sections");
   const plot = svg.append("g").attr("class", "plot");
   const labels = svg.append("g").attr("class", "labels");
@@ -165,7 +167,7 @@
     const height = layOut();
     svg.attr("viewBox", `0 0 ${width} ${height}`).attr("width", width).attr("height", height);
     const heads = lanes.filter((track, place) => !place || lanes[place - 1].section !== track.section);
-    sections.selectAll("text").data(heads).join("text")
+    sections.selectAll("text").data([...heads, ...charts.headings()]).join("text")
       .attr("class", "section").attr("x", 0).attr("y", (track) => track.y - 6)
       .text((track) => track.section);
     names.selectAll("text.name").data(lanes).join("text")
@@ -256,13 +258,14 @@
   function draw() {
     x = d3.scaleLinear(view, [left, width - 1]);
     const at = ticks();
-    const bottom = lanes.length ? lanes[lanes.length - 1].y + lanes[lanes.length - 1].height : 0;
+    const bottom = svg.attr("height") - GAP - 2;
     axis.selectAll("text").data(at).join("text")
       .attr("x", ({ t }) => x(t)).attr("y", STRIP + 16).text(({ text }) => text)
       .attr("text-anchor", ({ t, text }) =>
         x(t) + widthOf(text) / 2 > width ? "end" : x(t) - widthOf(text) / 2 < left ? "start" : "middle");
     grid.selectAll("line").data(at).join("line")
       .attr("x1", ({ t }) => x(t)).attr("x2", ({ t }) => x(t)).attr("y1", STRIP + AXIS - 3).attr("y2", bottom);
+    charts.draw(x);
     const items = visible();
     plot.selectAll("rect").data(items.flatMap(shapes), (shape) => shape.key).join("rect").order()
       .attr("class", (shape) => shape.look)
@@ -350,6 +353,10 @@
   function showTooltip(mark, more, px, py) {
     const lines = [mark.text, ...times(mark)];
     if (more) lines.push(`and ${more} more here: zoom in`);
+    showLines(lines, px, py);
+  }
+
+  function showLines(lines, px, py) {
     note.replaceChildren(...lines.map((text) => {
       const row = document.createElement("div");
       row.textContent = text;
@@ -372,7 +379,9 @@
     line.attr("visibility", px > left ? "visible" : "hidden")
       .attr("x1", px).attr("x2", px).attr("y1", STRIP + AXIS - 3).attr("y2", svg.attr("height"));
     const { item } = d3.select(event.target).datum() || {};
+    const figures = px > left ? charts.describe(x.invert(px), py) : [];
     if (item) showTooltip(item.mark, item.more, px, py);
+    else if (figures.length) showLines(figures, px, py);
     else if (!current) note.hidden = true;
   });
   svg.on("pointerleave", hide);
