@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from raftfleet.checks import PERIODS_SEEN, SHORTEST_SEEN
 from raftfleet.errors import UsageError
+from raftfleet.workload.gap_writes import REFERENCE_NODES
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -41,7 +42,7 @@ def with_sufficient_write_rate(
             hint=f"set a limit of at least {SHORTEST_SEEN:g}s",
         )
     rates, kinds = drill.rates, system.writes.kinds
-    needed = PERIODS_SEEN * nodes / limit
+    needed = PERIODS_SEEN * min(nodes, REFERENCE_NODES) / limit
     most = max(rates.of(kind, kinds) for kind in kinds)
     if most >= needed:
         return drill

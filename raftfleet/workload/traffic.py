@@ -25,6 +25,7 @@ from raftfleet.systems.protocol import needed
 from .client import WriteClient, write_timeout
 from .clients import Clients
 from .entry_budget import EntryBudget, Pace
+from .gap_writes import GapWrites
 from .keys import MAX_IN_FLIGHT, Creates, Registers, WrittenKeys
 from .load.supervisor import LoadSupervisor
 from .node_writer import NodeWriter
@@ -112,6 +113,7 @@ class Traffic:
         )
         self._reader = Reader(system, serving, recorder, clock)
         self._clients = Clients(system, self._client, serving, recorder, clock, prefix)
+        self._gap_writes = GapWrites(recorder, clock)
         self._bursts = 0
         self._failed: dict[str, str] = {}
         self._lock = threading.RLock()
@@ -189,6 +191,8 @@ class Traffic:
         self.written.note(kind, write)
         if write.outcome != "ok":
             self._failed[write.via] = write.reason
+        else:
+            self._gap_writes.acknowledged()
         if kind == "register" and write.outcome == "ok":
             self._reader.acknowledged(write.key)
 
@@ -221,6 +225,7 @@ class Traffic:
         with self._lock:
             acts: list[Callable[[], None]] = [partial(self._load.set_pace, pace and pace.value)]
             if self._pace not in {None, Pace.STOP}:
+                self._gap_writes.end()
                 acts += [self._clients.end, *(writer.end for writer in self._writers)]
             _run_concurrently(acts)
             self._pace = pace
@@ -230,6 +235,9 @@ class Traffic:
                 for writer in self._writers:  # staggered, to detect short outages
                     period = self._period(writer.kind) / pace.value
                     writer.begin(period, period * self.vias.index(writer.via) / len(self.vias))
+                fastest = min(self._kinds, key=self._period)
+                writers = [writer for writer in self._writers if writer.kind == fastest]
+                self._gap_writes.begin(writers, self._period(fastest) / pace.value)
 
     def _period(self, kind: str) -> float:
         return len(self.vias) / self._rates.of(kind, self._kinds)

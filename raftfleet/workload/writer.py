@@ -64,6 +64,18 @@ class Schedule:
         self._in_flight = 0
         self._missed: list[float] = []
         self._reason = ""
+        self._last_sent = float("-inf")
+        self._extra: float | None = None
+
+    @property
+    def due(self) -> float:
+        """The time of the next write, including an extra write."""
+        return self.next if self._extra is None else self._extra
+
+    def add_extra(self, now: float, idle: float) -> None:
+        """Schedule one more write for ``now``, unless one was sent in the last ``idle`` seconds."""
+        if now - self._last_sent >= idle:
+            self._extra = now
 
     def take(self, now: float, *, free: int | None = None) -> tuple[list[float], list[Missed]]:
         """Return the writes that are due by ``now``, as (due times of writes to send, skipped writes).
@@ -84,6 +96,11 @@ class Schedule:
                 self._missed.append(slot)
         if self._missed and now - self._missed[0] >= _REPORT_AFTER:
             missed += self._report_missed()
+        extra, self._extra = self._extra, None
+        if extra is not None and not sent and self._in_flight < self._most and free != 0:
+            sent.append(extra)
+            self._in_flight += 1
+        self._last_sent = now if sent else self._last_sent
         return sent, missed
 
     def done(self) -> None:
@@ -132,6 +149,7 @@ class Writer(ABC, Generic[C]):
         self._wakeup = threading.Condition()
         self._ending = False
         self._thread: threading.Thread | None = None
+        self._schedule: Schedule | None = None
         self._clients: list[C] = []
         self._idle: list[int] = []  # a heap of indexes into `_clients`
 
@@ -181,8 +199,15 @@ class Writer(ABC, Generic[C]):
         if self.defect is not None:
             raise self.defect
 
+    def write_extra(self, idle: float) -> None:
+        """Send a write now, outside the schedule, unless one was sent in the last ``idle`` seconds."""
+        with self._wakeup:
+            if self._schedule is not None:
+                self._schedule.add_extra(self._clock.monotonic(), idle)
+                self._wakeup.notify_all()
+
     def _run(self, period: float, after: float) -> None:
-        schedule = Schedule(self._clock.monotonic() + after, period, self._most)
+        schedule = self._schedule = Schedule(self._clock.monotonic() + after, period, self._most)
         with ThreadPoolExecutor(self._most, self.name) as pool:
             while not self._ending:
                 self._send_due(schedule, pool)
@@ -199,7 +224,7 @@ class Writer(ABC, Generic[C]):
         for slot in slots:
             pool.submit(self._send, schedule, slot)
         with self._wakeup:
-            left = schedule.next - self._clock.monotonic()
+            left = schedule.due - self._clock.monotonic()
             if left > 0 and not self._ending:
                 self._clock.wait(self._wakeup, left)
 

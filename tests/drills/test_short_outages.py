@@ -21,8 +21,9 @@ def limited(seconds: float, **rates: float) -> Declaration:
 
 
 @pytest.mark.parametrize(("seconds", "total"), [(40, 10), (0.75, 10), (0.5, 14), (0.25, 26)])
-def test_a_short_limit_takes_more_writes(seconds: float, total: float) -> None:
-    rates = with_sufficient_write_rate(limited(seconds), SYSTEM, 3, {}).rates
+@pytest.mark.parametrize("nodes", [3, 15])
+def test_a_short_limit_takes_more_writes(seconds: float, total: float, nodes: int) -> None:
+    rates = with_sufficient_write_rate(limited(seconds), SYSTEM, nodes, {}).rates
     assert (rates.total, rates.creates) == (total, 2)
 
 

@@ -1,0 +1,78 @@
+"""Sends extra writes while a large cluster acknowledges none, so that short outages are detected.
+
+A drill's write rate is shared by all nodes, so each node of a large cluster gets a write only
+rarely. If only a few nodes accept writes, a long gap between acknowledgements then proves nothing.
+With the extra writes, a gap is as meaningful as on three nodes. A healthy cluster gets none.
+"""
+
+from __future__ import annotations
+
+import threading
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.journal.timing_events import GapWritesStarted
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from raftfleet.clock import Clock
+    from raftfleet.journal import Recorder
+
+    from .node_writer import NodeWriter
+
+__all__ = ["REFERENCE_NODES", "GapWrites"]
+
+REFERENCE_NODES: Final = 3
+"""The size of the cluster whose resolution a larger cluster gets."""
+_SHORTEST_PERIOD: Final = 0.125
+"""More frequent extra writes would not help, because outages below 0.25 s are never reported."""
+_RECENT: Final = 0.9
+"""A writer sends no extra write if it has sent a write within this fraction of the period."""
+
+
+class GapWrites:
+    """Makes every node's writer send a write whenever none has been acknowledged for a while."""
+
+    def __init__(self, recorder: Recorder, clock: Clock) -> None:
+        self._recorder = recorder
+        self._clock = clock
+        self._acknowledged = 0.0
+        self._ending = threading.Event()
+        self._thread: threading.Thread | None = None
+
+    def begin(self, writers: Sequence[NodeWriter], period: float) -> None:
+        """Start filling gaps. ``writers`` has one writer per node, which writes every ``period`` s."""
+        longest_gap = max(
+            _SHORTEST_PERIOD, round(period * REFERENCE_NODES / max(1, len(writers)), 9)
+        )
+        if len(writers) <= REFERENCE_NODES or longest_gap >= period:
+            return
+        self._ending.clear()
+        self._recorder.record(GapWritesStarted(period=longest_gap))
+        self._thread = threading.Thread(
+            target=self._run, args=(writers, longest_gap), name="write: gaps", daemon=True
+        )
+        self._thread.start()
+
+    def acknowledged(self) -> None:
+        """Note that a write has just been acknowledged."""
+        self._acknowledged = self._clock.monotonic()
+
+    def end(self) -> None:
+        """Stop sending extra writes."""
+        self._ending.set()
+        if self._thread is not None:
+            self._thread.join()
+            self._thread = None
+
+    def _run(self, writers: Sequence[NodeWriter], period: float) -> None:
+        filled = self._clock.monotonic()
+        while not self._ending.is_set():
+            now = self._clock.monotonic()
+            due = max(filled, self._acknowledged) + period
+            if now < due:
+                self._ending.wait(due - now)
+                continue
+            filled = now
+            for writer in writers:
+                writer.write_extra(_RECENT * period)
