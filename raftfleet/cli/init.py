@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from raftfleet.errors import ExitCode, UsageError
-from raftfleet.redaction import is_secret_name
+from raftfleet.redaction import escape_controls, is_secret_name
 
 from .options import shared_options
 from .password_options import password_arguments
@@ -115,6 +115,9 @@ def _show(attached: ClusterInitResult, path: Path) -> None:
         click.echo(f"warning: {error.message}")
     if cluster.without:
         click.echo(f"no node runs on {', '.join(cluster.without)}")
+    _show_endpoints(cluster, written=bool(attached.text))
+    for message in attached.proxies:
+        click.echo(message)
     click.echo(attached.checked)
     click.echo(f"wrote {path}" if attached.text else "your inventory is already complete")
     if attached.store.advice:
@@ -126,6 +129,7 @@ def _show_environment(attached: EnvironmentInitResult, path: Path) -> None:
         role = f" (elects the leader of {', '.join(entry.used_by)})" if entry.used_by else ""
         click.echo(f"cluster {entry.name}{role}")
         _show_nodes(entry.cluster, indent="  ")
+        _show_endpoints(entry.cluster, written=True, indent="  ")
     for error in attached.clusters[0].cluster.silent:
         click.echo(f"warning: {error.message}")
     for note in attached.notes:
@@ -161,6 +165,20 @@ def _show_next_steps(
         click.echo(f"the nodes' logs cannot be read yet: {hint}")
     words = " ".join([attached.options, *map(shlex.quote, password_arguments())])
     click.echo(f"next: raftfleet {first} --plan {words}")
+
+
+def _show_endpoints(cluster: FoundCluster, *, written: bool, indent: str = "") -> None:
+    """Print the endpoints that proxies provide. Print their YAML too, unless it was ``written``."""
+    from raftfleet.discovery.inventory_file import endpoints_text
+
+    for note in cluster.proposal.notes:
+        click.echo(f"{indent}{escape_controls(note)}")
+    if not written:
+        click.echo(endpoints_text(cluster, 0), nl=False)
+    elif cluster.proposal.endpoints:
+        click.echo(
+            f"{indent}to drill through these endpoints, uncomment `raft_endpoints` in the inventory"
+        )
 
 
 def _show_nodes(cluster: FoundCluster, indent: str = "") -> None:

@@ -27,6 +27,7 @@ from .cluster import find_clusters
 from .coordinator import STORE, FoundCoordinator, find_coordinator, with_sentinel_variables
 from .environment import name_clusters, without_coordinators
 from .inventory_file import environment_text, inventory_text
+from .proxies.search import with_endpoints
 from .search import unreachable
 from .verify import verify
 
@@ -61,6 +62,7 @@ class ClusterInitResult(Record, frozen=True):
         store: The external service that elects the leader, such as Redis Sentinel, if any.
         checked: A summary of the tests that the inventory has passed.
         left_out: For each other cluster on the hosts that could not be discovered, the reason.
+        proxies: Messages about proxies that are unreadable or do not lead to the cluster.
     """
 
     cluster: FoundCluster
@@ -70,6 +72,7 @@ class ClusterInitResult(Record, frozen=True):
     store: FoundCoordinator
     checked: str
     left_out: tuple[str, ...] = ()
+    proxies: tuple[str, ...] = ()
 
 
 class EnvironmentInitResult(Record, frozen=True):
@@ -118,12 +121,16 @@ def attach(
         if typed and clusters[0].silent:  # only an existing inventory can have unrelated hosts
             raise unreachable(clusters[0].silent)
         pairs = without_coordinators(clusters)
+        proposed, proxies = with_endpoints(
+            hosts, [cluster for cluster, _ in pairs], keeps_hosts=not typed
+        )
+        pairs = [(cluster, used) for cluster, (_, used) in zip(proposed, pairs, strict=True)]
         if len(pairs) > 1:
             named, advice = name_clusters(session, pairs)
             named = [
                 _with_login(entry, options, given, session) for entry in _select(named, wanted)
             ]
-            return _attach_environment(named, options, output, advice, left_out)
+            return _attach_environment(named, options, output, [*advice, *proxies], left_out)
         ((cluster, _),) = pairs
         if wanted and not session.fleet.clusters:
             options.extra_vars = {**options.extra_vars, "raft_cluster": wanted}
@@ -157,7 +164,7 @@ def attach(
             )
             text = inventory_text(cluster, group, words, with_hosts=typed)
     return ClusterInitResult(
-        cluster, "" if complete else text, words, missing, store, checked, (*left_out,)
+        cluster, "" if complete else text, words, missing, store, checked, (*left_out,), (*proxies,)
     )
 
 

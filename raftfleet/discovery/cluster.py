@@ -14,10 +14,11 @@ from raftfleet.systems.protocol import AccessError
 
 from .grouping import divide_into_clusters
 from .node import found_node, query_node
+from .proxies.endpoints import Proposal
 from .search import in_parallel, search, unreachable
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from raftfleet.cluster import RunningNode
     from raftfleet.cluster.api.connections import NodeAccess
@@ -36,13 +37,16 @@ class FoundCluster(Record, frozen=True):
     """The result of searching a set of hosts for a running cluster.
 
     ``without`` names the hosts on which no node runs. ``silent`` holds the connection error of each
-    unreachable host.
+    unreachable host, and ``searched`` has the connection to each other host. ``proposal`` holds the
+    client endpoints that proxies on those hosts provide.
     """
 
     system: System
     nodes: tuple[FoundNode, ...]
     without: tuple[str, ...]
     silent: tuple[UnreachableError, ...] = ()
+    searched: Mapping[str, Transport] = {}
+    proposal: Proposal = Proposal()
 
     def accesses(self) -> dict[str, tuple[NodeAccess, Transport]]:
         """Return (API connection, connection for shell commands) for each node, by node name."""
@@ -121,7 +125,8 @@ def _nodes_of(found: Search, system: System, group: str, named: str = "") -> Fou
     )
     nodes = _with_resolved_voters(system, tuple(map(_raise_if_unreachable, results)))
     without = tuple(host.name for host, nodes_there in found.running.items() if not nodes_there)
-    return FoundCluster(system, nodes, without, found.silent)
+    searched = {host.name: found.transports[host.name] for host in found.running}
+    return FoundCluster(system, nodes, without, found.silent, searched)
 
 
 def _with_resolved_voters(system: System, nodes: Sequence[FoundNode]) -> tuple[FoundNode, ...]:

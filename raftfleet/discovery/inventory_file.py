@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from .environment import NamedCluster
     from .node import FoundNode
 
-__all__ = ["environment_text", "inventory_text"]
+__all__ = ["endpoints_text", "environment_text", "inventory_text"]
 
 _HEADING = """\
 # An externally managed {system} cluster, discovered by raftfleet init. To preview a drill:
@@ -41,6 +41,7 @@ all:
 """
 _STORE = "# The coordinator that elects the leader. Some drills stop it. To drill it directly, pass -e raft_group=store."
 _SETUP = "# These values are read from the nodes on every run. Uncomment a line to override it:"
+_ENDPOINTS = "# Drills can also test these addresses of proxies. {}, and add {}:"
 _EXPECTED_RANGE = (
     "# With these settings, a new leader is expected {:.1f}-{:.1f} s after the leader fails."
 )
@@ -81,6 +82,26 @@ def environment_text(clusters: Sequence[NamedCluster], options: str, *, with_hos
     return text
 
 
+def endpoints_text(cluster: FoundCluster, indent: int, comment: str = "") -> str:
+    """Return a cluster's proposed `raft_endpoints` as YAML, or "" if no proxy leads to it.
+
+    ``comment`` is a prefix, such as "# ", for each line of the variable.
+    """
+    if not cluster.proposal.endpoints:
+        return ""
+    needs = "the application's `user` and `password` to `options`"
+    needs = needs if cluster.system.driver else "your own `client`"
+    heading = _ENDPOINTS.format(
+        "Uncomment them" if comment else "Copy them to the inventory", needs
+    )
+    names = {member.host.name: member.name for member in cluster.nodes}
+    endpoints = {
+        name: {**entry, "via": names[entry["via"]]} if entry.get("via") in names else entry
+        for name, entry in cluster.proposal.endpoints.items()
+    }
+    return _line(heading, indent) + _yaml({"raft_endpoints": endpoints}, indent, comment)
+
+
 def _product(cluster: FoundCluster) -> str:
     versions = sorted({member.version for member in cluster.nodes if member.version})
     return " ".join([cluster.system.name, " and ".join(versions)]).rstrip()
@@ -93,6 +114,7 @@ def _group(cluster: FoundCluster, group: str, *, with_hosts: bool) -> str:
     text = _line(f"{group}:", 4) + _line("vars:", 6) + _yaml(common, 8)
     if comment := _timing_comment(cluster):
         text += _line(comment, 8)
+    text += endpoints_text(cluster, 8, "# ")
     if setup:
         text += _line(_SETUP, 8) + _yaml(setup, 8, "# ")
     text += _line("hosts:", 6)

@@ -59,7 +59,10 @@ class Environment:
             for host in hosts
         }
         systems = {system: system_named(system) for system, *_ in self.nodes.values()}
-        return Search(running, systems, {h.name: FakeTransport(h.name) for h in hosts}, ())
+        transports = {host.name: FakeTransport(host.name) for host in hosts}
+        for transport in transports.values():
+            transport.on("act=list;*")  # no proxy runs
+        return Search(running, systems, transports, ())
 
     def found_node(self, system: System, _: str, host: Host, name: str, *more: Any) -> FoundNode:
         process, transport = more

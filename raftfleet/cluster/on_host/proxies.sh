@@ -1,0 +1,49 @@
+# Prints what `raftfleet init` needs to know about the proxies on this host. It is read-only. $act selects the output:
+# list: `process PID NAME COMMAND_LINE` for each process whose name is in "$@" (the command line is in base64),
+#   `address IP` for each address of the host, and `reached IP` for the address of this SSH connection.
+# read: `file PATH CONTENT` (both in base64) for each file that the pattern "$2" matches, as the process "$1" sees it.
+#   A directory stands for its *.cfg files. `denied` reports a file or directory that this user cannot read.
+# resolve: `name NAME IP` for each address of the host names "$@".
+PATH=$PATH:/usr/sbin:/sbin
+encoded() { base64 | tr -d '\n'; }
+case $act in
+  list)
+    for name; do
+      grep -lxF "$name" /proc/[0-9]*/comm 2>/dev/null | while read -r file; do
+        folder=${file%/comm}
+        echo "process ${folder#/proc/} $name $(encoded <"$folder/cmdline")"
+      done
+    done
+    for address in $(hostname -I 2>/dev/null || ip -o address show scope global 2>/dev/null | awk '{print $4}'); do
+      echo "address ${address%/*}"
+    done
+    echo "reached $(echo "${SSH_CONNECTION-}" | cut -d ' ' -f 3)"
+    ;;
+  read)
+    IFS=
+    case $2 in
+      # The root differs in a container. It is not usable without privileges, or after a chroot.
+      /*) root=/proc/$1/root; [ -d "$root/etc" ] || root= ;;
+      *) root=/proc/$1/cwd/; [ -d "$root" ] || echo denied ;;
+    esac
+    pattern=$root$2
+    [ ! -d "$pattern" ] || pattern="$pattern/*.cfg"
+    folder=${pattern%/*}
+    while [ -n "$folder" ] && [ ! -d "$folder" ]; do folder=${folder%/*}; done
+    [ -x "$folder/" ] && { [ -r "$folder/" ] || [ -f "$pattern" ]; } || echo denied
+    for file in $pattern; do
+      [ -f "$file" ] || continue
+      if [ -r "$file" ]; then
+        echo "file $(printf %s "${file#"$root"}" | encoded) $(head -c 1000000 "$file" | encoded)"
+      else
+        echo denied
+      fi
+    done
+    ;;
+  resolve)
+    for name; do
+      timeout 2 getent ahosts "$name" | while read -r address _; do echo "name $name $address"; done
+    done
+    ;;
+esac
+exit 0

@@ -1,0 +1,1 @@
+"""Finds HAProxy, PgBouncer and keepalived on hosts, and proposes client endpoints from them."""
