@@ -169,7 +169,11 @@ class _Endpoint:
             key=lambda event: event.t,
         )
         late = [(w.intended, w.sent) for w in self._writes if w.sent - w.intended > _LATE]
-        self._unobserved = joined([*late, *window.observation_gaps.unsent()])
+        no_tunnel = [
+            (event.since - _SHORTEST, event.t + _SHORTEST)  # covers the time between operations
+            for event in self._of(ev.EndpointTunnelFailed)
+        ]
+        self._unobserved = joined([*late, *no_tunnel, *window.observation_gaps.unsent()])
 
     def _of(self, kind: type[E], connection: str = "") -> list[E]:
         return [

@@ -15,6 +15,7 @@ __all__ = [
     "EndpointKeysRemoved",
     "EndpointRead",
     "EndpointReadBack",
+    "EndpointTunnelFailed",
     "EndpointWrite",
     "EndpointWriterStarted",
     "EndpointWriterStopped",
@@ -136,6 +137,17 @@ class EndpointKeysRemoved(Event, frozen=True, kw_only=True, tag="endpoint.remove
     endpoint: str
     prefix: str
     reason: str = ""
+
+
+class EndpointTunnelFailed(Event, frozen=True, kw_only=True, tag="endpoint.tunnel_failed"):
+    """An operation failed while the SSH connection to the endpoint's `via` host was broken.
+
+    The operation ran from ``since`` to ``t``. Its failure is no evidence about the endpoint.
+    """
+
+    endpoint: str
+    since: float
+    reason: str
 
 
 class EndpointClientFailed(Event, frozen=True, kw_only=True, tag="endpoint.client_failed"):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import UsageError
@@ -46,7 +47,9 @@ def endpoints_of(session: Session) -> tuple[Endpoint, ...]:
     endpoints = parse_endpoints(
         value, fleet.system, fleet.inventory.hosts, fleet.system_folders[0], mark
     )
-    return tuple(_routed(endpoint) if endpoint.via else endpoint for endpoint in endpoints)
+    return tuple(
+        _with_transport(endpoint, session) if endpoint.via else endpoint for endpoint in endpoints
+    )
 
 
 def describe_endpoints(session: Session) -> Iterator[str]:
@@ -57,6 +60,9 @@ def describe_endpoints(session: Session) -> Iterator[str]:
         yield f"endpoint {endpoint.name}: writes and reads at {endpoint.shown_address}{via} ({client})"
 
 
-def _routed(endpoint: Endpoint) -> Endpoint:
-    """Return the endpoint with `Endpoint.routed` set, so that clients connect through its `via` host."""
-    raise UsageError(f"endpoint {endpoint.name}: `via` is not supported", hint="remove `via`")
+def _with_transport(endpoint: Endpoint, session: Session) -> Endpoint:
+    """Return the endpoint with the SSH connection to its `via` host, without opening it."""
+    fleet = session.fleet
+    host = fleet.hosts.get(endpoint.via) or fleet.inventory.hosts[endpoint.via]
+    evaluated = replace(host, variables=fleet.variables(host))
+    return replace(endpoint, transport=session.connections.unconnected(evaluated))

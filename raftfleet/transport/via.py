@@ -20,10 +20,12 @@ __all__ = ["Via"]
 class Via:
     """The forwarded ports through which one client reaches its servers from an SSH host.
 
-    The SSH host resolves the servers' names. ``timeout`` limits each connection attempt.
+    The SSH host resolves the servers' names. ``timeout`` limits each connection attempt. The
+    attribute ``used`` is true once the client has called `route`.
     """
 
     def __init__(self, transport: Transport, timeout: float) -> None:
+        self.used = False
         self._transport = transport
         self._timeout = timeout
         self._lock = threading.Lock()
@@ -38,6 +40,7 @@ class Via:
         Call this before each connection. It raises `ConnectionRefusedError` or `TimeoutError` as a
         direct connection would, and `ConnectionAbortedError` if the SSH connection fails.
         """
+        self.used = True
         # The caller might give up, and ask for the reason, while SSH is still connecting.
         self._failure = UnreachableError(f"{self._transport.host} does not respond to SSH")
         try:

@@ -5,8 +5,10 @@ from __future__ import annotations
 import inspect
 import logging
 import threading
+import time
 import traceback
 from concurrent.futures import Future, wait
+from dataclasses import replace
 from pathlib import Path
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, Final, TypeVar
@@ -16,6 +18,7 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.redaction import mask_concealed
 from raftfleet.systems.client import Client
 from raftfleet.systems.protocol import Ack, Refused, Unknown
+from raftfleet.transport.via import Via
 
 from .credentials import without_login
 
@@ -24,6 +27,7 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.client import Target
     from raftfleet.systems.protocol import WriteOutcome
+    from raftfleet.transport.protocol import Transport
 
 __all__ = ["ClientError", "Connection", "Connector", "describe_error"]
 
@@ -84,11 +88,21 @@ def describe_error(error: BaseException, client: type[Client], target: Target) -
 class Connector:
     """Holds what all connections to one endpoint share: the client class and any bug found in it.
 
-    ``on_bug`` is called once, with the description of the first bug.
+    ``on_bug`` is called once, with the description of the first bug. ``transport`` is the SSH
+    connection through which clients connect, if any. ``on_tunnel_failure`` is called with the
+    duration and the error of each call that failed while that SSH connection was broken.
     """
 
-    def __init__(self, client: type[Client], on_bug: Callable[[str], object]) -> None:
+    def __init__(
+        self,
+        client: type[Client],
+        on_bug: Callable[[str], object],
+        transport: Transport | None = None,
+        on_tunnel_failure: Callable[[float, str], object] = lambda _seconds, _reason: None,
+    ) -> None:
         self.client = client
+        self.transport = transport
+        self.on_tunnel_failure = on_tunnel_failure
         self.bug = ""
         self.capacity = threading.Semaphore(_MOST_CONNECTIONS)
         self._on_bug = on_bug
@@ -110,6 +124,9 @@ class _ClientThread:
         if not connector.capacity.acquire(blocking=False):
             raise ClientError(f"{_MOST_CONNECTIONS} earlier calls of the client have not returned")
         self._calls: SimpleQueue[tuple[Callable[[Client], Any], Future[Any]] | None] = SimpleQueue()
+        self.via = connector.transport and Via(connector.transport, target.timeout)
+        if self.via:
+            target = replace(target, route=self.via.route)
         name = f"client of {target.name}"
         threading.Thread(target=self._run, args=(connector, target), name=name, daemon=True).start()
 
@@ -136,6 +153,8 @@ class _ClientThread:
         except Exception as error:  # noqa: BLE001 - a broken connection often cannot be closed
             _log.debug("closing a client: %s", describe_error(error, connector.client, target))
         finally:
+            if self.via:
+                self.via.close()
             connector.capacity.release()
 
 
@@ -206,8 +225,33 @@ class Connection(Client):
     def _call(self, method: str, *arguments: object, extra_seconds: float = 0.0) -> Any:
         self.open()
         assert self._thread is not None  # noqa: S101 - just opened
+        thread, began = self._thread, time.monotonic()
+        try:
+            result = self._result(thread, method, arguments, extra_seconds)
+        except ClientError:
+            self._check_tunnel(thread.via, began)
+            raise
+        if isinstance(result, Refused | Unknown):
+            self._check_tunnel(thread.via, began)
+        elif isinstance(result, Ack) and thread.via and not thread.via.used:
+            raise self._connector.report_bug(
+                "it ignores `via`, because it does not connect to the address that "
+                f"`self.target.route(host, port)` returns ({self._place_of('open')})"
+            )
+        return result
+
+    def _check_tunnel(self, via: Via | None, began: float) -> None:
+        """Raise `ClientError` if a broken SSH connection can explain the failure of a call."""
+        if via and (error := via.failure()):
+            self.close()
+            self._connector.on_tunnel_failure(time.monotonic() - began, error.message)
+            raise ClientError(error.message)
+
+    def _result(
+        self, thread: _ClientThread, method: str, arguments: Sequence[object], extra_seconds: float
+    ) -> Any:
         limit = _TIMEOUTS_PER_CALL * self.target.timeout + extra_seconds
-        future = self._thread.submit(lambda client: getattr(client, method)(*arguments))
+        future = thread.submit(lambda client: getattr(client, method)(*arguments))
         if not wait([future], limit).done:
             self.close()
             raise ClientError(f"the client's `{method}` did not return within {limit:g} s")

@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from raftfleet.errors import JournalError, RaftfleetError
+from raftfleet.errors import JournalError
 from raftfleet.journal import endpoint_events as ev
 from raftfleet.journal import list_runs, runs_of
 from raftfleet.journal.events import DrillStarted
@@ -39,13 +39,8 @@ class EndpointResidue(Record, frozen=True):
     def remove(self) -> ev.EndpointKeysRemoved:
         """Delete the keys through the endpoint, and return the result as a journal event."""
         endpoint = self.endpoint
-        try:
-            with endpoint.routed(replace(endpoint.target, prefix=self.prefix)) as target:
-                return remove_keys(target, Connector(endpoint.client, lambda _: None), self.keys)
-        except RaftfleetError as error:
-            return ev.EndpointKeysRemoved(
-                endpoint=endpoint.name, prefix=self.prefix, reason=error.message
-            )
+        connector = Connector(endpoint.client, lambda _: None, endpoint.transport)
+        return remove_keys(replace(endpoint.target, prefix=self.prefix), connector, self.keys)
 
 
 def find_endpoint_residue(runs: Path, endpoints: Sequence[Endpoint]) -> Iterator[EndpointResidue]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 import re
-from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
@@ -23,12 +22,12 @@ from .connection import describe_error
 from .credentials import conceal_passwords, without_login
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection
-    from contextlib import AbstractContextManager
+    from collections.abc import Collection
 
     from raftfleet.errors import Mark
     from raftfleet.systems.client import Client
     from raftfleet.systems.protocol import System
+    from raftfleet.transport.protocol import Transport
 
 __all__ = ["VARIABLE", "Endpoint", "parse_endpoints"]
 
@@ -47,15 +46,14 @@ class Endpoint:
         via: The inventory host through which clients connect, or "" for the controller.
         recovery_timeout: How long a drill waits for the endpoint to work, in seconds. None means
             the cluster's default timeout for waits.
-        routed: Returns a context manager that lasts for one drill. It yields the given target, or a
-            copy whose `Target.route` leads through the host ``via``.
+        transport: The SSH connection to the host ``via``, which is opened on first use.
     """
 
     target: Target
     client: type[Client]
     via: str = ""
     recovery_timeout: float | None = None
-    routed: Callable[[Target], AbstractContextManager[Target]] = nullcontext
+    transport: Transport | None = None
 
     @property
     def name(self) -> str:

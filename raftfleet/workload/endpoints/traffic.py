@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import threading
-from contextlib import ExitStack, closing
+from contextlib import closing
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.endpoints import IN_A_ROW, works_since
 from raftfleet.clock import Deadline
-from raftfleet.errors import RaftfleetError
 from raftfleet.journal import endpoint_events as ev
 
 from .connection import ClientError, Connection, Connector
@@ -87,9 +86,14 @@ class EndpointTraffic:
             lambda bug: recorder.record(
                 ev.EndpointClientFailed(endpoint=endpoint.name, message=bug)
             ),
+            endpoint.transport,
+            lambda seconds, reason: recorder.record(
+                ev.EndpointTunnelFailed(
+                    endpoint=endpoint.name, since=clock.monotonic() - seconds, reason=reason
+                )
+            ),
         )
         self._writers: list[EndpointWriter] = []
-        self._route = ExitStack()
         self._running = False
         self._lock = threading.Lock()
 
@@ -105,10 +109,6 @@ class EndpointTraffic:
                 via=endpoint.via,
             )
         )
-        try:
-            self._target = self._route.enter_context(endpoint.routed(self._target))
-        except RaftfleetError as error:
-            return error.message
         deadline = Deadline.after(min(self._timeout, _START_TIMEOUT), self._clock)
         with self._recorder.waiting(f"endpoint {endpoint.name} to work", deadline.seconds) as wait:
             problem = self._until(self._set_up, deadline) or self._first_operations(deadline)
@@ -226,12 +226,9 @@ class EndpointTraffic:
 
     def close(self, *, keep_data: bool) -> None:
         """Close all connections, and delete the endpoint's keys unless ``keep_data`` is set."""
-        with self._route:
-            self.set_paused(True)
-            for writer in self._writers:
-                writer.close()
-            if self._writers and not keep_data:
-                keys = [
-                    k for writer in self._writers for k in writer.acknowledged + writer.uncertain
-                ]
-                self._recorder.record(remove_keys(self._target, self._connector, keys))
+        self.set_paused(True)
+        for writer in self._writers:
+            writer.close()
+        if self._writers and not keep_data:
+            keys = [k for writer in self._writers for k in writer.acknowledged + writer.uncertain]
+            self._recorder.record(remove_keys(self._target, self._connector, keys))
