@@ -59,8 +59,10 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         return
     source = window.drill.stated.get("latency", f"budget {limit:g} s")
     measurements = sorted(_measurements(window), key=lambda measured: -measured.p99.lo)
-    if not measurements:
-        text = f"the latency limit cannot be checked ({source}), because no write counts against it"
+    began = window.fault_periods[0].start if window.fault_periods else window.start
+    wrote = any(s.ended > began for path in window.write_paths for s in path.samples)
+    if not measurements and not wrote:  # writes that are all exempt meet the limit
+        text = f"the latency limit cannot be checked ({source}), because no write was measured"
         yield Finding(_NAME, Severity.GAP, text, stated=True, hint=_HINT_WRITE)
     for path, phase, fault, start, writes, p99 in measurements:
         if p99.hi <= limit:

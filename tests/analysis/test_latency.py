@@ -16,6 +16,8 @@ from raftfleet.journal.reader import parse_journal
 from raftfleet.metrics.latency_samples import latency_samples
 from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.validate.record import Attempt
+from raftfleet.validate.result import attempt_result
 
 from .latency_stories import Workload
 
@@ -168,6 +170,16 @@ def test_a_stalled_controller_makes_the_limit_inconclusive() -> None:
     workload = Workload(latency=0.1).run(1).fault().run(1).write(2.005, late=2)
     workload.story.let(2)
     assert [f.severity for f in findings(workload.run(1).undo().run(1))] == [Severity.GAP]
+
+
+def test_writes_are_exempt_while_the_drill_has_broken_the_quorum() -> None:
+    workload = Workload(latency=0.1).run(1)
+    workload.story.fault("pause", "n1").fault("pause", "n3")
+    assert not findings(workload.run(2, 2, "unknown"))
+
+
+def test_a_validation_measures_the_p99_that_the_limit_applies_to() -> None:
+    assert attempt_result(slowed(latency=0.3).journal(), Attempt()).latency == (0.2, 0.2)
 
 
 def test_a_limit_without_writes_is_not_met() -> None:

@@ -24,7 +24,7 @@ PLAY = """
   drill: {{id: told, expects: [starts], budget: {{{budget}}}}}
   tasks: []
 """
-SETTINGS = 'max_failover = "50s"\nmax_outage = 60\n'
+SETTINGS = 'max_failover = "50s"\nmax_outage = 60\nmax_latency = "200ms"\n'
 
 
 @pytest.mark.parametrize(
@@ -62,7 +62,7 @@ def test_the_command_line_wins_then_the_drill_then_the_inventory(
     fleet_project(files).run("play", "play.yml", *words)
     (drill,) = conducted
     assert (drill.budget["failover"], drill.stated["failover"]) == (seconds, expected)
-    assert drill.budget["outage"] == 60
+    assert (drill.budget["outage"], drill.budget["latency"]) == (60, 0.2)
     assert drill.writes, "an outage limit needs a write workload"
 
 
@@ -90,6 +90,7 @@ def test_a_wrong_limit_ends_the_command_before_anything_is_done(
         (("drill", "crash", "--repeat", "9", "--max-outage", "p100 10s"), "p1 to p99.99"),
         (("drill", "crash", "--repeat", "9", "--max-outage", "p95 soon"), "positive duration"),
         (("drill", "crash", "-e", '{"max_failover": "p95 10s"}'), "drill --repeat 50"),
+        (("drill", "crash", "--repeat", "9", "--max-latency", "p95 1s"), "99th percentile"),
         (("play", "play.yml", "--max-failover", "p95 10s"), "drill --repeat 50"),
     ],
 )

@@ -62,7 +62,8 @@ def unreadable(whole: Box, *texts: Box) -> list[str]:
 def html() -> str:
     """Three groups lose their leader for 35 s, get the next within seconds, and lose it again."""
     story = Story(nodes=("n1", "n2", "n3"), groups=("data_0", "metadata_0", "offset_0")).running()
-    story.drill("leader-moves").fault("partition", "n1").fault("slow-link", "n3").let(33)
+    story.drill("leader-moves").writer("n2").writes(1, via="n2").write("k", "v", via="n2", took=2)
+    story.fault("partition", "n1").fault("slow-link", "n3").let(33)
     for group in story.groups:
         story.elect("n2", group, term=2).let(1.2)
     story.undo("partition", "n1").let(2)
