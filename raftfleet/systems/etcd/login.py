@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.protocol import Access, Answer
 
-__all__ = ["USER", "current_token", "post"]
+__all__ = ["USER", "cached_token", "current_token", "post"]
 
 USER = f"{PREFIX}user"
 
@@ -121,6 +121,13 @@ def current_token(at: Access) -> str:
     with _sessions_lock:
         session = _sessions.get(at)
     return (session and session.token) or ""
+
+
+def cached_token(at: Access) -> str:
+    """Return the authentication token of the latest login to an etcd member, or "" without one."""
+    with _sessions_lock:
+        session = _sessions.get(at)
+    return (session.token or "") if session else ""
 
 
 def _logged_in_peers(at: Access) -> list[Access]:

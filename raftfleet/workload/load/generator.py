@@ -126,8 +126,8 @@ class Generator:
     async def update(self, codecs: Mapping[str, Codec], changed: bool) -> None:  # noqa: FBT001
         """Continue writing, with these nodes' codecs replaced.
 
-        ``changed`` means that the leader or the set of live nodes has changed. All keys are then
-        retired. Writes in flight are soon abandoned, because a dead leader never completes them.
+        ``changed`` means that a new leader was elected. All keys are then retired. Writes in flight
+        are soon abandoned, because a dead leader never completes them.
         """
         self._lease = time.monotonic() + _LEASE
         for name, codec in codecs.items():
@@ -285,10 +285,11 @@ class Generator:
 
     async def _write(self, node: _Node, keys: KeyRing, key: Key, scheduled: float) -> None:
         request = node.codec.write(key.name, self._ledger.next_value(key))
+        unreachable = False
         try:
             outcome = node.codec.write_outcome(*await node.pool.send(request, _WRITE_TIMEOUT))
         except UnsentError as error:
-            outcome = Refused(str(error))
+            outcome, unreachable = Refused(str(error)), True
         except AccessError as error:
             outcome = Unknown(str(error))
         now = time.monotonic()
@@ -309,8 +310,8 @@ class Generator:
         if node.healthy or not any(other.healthy for other in self._order):
             self._error = f"{node.name}: {outcome.reason}"
         if outcome.reason != _ABANDONED:
-            if node.healthy and isinstance(outcome, Unknown):
-                node.keys = self._new_keys()
+            if node.healthy and (unreachable or isinstance(outcome, Unknown)):
+                node.keys = self._new_keys()  # it may have crashed and lost recent writes
             node.healthy, node.retry_at = False, now + _RETRY[type(outcome)]
 
     def _sample(self) -> None:

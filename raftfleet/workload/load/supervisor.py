@@ -78,7 +78,7 @@ class LoadSupervisor:
         self._plan = Plan(f"{prefix[:-1]}_load-", rates.value_size, rates.key_count or _KEY_COUNT)
         self._process: GeneratorProcess | None = None
         self._codecs: dict[str, Codec] = {}
-        self._leadership: object = None
+        self._leaders: dict[str, object] = {}
         self._keys = 0
         self._pace: float | None = None
         self._halted = ""
@@ -136,14 +136,15 @@ class LoadSupervisor:
         if self._process is None or self._system.fast_writes is None:
             return
         state = self._recorder.cluster_state
-        leadership = (state.live(), {name: state.leads(name) for name in state.leaders().values()})
+        leaders = {group: leader for group in state.groups if (leader := state.claimant(group))}
+        changed = any(self._leaders.get(group, new) != new for group, new in leaders.items())
         codecs = {
             name: codec
             for name, access in self._accesses.items()
             if (codec := self._system.fast_writes.codec(access)) and codec != self._codecs[name]
         }
-        self._process.call("update", codecs, self._leadership not in (None, leadership))
-        self._leadership = leadership
+        self._process.call("update", codecs, changed)
+        self._leaders |= leaders
         self._codecs |= codecs
         if self._process.failure:
             self._halt(self._process.failure)
