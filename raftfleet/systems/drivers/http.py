@@ -72,7 +72,7 @@ class HttpClient(Client):
     ) -> tuple[http.client.HTTPResponse, Any]:
         """Send a JSON request, and return the response and its decoded body.
 
-        The body is an empty mapping if it is not JSON. ``server`` is the target of a redirect.
+        The body is an empty mapping if it is not a JSON object. ``server`` is the target of a redirect.
         Raises `UnsentError` if no connection can be established.
         """
         if server or (self._used and self._closed_by_server()):
@@ -95,9 +95,10 @@ class HttpClient(Client):
         elif response.will_close or server:
             self.close()
         try:
-            return response, json.JSONDecoder().raw_decode(text)[0]  # some servers add a trailer
+            decoded, _ = json.JSONDecoder().raw_decode(text)  # some servers add a trailer
         except ValueError:
-            return response, {}
+            decoded = None
+        return response, decoded if isinstance(decoded, dict) else {}
 
     def _closed_by_server(self) -> bool:
         if self._connection is None:

@@ -124,7 +124,7 @@ class _ClientThread:
         if not connector.capacity.acquire(blocking=False):
             raise ClientError(f"{_MOST_CONNECTIONS} earlier calls of the client have not returned")
         self._calls: SimpleQueue[tuple[Callable[[Client], Any], Future[Any]] | None] = SimpleQueue()
-        self.via = connector.transport and Via(connector.transport, target.timeout)
+        self.via = Via(connector.transport, target.timeout) if connector.transport else None
         if self.via:
             target = replace(target, route=self.via.route)
         name = f"client of {target.name}"

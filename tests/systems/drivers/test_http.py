@@ -1,0 +1,101 @@
+"""How the HTTP drivers classify the responses of proxies and standbys."""
+
+from __future__ import annotations
+
+import threading
+from contextlib import closing, contextmanager
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import TYPE_CHECKING
+
+import pytest
+
+from raftfleet.systems import AccessError, Ack, Refused, Unknown
+from raftfleet.systems.client import Target
+from raftfleet.systems.drivers.etcd import EtcdClient
+from raftfleet.systems.drivers.vault import VaultClient
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+
+@contextmanager
+def responding(status: int, body: str, **headers: str) -> Iterator[tuple[str, list[str]]]:
+    """Yield the address of a server that always sends one response, and the requested paths."""
+    paths: list[str] = []
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_PUT(self) -> None:
+            paths.append(self.path)
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            if status:
+                self.send_response_only(status)
+                for header in headers.items():
+                    self.send_header(*header)
+                self.end_headers()
+                self.wfile.write(body.encode())
+
+        do_POST = do_GET = do_PUT  # noqa: N815
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        try:
+            yield f"127.0.0.1:{server.server_port}", paths
+        finally:
+            server.shutdown()
+
+
+def vault(address: str, **options: object) -> closing[VaultClient]:
+    options = {"token": "made-up", **options}
+    return closing(VaultClient(Target(name="app", address=address, options=options, timeout=30)))
+
+
+def etcd(address: str) -> closing[EtcdClient]:
+    return closing(EtcdClient(Target(name="app", address=address, timeout=30)))
+
+
+@pytest.mark.parametrize(
+    ("status", "body", "outcome"),
+    [
+        (200, "<html>maintenance</html>", Unknown),
+        (200, "1", Unknown),
+        (504, "gateway timeout", Unknown),
+        (503, '{"message": "etcdserver: request timed out"}', Unknown),
+        (429, '{"message": "etcdserver: too many requests"}', Refused),
+        (200, '{"header": {}}', Ack),
+    ],
+)
+def test_only_a_response_from_etcd_decides_a_write(status: int, body: str, outcome: type) -> None:
+    with responding(status, body) as (address, paths), etcd(address) as client:
+        assert isinstance(client.write("k", "v"), outcome)
+    assert paths == ["/v3/kv/put"]
+
+
+def test_a_write_without_a_response_is_not_repeated_on_another_server() -> None:
+    with (
+        responding(0, "") as (address, paths),
+        etcd(f"{address},{address}") as client,
+        pytest.raises(AccessError, match="without response"),
+    ):
+        client.write("k", "v")
+    assert len(paths) == 1
+
+
+def test_a_standby_redirects_a_write_to_the_active_node() -> None:
+    with (
+        responding(204, "") as (active, paths),
+        responding(307, "", Location=f"http://{active}/v1/") as (standby, _),
+        vault(f"{standby}/secret/drills", kv_version=2) as client,
+    ):
+        assert client.write("k", "v") == Ack()
+    assert paths == ["/v1/secret/data/drills/k"]
+
+
+def test_a_proxy_that_returns_404_does_not_make_secrets_look_lost() -> None:
+    with responding(404, '{"errors": []}') as (address, _), vault(address) as client:
+        assert client.read(["k"]) == {}
+    with (
+        responding(404, "not found") as (address, _),
+        vault(address) as client,
+        pytest.raises(AccessError, match="HTTP status 404"),
+    ):
+        client.read(["k"])
