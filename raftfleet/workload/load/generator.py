@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import Counter, deque
+from functools import partial
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.load_events import LoadSampled, latency_bucket
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.load_events import LoadRead
     from raftfleet.systems.load import Codec
 
+    from .connections import Result
     from .ledger import Key
     from .plan import Address, Plan
 
@@ -88,7 +90,6 @@ class Generator:
         self._order = deque(self._nodes.values())
         self._backlog: deque[float] = deque()
         self._caught_up = (0.0, 0.0)
-        self._writes: set[asyncio.Task[None]] = set()
         self._schedule: asyncio.Task[None] | None = None
         self._rate = 0.0
         self._lease = 0.0
@@ -134,7 +135,7 @@ class Generator:
             self._nodes[name].codec = codec
         for node in self._order if changed else ():
             node.keys, node.retry_at = self._new_keys(), 0.0
-            if self._writes:  # otherwise the requests in flight are reads or deletions
+            if self._writing():  # otherwise the requests in flight are reads or deletions
                 node.pool.shorten_timeouts(_ABANDON_AFTER, _ABANDONED)
 
     async def interrupt(self) -> None:
@@ -239,9 +240,10 @@ class Generator:
             await asyncio.sleep(due - time.monotonic())
         self._drop(time.monotonic())
         self._sample()
-        while self._writes:
-            await asyncio.wait(self._writes, timeout=_SAMPLE)
-            self._sample()
+        while self._writing():
+            await asyncio.sleep(_TICK)
+            if not self._writing() or time.monotonic() - self._since >= _SAMPLE:
+                self._sample()
         self._backlog.clear()
 
     def _drop(self, before: float) -> None:
@@ -272,47 +274,48 @@ class Generator:
                 return
             self._order.rotate()
             chosen.in_flight += 1
-            write = self._write(chosen, chosen.keys, chosen.keys.take(), self._backlog.popleft())
-            task = asyncio.create_task(write)
-            self._writes.add(task)
-            task.add_done_callback(self._finished)
+            keys, scheduled = chosen.keys, self._backlog.popleft()
+            key = keys.take()
+            request = chosen.codec.write(key.name, self._ledger.next_value(key))
+            done = partial(self._ended, chosen, keys, key, scheduled)
+            chosen.pool.start(request, _WRITE_TIMEOUT, done)
 
-    def _finished(self, task: asyncio.Task[None]) -> None:
-        self._writes.remove(task)
-        task.result()  # passes a bug on to the event loop's exception handler
-        if self._backlog:
-            self._dispatch()
-
-    async def _write(self, node: _Node, keys: KeyRing, key: Key, scheduled: float) -> None:
-        request = node.codec.write(key.name, self._ledger.next_value(key))
-        unreachable = False
-        try:
-            outcome = node.codec.write_outcome(*await node.pool.send(request, _WRITE_TIMEOUT))
-        except UnsentError as error:
-            outcome, unreachable = Refused(str(error)), True
-        except AccessError as error:
-            outcome = Unknown(str(error))
+    def _ended(
+        self, node: _Node, keys: KeyRing, key: Key, scheduled: float, result: Result
+    ) -> None:
         now = time.monotonic()
         node.in_flight -= 1
+        if isinstance(result, tuple):
+            outcome = node.codec.write_outcome(*result)
+        else:
+            outcome = (Refused if isinstance(result, UnsentError) else Unknown)(str(result))
         if isinstance(outcome, Ack):
             node.healthy = True
             keys.acknowledged(key, now)
             self._latency[latency_bucket(now - scheduled)] += 1
             self._slowest = max(self._slowest, now - scheduled)
-            return
-        if isinstance(outcome, Refused):
-            keys.refused(key)
-            self._backlog.appendleft(scheduled)
         else:
-            keys.unknown(key)
-            self._counts["unknown"] += 1
+            if isinstance(outcome, Refused):
+                keys.refused(key)
+                self._backlog.appendleft(scheduled)
+            else:
+                keys.unknown(key)
+                self._counts["unknown"] += 1
+            self._failed(node, outcome, responded=isinstance(result, tuple))
+        if self._backlog:
+            self._dispatch()
+
+    def _failed(self, node: _Node, outcome: Refused | Unknown, *, responded: bool) -> None:
         # Replicas that refuse all writes are not worth reporting while another node accepts them.
         if node.healthy or not any(other.healthy for other in self._order):
             self._error = f"{node.name}: {outcome.reason}"
         if outcome.reason != _ABANDONED:
-            if node.healthy and (unreachable or isinstance(outcome, Unknown)):
+            if node.healthy and not responded:
                 node.keys = self._new_keys()  # it may have crashed and lost recent writes
-            node.healthy, node.retry_at = False, now + _RETRY[type(outcome)]
+            node.healthy, node.retry_at = False, time.monotonic() + _RETRY[type(outcome)]
+
+    def _writing(self) -> bool:
+        return any(node.in_flight for node in self._order)
 
     def _sample(self) -> None:
         now, counts = time.monotonic(), self._counts

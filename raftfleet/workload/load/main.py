@@ -19,6 +19,7 @@ import sys
 import threading
 import time
 import traceback
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from .generator import MAX_IN_FLIGHT, Generator
@@ -69,6 +70,7 @@ def main() -> NoReturn:
 
     with contextlib.suppress(OSError):
         os.nice(_NICENESS)
+        Path("/proc/self/autogroup").write_text(str(_NICENESS))  # Linux schedules by session
     gc.freeze()
     threading.Thread(target=listen, daemon=True).start()
     loop.run_forever()

@@ -51,13 +51,14 @@ class GeneratorProcess:
         self._lock = threading.Lock()
         self._sending = threading.Lock()
         self._stderr = tempfile.TemporaryFile()  # noqa: SIM115 - closed when the process exits
-        # In its own process group, it does not receive the terminal's Ctrl-C.
+        # In its own session, it does not receive the terminal's Ctrl-C, and Linux does not count
+        # its CPU time against the controller's share.
         self._process = subprocess.Popen(
             [sys.executable, "-P", "-c", _PROGRAM, *sys.path],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=self._stderr,
-            process_group=0,
+            start_new_session=True,
         )
         self._reader = threading.Thread(target=self._read, name="load: results", daemon=True)
         self._reader.start()
