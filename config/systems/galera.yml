@@ -162,7 +162,17 @@ stop: {signal: TERM, within: 30}
 # Commits stall until the remaining nodes agree that a node has failed. A node that stops gracefully announces its exit.
 failover: {from: 0, to: galera_suspect_timeout + 5}
 
-lacks: {membership: nodes join and leave automatically}
+# Galera runs the rebuild of the drills' table on all nodes at the same time, and blocks all writes meanwhile.
+maintenance:
+  optimize:
+    leader_only: true
+    ask: {sql: OPTIMIZE TABLE raftfleet.raftfleet;}
+    acknowledged: answer is search('status\s+OK')
+    refused: answer is search('(?i)error')
+
+lacks:
+  membership: nodes join and leave automatically
+  switchover: Galera has no leader
 
 # Recommended changes of settings. docs/recommendations.md documents the keys.
 recommendations:

@@ -203,6 +203,17 @@ membership:
     acknowledged: answer is search('"name":' ~ member | to_json)
     refused: answer is search('stream_update_response|NATS/1.0 503')
 
+# Like `nats stream cluster step-down raftfleet`. It affects only the drills' stream.
+switchover:
+  name: STREAM.LEADER.STEPDOWN
+  ask:
+    client: "{% set inbox = '_INBOX.' ~ 999999999999 | random -%}
+      {{ nats_hello }}UNSUB 1\r\nSUB {{ inbox }} 1\r\nPUB $JS.API.STREAM.LEADER.STEPDOWN.raftfleet {{ inbox }} 0\r\n\r\n"
+  acknowledged: answer is search('"success":true')
+  refused: answer is search('"error"|NATS/1.0 503')
+
+lacks: {maintenance: NATS compacts its streams and Raft logs automatically}
+
 logs:
   files: ["{{ nats_logs }}"]
   line: '^\[\d+\] (?P<time>\S+ \S+) \[(?P<level>\w+)\] (?P<message>.*)'

@@ -20,6 +20,8 @@ variables:
   patroni_data_dir: ""             # empty: read from PostgreSQL
   patroni_socket_dir: ""           # PostgreSQL's unix_socket_directories; empty for the default of psql
   patroni_psql: psql
+  patroni_api_user: ""             # restapi.authentication, which only a switchover needs
+  patroni_api_password: ""
   patroni_logs: output             # or Patroni's own file, with log.dir
   patroni_postgresql_logs: output    # or PostgreSQL's own files, with logging_collector: on
   # In bytes. A replica that lags by more is not promoted.
@@ -217,6 +219,48 @@ writes:
   may_lose:
     why: "'replication is asynchronous' if patroni_mode == 'asynchronous' else ''"
     seconds: "{{ patroni_ttl }}"   # a leader that cannot renew its lock has demoted itself by then
+
+# Patroni shuts the primary down cleanly before it promotes a replica, so even asynchronous replication loses no write.
+switchover:
+  name: POST /switchover
+  also:
+    cluster: {api: /cluster}
+    access:                        # Patroni checks the credentials first, and then rejects a request that names no leader
+      api:
+        path: /switchover
+        body: {raftfleet: permission check}
+        headers: &credentials {Authorization: "Basic {{ (patroni_api_user ~ ':' ~ patroni_api_password) | b64encode }}"}
+  unavailable: >-
+    'Patroni requires credentials for a switchover: set `patroni_api_user` and `patroni_api_password`' if access.status == 401
+    else 'Patroni denies a switchover: check `restapi.allowlist` and `restapi.verify_client`' if access.status == 403 else none
+  ask:
+    api:
+      path: /switchover
+      headers: *credentials
+      body:
+        leader: "{{ (cluster.json.members | selectattr('role', 'in', ['leader', 'master']) | map(attribute='name') | list + [''])[0] }}"
+        candidate: >-
+          {{ (cluster.json.members | selectattr('name', 'equalto', candidate) | map(attribute='name') | list
+          + cluster.json.members | selectattr('host', 'equalto', candidate_address) | map(attribute='name') | list + [candidate])[0] }}
+  acknowledged: status in [200, 202]
+  refused: status in [400, 401, 403, 412]
+
+maintenance:
+  vacuum:                          # the whole database `patroni_database`
+    leader_only: true
+    ask: {sql: VACUUM;}
+    acknowledged: answer is match('VACUUM')
+    refused: answer is search('ERROR')
+  checkpoint:                      # a restartpoint on a replica
+    also:
+      permitted:
+        sql: >-
+          SELECT current_setting('is_superuser') = 'on'
+          OR EXISTS (SELECT FROM pg_roles WHERE rolname = 'pg_checkpoint' AND pg_has_role(oid, 'usage'));
+    unavailable: "'the role ' ~ patroni_user ~ ' is neither a superuser nor a member of pg_checkpoint' if permitted.answer == 'f' else none"
+    ask: {sql: CHECKPOINT;}
+    acknowledged: answer == 'CHECKPOINT'
+    refused: answer is search('ERROR')
 
 # The lock expires ttl after its last renewal, and is renewed every loop_wait. If the failed host also ran the DCS
 # leader, the new DCS leader restarts the ttl. With etcd that adds up to 5 s, of which 2 s are the DCS election. If the

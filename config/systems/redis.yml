@@ -166,6 +166,57 @@ writes:
       else 'appendfsync is ' ~ redis_appendfsync ~ '; with always nothing is lost'
     seconds: 2 if redis_appendfsync == 'everysec' else none
 
+# Sentinel promotes a replica without stopping the master's writes first. The writes that the old master acknowledges
+# until it is demoted are lost.
+switchover:
+  name: SENTINEL FAILOVER
+  also:
+    access: {sentinel: SENTINEL FAILOVER raftfleet-nothing}    # no master has this name
+  unavailable: "'the Sentinels deny SENTINEL FAILOVER: ' ~ access.answer if access.answer is match('-NO(PERM|AUTH)') else none"
+  ask: {sentinel: "SENTINEL FAILOVER {{ redis_sentinel_name }}"}
+  acknowledged: answer == '+OK'
+  refused: answer is match('-')
+  may_lose: true
+
+# Each command runs only if the server already keeps that file. A new dump.rdb would stay behind, and would be loaded at
+# the next start. The `access` queries test the permissions without any effect. A user who is denied ACL DRYRUN is assumed
+# not to be an administrator.
+maintenance:
+  bgsave:
+    also:
+      save: {redis: CONFIG GET save}
+      access: {redis: BGSAVE raftfleet-nothing}
+      before: {redis: INFO persistence}
+    unavailable: >-
+      'the server does not permit BGSAVE' if access.answer is match('-NOPERM|-ERR unknown command')
+      else 'the server keeps no RDB snapshots (`save` is empty)' if save.answer is not search('save\s+\$[1-9]') else none
+    ask: {redis: BGSAVE SCHEDULE}
+    acknowledged: answer is match('[+]Background saving|-ERR Background save already')
+    refused: answer is match('-')
+    confirm:                        # Redis 7 added the counters rdb_saves and aof_rewrites
+      ask: {redis: INFO persistence}
+      done: >-
+        fields.rdb_bgsave_in_progress == '0'
+        and (before.fields.rdb_bgsave_in_progress == '1' or fields.rdb_saves | default(1) != before.fields.rdb_saves | default(0))
+      failed: "'rdb_last_bgsave_status is err' if fields.rdb_bgsave_in_progress == '0' and fields.rdb_last_bgsave_status != 'ok' else none"
+  bgrewriteaof:
+    also:
+      access: {redis: "ACL DRYRUN {{ redis_user or 'default' }} BGREWRITEAOF"}
+      before: {redis: INFO persistence}
+    unavailable: >-
+      'the server keeps no append-only file (`appendonly no`)' if before.fields.aof_enabled != '1'
+      else 'the server does not permit BGREWRITEAOF'
+      if access.answer is search('no permissions|not found') else none
+    ask: {redis: BGREWRITEAOF}
+    acknowledged: answer is match('[+]Background append|-ERR Background append only file rewriting already')
+    refused: answer is match('-')
+    confirm:
+      ask: {redis: INFO persistence}
+      done: >-
+        fields.aof_rewrite_in_progress == fields.aof_rewrite_scheduled == '0'
+        and (before.fields.aof_rewrite_in_progress == '1' or fields.aof_rewrites | default(1) != before.fields.aof_rewrites | default(0))
+      failed: "'aof_last_bgrewrite_status is err' if fields.aof_rewrite_in_progress == '0' and fields.aof_last_bgrewrite_status != 'ok' else none"
+
 logs:
   files: ["{{ redis_logs }}"]
   line: '^\d+:[A-Z] (?P<time>\d+ \w+ \d+ \S+) (?P<level>[-.*#]) (?P<message>.*)'

@@ -4,7 +4,12 @@
 #
 #   path "sys/storage/raft/configuration" { capabilities = ["read"] }
 #
-# They write to the token's cubbyhole, so they need no secrets engine. With a Shamir seal, drills that restart nodes also
+# The drills `switchover` and `maintenance` apply only with these additional rules:
+#
+#   path "sys/step-down" { capabilities = ["update", "sudo"] }
+#   path "sys/storage/raft/snapshot" { capabilities = ["read"] }
+#
+# Drills write to the token's cubbyhole, so they need no secrets engine. With a Shamir seal, drills that restart nodes also
 # need `vault_unseal_keys`.
 about: HashiCorp Vault with integrated storage
 shared_prefix: true                 # by convention, the secrets in ansible-vault files are named vault_* too
@@ -116,6 +121,29 @@ writes:
     ask: &delete {api: {path: "/v1/{{ vault_test_path }}/{{ key }}", method: DELETE, headers: *token}}
     acknowledged: status == 204
   harmless: *delete
+
+switchover:
+  name: operator step-down
+  also:
+    access: {api: {path: /v1/sys/capabilities-self, headers: *token, body: {paths: [sys/step-down]}}}
+  unavailable: >-
+    none if access.status != 200 or 'root' in access.json.capabilities or access.json.capabilities is superset(['update', 'sudo'])
+    else '`vault_token` needs the capabilities `update` and `sudo` on sys/step-down'
+  ask: {api: {path: /v1/sys/step-down, method: PUT, headers: *token}}
+  acknowledged: status == 204
+  refused: status in [400, 403]
+
+maintenance:
+  snapshot:                         # like `vault operator raft snapshot save`, but the data is discarded on the node's host
+    leader_only: true
+    also:
+      access: {api: {path: /v1/sys/capabilities-self, headers: *token, body: {paths: [sys/storage/raft/snapshot]}}}
+    unavailable: >-
+      none if access.status != 200 or access.json.capabilities | intersect(['root', 'read'])
+      else '`vault_token` needs the capability `read` on sys/storage/raft/snapshot'
+    ask: {api: {path: /v1/sys/storage/raft/snapshot, headers: *token, download: true}}
+    acknowledged: status == 200 and answer | length > 0
+    refused: status >= 400
 
 lacks:
   membership: a removed node can rejoin only after its data is deleted, and raftfleet deletes only data that it created

@@ -115,7 +115,10 @@ failover:
     from: 0.2 + (zookeeper_sync_limit - 1) * zookeeper_tick_time / 1000
     to: 0.2 + (zookeeper_sync_limit + zookeeper_init_limit) * zookeeper_tick_time / 1000
 
-lacks: {membership: membership changes through reconfig are not supported}
+lacks:
+  membership: membership changes through reconfig are not supported
+  switchover: ZooKeeper has no command that transfers leadership
+  maintenance: ZooKeeper takes and purges its snapshots automatically
 
 # Recommended changes of settings. docs/recommendations.md documents the keys.
 recommendations:

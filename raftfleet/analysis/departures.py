@@ -12,6 +12,7 @@ from raftfleet.record import Record
 
 from .absences import cause_of_loss
 from .exits import plain_signal
+from .operations import SWITCHOVER
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -52,7 +53,9 @@ class Departure(Record):
 
     @property
     def counts_from(self) -> str:
-        """The moment from which a failover is timed, in words: "exit", "last contact" or "removal"."""
+        """The moment from which a failover is timed, in words, such as "exit" or "last contact"."""
+        if self.cause == SWITCHOVER:
+            return "switchover request"
         if self.stays_up:
             return "removal"
         return "last contact" if self.isolated or self.unseen else "exit"

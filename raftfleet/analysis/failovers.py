@@ -2,7 +2,8 @@
 
 A failover starts when the leader's process exits, or at the last contact with a paused or
 partitioned leader. It ends at the first poll in which a surviving node reports itself as leader
-in a higher term. Each Raft group is measured separately.
+in a higher term. Each Raft group is measured separately. A planned switchover is measured as a
+failover that starts with its request.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from raftfleet.record import Record
 
 from .departures import Departure, departures
 from .host_timing import failover_seconds
+from .operations import SWITCHOVER
 from .spans import overlapping, within
 
 if TYPE_CHECKING:
@@ -56,6 +58,7 @@ CAUSES = (
     "kill",
     PROCESS_KILL,
     "removal",
+    SWITCHOVER,
     "crash",
     "gone",
     "host loss",
@@ -103,7 +106,7 @@ class Failover(Record, frozen=True):
     """The duration that the election timeouts predict for this failover, or None if unknown."""
     t: float | None = None
     counts_from: str = "exit"
-    """The event at which the failover began: "exit", "last contact" or "removal"."""
+    """The event at which the failover began: "exit", "last contact", "removal" or "switchover request"."""
     unseen: bool = False
     """Whether raftfleet missed the old leader's failure. The duration then cannot fail a check."""
     elections: int = 0
@@ -503,8 +506,10 @@ class _Tracker:
     ) -> None:
         term = event.groups[group].term or old[1]
         if event.node != old[0]:
-            if self._replaced_after_process_kill(event, group, old, before):
-                return
+            if departure := self._running_departure(old[0], event.t):
+                pending = _PendingFailover(departure, group, old[1])
+                if self._decided(pending, event, term, before):
+                    return
             at = Interval(event.since, event.t)
             self._changes.deposed.append(Deposed(group, old[0], event.node, at))
         reaction = reaction_of(self._cluster_timing)
@@ -534,22 +539,22 @@ class _Tracker:
             )
         )
 
-    def _replaced_after_process_kill(
-        self, event: ev.StatusSeen, group: str, old: tuple[str, int], before: ClusterState
-    ) -> bool:
-        """Record a failover if a `kill-process` fault on the old leader caused this leader change.
+    def _running_departure(self, node: str, t: float) -> Departure | None:
+        """Return the switchover or `kill-process` fault that explains a running leader's replacement.
 
-        Return whether a failover was recorded.
+        ``t`` is the time at which its successor was observed. Returns None if there is neither.
         """
-        node, term = old
+        for operation in self._window.operations_of(SWITCHOVER):
+            if operation.node == node and operation.lo <= t <= operation.hi:
+                return Departure(
+                    node, operation.lo, Interval(operation.lo, operation.lo), SWITCHOVER
+                )
         for fault in self._window.degrading_faults:
             killed = fault.confirmed if fault.kind == PROCESS_KILL else None
-            if killed and node in fault.targets and fault.lo <= event.t <= fault.hi:
+            if killed and node in fault.targets and fault.lo <= t <= fault.hi:
                 host_time = fault.host_times.get(node)
-                departure = Departure(node, fault.lo, killed, fault.kind, host_time=host_time)
-                pending = _PendingFailover(departure, group, term)
-                return self._decided(pending, event, event.groups[group].term or term, before)
-        return False
+                return Departure(node, fault.lo, killed, fault.kind, host_time=host_time)
+        return None
 
     def _taken_over_unseen(
         self,
@@ -620,7 +625,7 @@ class _Tracker:
         added to the upper bound.
         """
         timing, gone = self._cluster_timing, pending.departure.gone.hi
-        if timing is None:
+        if timing is None or pending.departure.cause == SWITCHOVER:
             return None
         predicted = timing.predict(
             timing.elections(elections),

@@ -158,4 +158,5 @@ def fault_periods(window: Window, nodes: Collection[str] = ()) -> list[TimeSpan]
         for fault in window.degrading_faults
         if not nodes or {*nodes} & {*fault.targets}
     ]
+    spans += [(operation.lo, operation.hi) for operation in window.operations]
     return joined((lo - _BEFORE, hi + _AFTER) for lo, hi in spans)

@@ -60,11 +60,15 @@ class ObservationGaps:
         for absence in window.absences:
             if absence.hi > first and absence.lo <= window.end:
                 self._away.setdefault(absence.node, []).append((absence.lo, absence.hi))
+        self._busy: _Spans = {}  # a planned operation is allowed to block its node
+        for operation in window.operations:
+            self._busy.setdefault(operation.node, []).append((operation.lo, operation.hi))
 
     @cached_property
     def nodes(self) -> Mapping[str, list[TimeSpan]]:
         """For each node, the periods in which it missed polls while not down, paused or partitioned."""
-        return self._unexplained(self._silent, self._window.after.silence)
+        silent = {n: without(spans, self._busy.get(n, ())) for n, spans in self._silent.items()}
+        return self._unexplained(silent, self._window.after.silence)
 
     @cached_property
     def hosts(self) -> Mapping[str, list[TimeSpan]]:

@@ -27,6 +27,7 @@ from raftfleet.journal.timing_events import GapWritesStarted
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
+from .operations import SWITCHOVER
 from .spans import longest_of, total, within, without
 
 if TYPE_CHECKING:
@@ -518,6 +519,10 @@ def _cause(window: Window, start: float, end: float) -> str:
     ]
     if degrading_faults:
         return f"{degrading_faults[-1].kind} of {', '.join(degrading_faults[-1].targets)}"
+    for operation in reversed(window.operations):
+        if operation.lo <= min(end, start + _LONG) and operation.hi > start:
+            what = SWITCHOVER if operation.kind == SWITCHOVER else operation.name
+            return f"{what} of {operation.node}"
     if not before:
         return ""
     last = before[-1]

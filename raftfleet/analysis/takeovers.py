@@ -17,6 +17,7 @@ from raftfleet.journal.values import Chooser, Interval, Role
 from raftfleet.record import Record
 
 from .failovers import Outcome
+from .operations import SWITCHOVER
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -59,7 +60,11 @@ class Takeover(Record, frozen=True):
 
 
 def takeovers(window: Window, changes: LeadershipChanges) -> list[Takeover]:
-    """Return every replacement of a leader during a drill, in order, with the successor's lag."""
+    """Return every replacement of a leader during a drill, in order, with the successor's lag.
+
+    A switchover is omitted if the product guarantees that it loses no write.
+    """
+    lossless = {each.lo for each in window.operations_of(SWITCHOVER) if not each.may_lose}
     all_takeovers = [
         Takeover(
             failover.group,
@@ -69,6 +74,7 @@ def takeovers(window: Window, changes: LeadershipChanges) -> list[Takeover]:
             failover.t or window.end,
         )
         for failover in changes.of(Outcome.ELECTED)
+        if failover.cause != SWITCHOVER or failover.counted_from.lo not in lossless
     ]
     all_takeovers += [
         Takeover(deposed.group, deposed.old, deposed.new, deposed.at, deposed.at.hi)
@@ -95,9 +101,12 @@ def _alone(window: Window, takeover: Takeover) -> float:
     """Return the time by which a deposed leader could have noticed that it had lost its followers.
 
     A paused leader notices when it resumes. A leader that can receive but not send usually notices
-    only when its followers switch to another node.
+    only when its followers switch to another node. The same holds after a switchover.
     """
     noticed = takeover.lost.hi
+    for switchover in window.operations_of(SWITCHOVER):
+        if switchover.lo == takeover.lost.lo:
+            noticed = _followed_until(window, takeover, switchover.hi)
     still_receives = window.after.votes.chosen_by is not Chooser.STORE
     for fault in window.faults:
         if (
@@ -110,6 +119,15 @@ def _alone(window: Window, takeover: Takeover) -> float:
             elif fault.kind == "partition-out" and still_receives:
                 noticed = max(noticed, takeover.t)
     return noticed
+
+
+def _followed_until(window: Window, takeover: Takeover, end: float) -> float:
+    """Return when the last follower of a replaced leader was seen to follow another node."""
+    switched = {takeover.old: takeover.t}
+    for view in window.views_from(takeover.lost.lo):
+        if view.t <= end and view.group == takeover.group and view.status.leader != takeover.old:
+            switched.setdefault(view.node, view.t)
+    return max(switched.values())
 
 
 def _compared(takeover: Takeover, old: Sequence[View], new: Sequence[View]) -> Takeover:

@@ -18,6 +18,7 @@ from raftfleet.journal.fold import advance
 from raftfleet.record import Record
 
 from .absences import Absence, FaultSpan, absences, fault_spans
+from .operations import Operation, operations_in
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -353,6 +354,15 @@ class Window(Record, frozen=True, eq=False, dict=True):
     def faults(self) -> tuple[FaultSpan, ...]:
         """The faults that were injected during the drill."""
         return tuple(fault for fault in self._all_faults if self.inside(fault.index))
+
+    @cached_property
+    def operations(self) -> tuple[Operation, ...]:
+        """The switchovers and maintenance commands of the drill, in order."""
+        return operations_in(event for _, event in self.notable)
+
+    def operations_of(self, kind: str) -> list[Operation]:
+        """Return the drill's planned operations of one kind: "switchover" or "maintenance"."""
+        return [operation for operation in self.operations if operation.kind == kind]
 
     @cached_property
     def _all_faults(self) -> list[FaultSpan]:

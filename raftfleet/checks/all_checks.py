@@ -24,6 +24,7 @@ from .no_alarms import NO_ALARMS
 from .no_busy_loop import NO_BUSY_LOOP
 from .node_list_complete import NODE_LIST_COMPLETE
 from .one_leader_per_term import ONE_LEADER_PER_TERM
+from .planned_operations import MAINTENANCE_COMPLETES, SWITCHOVER_COMPLETES
 from .progress import PROGRESS
 from .reads_current import READS_CURRENT
 from .rejoins import REJOINS
@@ -46,6 +47,8 @@ CHECKS: Mapping[str, Check] = {
     for check in (
         STARTS,
         UPGRADED,
+        SWITCHOVER_COMPLETES,
+        MAINTENANCE_COMPLETES,
         EXITS_GRACEFUL,
         MEMBERSHIP_AGREES,
         MEMBERSHIP_UNCHANGED,

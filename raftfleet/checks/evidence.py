@@ -18,7 +18,8 @@ from raftfleet.analysis.exits import ExitClass
 from raftfleet.analysis.failovers import Outcome
 from raftfleet.analysis.member_changes import replacements
 from raftfleet.analysis.observation_gaps import TICKS_LATE
-from raftfleet.analysis.spans import within
+from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
+from raftfleet.analysis.spans import total, within
 from raftfleet.analysis.takeover_stalls import expected_stall
 from raftfleet.journal import events as ev
 from raftfleet.journal import phrases
@@ -124,6 +125,11 @@ def _faults(window: DrillFacts, *kinds: str) -> int:
     )
 
 
+def _operations(window: DrillFacts, kind: str = "") -> int:
+    """Count the completed planned operations of one kind, or of both kinds if none is given."""
+    return sum(each.completed and kind in {"", each.kind} for each in window.operations)
+
+
 def _acknowledged(window: DrillFacts, lo: float = -math.inf, hi: float = math.inf) -> int:
     times = window.acknowledged
     return bisect_right(times, hi) - bisect_left(times, lo) if lo <= hi else 0
@@ -133,6 +139,7 @@ def _time_of_actions(window: DrillFacts) -> tuple[float, float]:
     """Return when the first fault or stop began and when the last one ended."""
     spans = [(absence.lo, absence.hi) for absence in window.absences]
     spans += [(fault.lo, fault.hi) for fault in window.degrading_faults]
+    spans += [(operation.lo, operation.hi) for operation in window.operations]
     inside = [(lo, hi) for lo, hi in spans if lo <= window.end and hi >= window.start]
     first = min((lo for lo, _ in inside), default=math.inf)
     return first, max((hi for _, hi in inside), default=math.inf)
@@ -189,6 +196,7 @@ EVIDENCE: Mapping[str, Callable[[DrillFacts], int]] = {
     "leader_returns": _leader_returns,
     "leader_stops": _leader_stops,
     "log_lines": _log_lines,
+    "maintenance_operations": lambda window: _operations(window, MAINTENANCE),
     "nodes_read": _nodes_read,
     "nodes_seen": _nodes_seen,
     "members_replaced": lambda window: sum(
@@ -200,7 +208,8 @@ EVIDENCE: Mapping[str, Callable[[DrillFacts], int]] = {
     "slow_links": lambda window: _faults(window, "slow-link"),
     "starts": _starts,
     "stops": _stops,
-    "strikes": lambda window: _faults(window) + _stops(window),
+    "strikes": lambda window: _faults(window) + _stops(window) + _operations(window),
+    "switchovers": lambda window: _operations(window, SWITCHOVER),
     "upgrades": lambda window: sum(step.ended is not None for step in window.upgrades.steps),
     "version_changes": lambda window: sum(bool(step.changed) for step in window.upgrades.steps),
     "watched_percent": _watched_percent,
@@ -382,6 +391,7 @@ def why_not_started(window: DrillFacts) -> list[Finding]:
         ev.NodeExited,
         ev.NodeStartIntent,
         ev.MemberChanged,
+        ev.OperationBegan,
         ev.UpgradeBegan,
     )
     changed = any(result.status == "changed" for result in window.of(ev.TaskResult))
@@ -395,6 +405,8 @@ def why_not_started(window: DrillFacts) -> list[Finding]:
 def _hint_aborted(why: str) -> str:
     if phrases.NO_NODE_UP in why:
         return "start the cluster with `raftfleet up -i INVENTORY`"
+    if why.startswith(("raft_switchover: ", "raft_maintenance: ")):
+        return "`raftfleet drill --list -i INVENTORY` shows which drills apply to the cluster"
     if "the adapter of " in why:
         return "docs/adding-a-system.md explains how to add the missing part to the adapter"
     if phrases.NO_STEADY_STATE in why:
@@ -463,6 +475,7 @@ def _watch(window: DrillFacts) -> Iterator[Finding]:
         ev.FaultUndone,
         ev.FaultIntent,
         ev.MemberChanged,
+        ev.OperationEnded,
     )
     actions = [event for _, event in window.notable if isinstance(event, acted)]
     if window.cut or not actions:
@@ -514,6 +527,7 @@ def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
                 silent = event.t - (window.start if node.heard is None else node.heard)
             accountable = _accountable(processes.get(name, []), event.t - silent, event.t)
             accountable -= _paused(pauses, name, event.t - silent, event.t)
+            accountable -= _operating(window, name, event.t - silent, event.t)
             stall = (
                 expected_stall(window, name, event.t - silent, event.t)
                 if accountable > limit
@@ -571,6 +585,12 @@ def _paused(pauses: list[Absence], node: str, since: float, until: float) -> flo
     return sum(
         max(0.0, min(until, absence.hi + _WAKES) - max(since, absence.lo)) for absence in paused
     )
+
+
+def _operating(window: DrillFacts, node: str, since: float, until: float) -> float:
+    """Return for how many seconds of a period a switchover or maintenance command ran on a node."""
+    spans = [(each.lo, each.hi) for each in window.operations if each.node == node]
+    return total(within(spans, since, until))
 
 
 def _ready_at(process: NodeProcess) -> float:

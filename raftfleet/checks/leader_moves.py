@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from raftfleet.analysis.failovers import DCS_LEADERLESS, LOST, Failover, Move, Outcome
+from raftfleet.analysis.operations import SWITCHOVER
 from raftfleet.journal.values import reaction_of
 
 from .finding import Check, Finding, Severity
@@ -25,7 +26,7 @@ _NAME = "leader-moves"
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     changes = window.leadership_changes
-    if not changes.departed:
+    if not (changes.departed or window.operations_of(SWITCHOVER)):
         yield Finding(
             _NAME,
             Severity.GAP,

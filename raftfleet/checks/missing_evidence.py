@@ -54,6 +54,8 @@ _SHORTFALLS: Final = {
         "check that the nodes log, and that the login user can read their logs",
     ),
     "starts": ("nodes that were started and became ready", "read the nodes' logs in logs/"),
+    "maintenance_operations": ("completed maintenance commands", _HINT_TASKS),
+    "switchovers": ("completed switchovers", _HINT_TASKS),
     "strikes": ("injected faults and stops", _HINT_TASKS),
     "version_changes": (
         "upgrades that changed the version",

@@ -59,6 +59,7 @@ if TYPE_CHECKING:
     from raftfleet.analysis.kubernetes_writes import AppliedChanges
     from raftfleet.analysis.latency import PathLatency
     from raftfleet.analysis.lost_writes import StoresChecked
+    from raftfleet.analysis.operations import Operation
     from raftfleet.analysis.outages import Outage
     from raftfleet.journal.events import DrillStarted
     from raftfleet.journal.reader import Journal
@@ -132,6 +133,7 @@ class DrillJudgement(Record, frozen=True):
     include that time. The value under ``latency`` is the p99 that `max_latency` is compared with.
     """
     upgrades: Upgrades = Upgrades()
+    operations: tuple[Operation, ...] = ()
     applied_changes: tuple[AppliedChanges, ...] = ()
     latency: tuple[PathLatency, ...] = ()
     damaged: bool = False
@@ -282,6 +284,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
             "total outage": longest_bounds(outage for outage in window.outages if not outage.via),
         },
         upgrades=window.upgrades,
+        operations=window.operations,
         applied_changes=window.applied_changes,
         latency=window.latency,
         started=not refusal,

@@ -146,12 +146,12 @@ def command(
     words = {
         **series_options(options),
         "--allow-quorum-loss": "yes" if beyond_quorum else "",
-        "--kinds": ",".join(kinds),
+        "--kinds": _kinds_as_stored(kinds),
         "--forbid": ",".join(forbids),
     }
     request = Request(drills="explore", times=0, words=words)
     if not resume:
-        folder = _begin(options, request, seed)
+        folder = _begin(options, request, kinds, seed)
     elif seed is None:
         folder = continue_series(options.runs, request, "the same command, but without --continue")
     else:
@@ -167,7 +167,19 @@ def command(
     return _explore(options, folder, output, seconds, drill_args)
 
 
-def _begin(options: RunOptions, request: Request, seed: int | None) -> Path:
+def _kinds_as_stored(kinds: tuple[str, ...]) -> str:
+    """Return the fault kinds as the text that `--continue` compares with that of earlier searches.
+
+    For the default kinds and for `all`, the planned operations are left out of the text. Searches
+    that were begun before those kinds existed can then be resumed.
+    """
+    from raftfleet.explore.sequences import DEFAULT_KINDS, KINDS, OPERATIONS
+
+    implied = OPERATIONS if kinds in {DEFAULT_KINDS, tuple(KINDS)} else ()
+    return ",".join(kind for kind in kinds if kind not in implied)
+
+
+def _begin(options: RunOptions, request: Request, kinds: tuple[str, ...], seed: int | None) -> Path:
     from raftfleet.explore.applicability import describe_settings, exploration_limits
     from raftfleet.explore.trials import Plan, begin_exploration
     from raftfleet.redaction import without_secrets
@@ -178,7 +190,6 @@ def _begin(options: RunOptions, request: Request, seed: int | None) -> Path:
 
     check_free_space(options.runs)
     beyond_quorum = bool(request.words["--allow-quorum-loss"])
-    kinds = request.words["--kinds"].split(",")
     with Session(dataclasses.replace(options, keep=False)) as session:
         limits, skipped = exploration_limits(session.control(), kinds, beyond_quorum=beyond_quorum)
         settings = describe_settings(session.control())

@@ -22,6 +22,7 @@ from .drill_writes import DrillWrites
 from .host_faults import HostFaults
 from .members import Members
 from .nodes import user_to_become
+from .operations import Operations
 from .other_clusters import OtherClusters
 from .quorum_guard import check_fault_allowed, is_too_soon, may_stop
 from .selection import view_of
@@ -81,6 +82,7 @@ class Control:
         self.waits = Waits(cluster, stop)
         self.writes = DrillWrites(cluster, self.waits, stop)
         self.members = Members(cluster, self.waits)
+        self.operations = Operations(cluster, self.waits)
         self.upgrades = Upgrades(cluster, self.waits)
         self.host_faults = HostFaults(cluster)
         self.dependent_nodes = cluster.dependent_nodes = DependentNodes(self, neighbour)
@@ -106,6 +108,11 @@ class Control:
     def guarded(self) -> bool:
         """Whether faults that would break the quorum or leave no eligible leader are refused."""
         return self._guarded
+
+    @property
+    def in_drill(self) -> bool:
+        """Whether a drill is running, whose checks will judge what the tasks do."""
+        return self.recorder.cluster_state.drill is not None
 
     @property
     def undoes_faults(self) -> bool:

@@ -61,6 +61,7 @@ class DrillWrites:
             verification=verification,
         )
         self.traffic.start()
+        self._waits.first_statuses()  # the next wait ignores nodes whose status is outdated
         return self.traffic.await_acknowledged(_BEFORE, _FIRST_WRITES)
 
     def observe_for(self, seconds: float) -> None:

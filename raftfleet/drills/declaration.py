@@ -42,7 +42,7 @@ _KEYS = (
     "requires",
     "suite",
 )
-_SUITE_KEYS = ("level", "opt_in", "vars", "exclusive")
+_SUITE_KEYS = ("level", "opt_in", "vars", "vars_if_allowed", "exclusive")
 _LEAVES = ("running", "down")
 _CHECKS_OF_WRITES = frozenset(
     {
@@ -157,7 +157,20 @@ def _suite(drill: Mapping[str, Any]) -> Suite:
         opt_in=tuple(dict.fromkeys([*_words(suite, "opt_in", OPT_INS), *implied])),
         variables=suite.get("vars", {}),
         exclusive=_flag(suite, "exclusive"),
+        variables_if_allowed=_variables_if_allowed(suite.get("vars_if_allowed", {}), mark),
     )
+
+
+def _variables_if_allowed(given: Any, mark: Mark | None) -> Mapping[str, Mapping[str, Any]]:
+    if not isinstance(given, dict) or not all(isinstance(each, dict) for each in given.values()):
+        raise SourceError(
+            "`vars_if_allowed` must map values of `--allow` to variables",
+            mark_of(given) or mark,
+            hint="for example `vars_if_allowed: {damage-data: {discard_history: true}}`",
+        )
+    for risk in given:
+        _check_word(str(risk), OPT_INS, "value of `--allow`", mark_of(risk) or mark)
+    return given
 
 
 def _words(value: Mapping[str, Any], key: str, known: Collection[str]) -> tuple[str, ...]:

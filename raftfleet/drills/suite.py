@@ -26,14 +26,17 @@ OPT_INS: Final = {
 """The values of `raftfleet validate --allow`, each with the risk of the drills that it permits."""
 
 REQUIREMENTS: Final = (
+    "compaction",
     "data-disk",
     "dcs-hosts",
     "frequent-syncs",
     "known-log-size",
+    "maintenance",
     "membership-changes",
     "replicated-writes",
     "separate-controller",
     "shared-hosts",
+    "switchover",
     "zones",
 )
 """The values of a drill's `requires:` list. `raftfleet.session.applicability` evaluates them."""
@@ -46,6 +49,8 @@ class Suite(Record, frozen=True):
         level: The lowest level that includes the drill. Empty if no level includes it.
         opt_in: The values that `--allow` must include before the drill runs.
         variables: The extra variables with which a validation runs the drill.
+        variables_if_allowed: For values of `--allow`, the variables that replace those in
+            ``variables`` if that value is given.
         exclusive: Whether the drill affects other clusters, so that no other drill is allowed to
             run at the same time.
     """
@@ -54,3 +59,4 @@ class Suite(Record, frozen=True):
     opt_in: tuple[str, ...] = ()
     variables: Mapping[str, Any] = field(default_factory=dict)
     exclusive: bool = False
+    variables_if_allowed: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)

@@ -22,11 +22,14 @@ _MAX_WRITES = 2000
 _ELECTIONS = 2
 _REQUIRES = {
     "busy host": ("separate-controller",),
+    "compaction": ("compaction",),
     "failing disk": ("frequent-syncs",),
     "full disk": ("data-disk",),
     "hanging disk": ("frequent-syncs",),
+    "maintenance": ("maintenance",),
     "replace": ("membership-changes",),
     "slow disk": ("frequent-syncs",),
+    "switchover": ("switchover",),
 }
 """The requirements of fault kinds, with the names that a drill lists under `requires:`."""
 
@@ -71,6 +74,9 @@ def exploration_limits(
         )
     if not votes.elsewhere:
         unsupported.pop("lose store", None)  # Not worth a warning if the product has no DCS.
+    for kind in ("switchover", "maintenance"):
+        if kind in unsupported and not getattr(control.system, kind):
+            del unsupported[kind]  # Nor if it has no such command.
     writes = view.log_keeps * 13 // 10
     failover = math.ceil(_ELECTIONS * control.reaction)
     limits = Limits(nodes, away, faults, writes if writes <= _MAX_WRITES else 0, failover)

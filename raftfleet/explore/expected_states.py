@@ -17,7 +17,7 @@ from collections import Counter
 from string import ascii_uppercase
 from typing import TYPE_CHECKING
 
-from .sequences import DEGRADING, DOWN, KINDS, LEADER, Step
+from .sequences import DEGRADING, DOWN, KINDS, LEADER, OPERATIONS, Step
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -100,8 +100,17 @@ class _Cluster:
                 self._inject(node, step.what)
                 self._elect()
                 self._recover(node)
+            case kind if kind in OPERATIONS:
+                self._operate(kind)
             case kind if kind in KINDS:
                 self._inject(node, kind)
+
+    def _operate(self, kind: str) -> None:
+        self._elect()
+        self._states.add(f"{kind} under {self._leader_history}, {len(self._left_at)} unavailable")
+        followers = [name for name in self._nodes if name != self._leader]
+        if kind == "switchover" and followers:
+            self._promote(followers)
 
     def _inject(self, node: str, kind: str) -> None:
         role = "the leader" if node == self._leader else "a follower"
@@ -137,7 +146,10 @@ class _Cluster:
         there = [node for node in self._nodes if node not in self._left_at]
         if self._leader not in self._left_at or len(there) <= len(self._nodes) // 2:
             return
-        self._leader = node = there[self._successor % len(there)]
+        self._promote(there)
+
+    def _promote(self, candidates: Sequence[str]) -> None:
+        self._leader = node = candidates[self._successor % len(candidates)]
         self._leader_history = (
             "a re-elected leader" if node in self._past_leaders else "a new leader"
         )

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import yaml
 
-from .sequences import KINDS, LEADER, NEEDS_RESTART, Step, active_faults
+from .sequences import KINDS, LEADER, NEEDS_RESTART, OPERATIONS, Step, active_faults
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -79,6 +79,11 @@ def _tasks(step: Step, faulty: Mapping[str, str], *, beyond_quorum: bool) -> Ite
             yield f"raft_wait: {_flow({'for': 'failover'} | node)}"
             yield f"raft_member: {_flow(node | KINDS['replace'][1])}"
             yield f"raft_heal: {_flow(node)}"
+        case kind if kind in OPERATIONS:
+            module, arguments = KINDS[kind]
+            yield "raft_wait: {for: leader}"
+            yield "raft_wait: {for: converged}"
+            yield f"{module}: {_flow(arguments)}"
         case _:
             yield _inject(step)
 

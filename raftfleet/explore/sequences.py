@@ -26,6 +26,7 @@ __all__ = [
     "LEADER",
     "MAX_NODES",
     "NEEDS_RESTART",
+    "OPERATIONS",
     "Limits",
     "Step",
     "active_faults",
@@ -53,17 +54,25 @@ KINDS: Final[dict[str, tuple[str, dict[str, Any]]]] = {
     "failing disk": ("raft_disk", {"effect": "error"}),
     "full disk": ("raft_fill_disk", {}),
     "replace": ("raft_member", {"state": "absent"}),
+    "switchover": ("raft_switchover", {}),
+    "maintenance": ("raft_maintenance", {}),
+    "compaction": ("raft_maintenance", {"discard_history": True}),
 }
 """The module and arguments that inject each fault kind of `--kinds`.
 
-A fault lasts until a ``start`` or ``heal`` step, except that ``replace`` ends by itself.
+A fault lasts until a ``start`` or ``heal`` step, except that ``replace`` and the planned operations
+end by themselves.
 """
 DOWN: Final = frozenset({"stop", "kill", "power"})
 DEGRADING: Final = frozenset({"slow link", "slow disk", "busy host", "wrong clock"})
 """Faults that only degrade a node. The quorum guard still counts the node as available."""
 NEEDS_RESTART: Final = frozenset({"failing disk", "full disk"})
 """Faults that a node is not expected to recover from by itself, so healing restarts it."""
-DEFAULT_KINDS: Final = tuple(kind for kind in KINDS if kind not in {*NEEDS_RESTART, "replace"})
+OPERATIONS: Final = frozenset({"switchover", "maintenance", "compaction"})
+"""The kinds of steps that are planned operations on the whole cluster, and so name no node."""
+DEFAULT_KINDS: Final = tuple(
+    kind for kind in KINDS if kind not in {*NEEDS_RESTART, "replace", "compaction"}
+)
 """The default fault kinds: all that do not deliberately put a node's data at risk."""
 LEADER: Final = "leader"
 MAX_NODES = len(ascii_uppercase)
@@ -149,6 +158,10 @@ class Limits(Record, frozen=True):
                 allowed = can_reach_leader and bool(faulty) and before[-1].what != "write"
             case "replace":
                 allowed = not faulty and self.away > 0
+            case "switchover":
+                allowed = not faulty
+            case "maintenance" | "compaction":
+                allowed = can_reach_leader and not (before and before[-1].what == step.what)
             case _:
                 # While a fault on `LEADER` is active, any letter could refer to that same node.
                 is_free = faulty.keys().isdisjoint({step.node, LEADER})
@@ -162,7 +175,7 @@ def active_faults(sequence: Iterable[Step]) -> dict[str, str]:
     """Return the faults that are still active after these steps, as a map from node to kind."""
     faulty: dict[str, str] = {}
     for step in sequence:
-        if step.what in KINDS and step.what != "replace":
+        if step.what in KINDS and step.what not in {"replace", *OPERATIONS}:
             faulty[step.node] = step.what
         elif step.what in {"start", "heal"} and step.node:
             faulty.pop(step.node, None)
@@ -212,8 +225,11 @@ def _rolling(limits: Limits, before: Sequence[Step]) -> Iterator[Step]:
 def _step(rng: Random, limits: Limits, before: Sequence[Step]) -> Step:
     """Return a random next step for the fault sequence ``before``. The step may be invalid."""
     faulty = active_faults(before)
-    # A remains the leader until a fault is injected into it.
-    has_moved = any(step.node == "A" and step.what not in DEGRADING for step in before)
+    # A remains the leader until a fault is injected into it, or until a switchover.
+    has_moved = any(
+        step.what == "switchover" or (step.node == "A" and step.what not in DEGRADING)
+        for step in before
+    )
     may_lead = bool(before) and (has_moved or before[-1].node == "A")
     weights = {
         "fault": 4,
@@ -236,7 +252,8 @@ def _step(rng: Random, limits: Limits, before: Sequence[Step]) -> Step:
         case "write":
             return Step("write", amount=limits.writes)
     nodes = [*ascii_uppercase[: limits.nodes], LEADER if has_moved else "A"]
-    return Step(rng.choice(limits.faults), rng.choice(nodes))
+    kind = rng.choice(limits.faults)
+    return Step(kind) if kind in OPERATIONS else Step(kind, rng.choice(nodes))
 
 
 def shrink(

@@ -87,6 +87,9 @@ __all__ = [
     "NodeSupervised",
     "NodeVersion",
     "NodeWiped",
+    "OperationBegan",
+    "OperationEnded",
+    "OperationSkipped",
     "PeersRead",
     "PlayEnded",
     "PlayStarted",
@@ -666,6 +669,40 @@ class MemberChangeFailed(Event, frozen=True, kw_only=True, tag="member.change_fa
     to: MemberState
     reason: str
     refused: bool = False
+
+
+class OperationBegan(Event, frozen=True, kw_only=True, tag="operation.began"):
+    """A product's command for a planned operation is about to be sent to a node.
+
+    Attributes:
+        kind: "switchover" or "maintenance".
+        name: The name of the product's command.
+        candidate: The node that a switchover is to make leader, or "" for any node.
+        may_lose: Whether a switchover is allowed to lose the same writes as a failover.
+        discards: The data that a maintenance command deletes irreversibly, or "".
+    """
+
+    kind: str
+    name: str
+    node: str
+    candidate: str = ""
+    may_lose: bool = False
+    discards: str = ""
+
+
+class OperationEnded(Event, frozen=True, kw_only=True, tag="operation.ended"):
+    """A node's switchover or maintenance command ended. ``problem`` is why it failed, or ""."""
+
+    node: str
+    problem: str = ""
+
+
+class OperationSkipped(Event, frozen=True, kw_only=True, tag="operation.skipped"):
+    """A maintenance command was not run on a node, for example because a permission is missing."""
+
+    name: str
+    node: str
+    reason: str
 
 
 class NodeBusy(Event, frozen=True, kw_only=True, tag="node.cpu"):

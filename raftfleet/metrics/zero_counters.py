@@ -13,6 +13,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.failovers import LOST, PROCESS_KILL
+from raftfleet.analysis.operations import SWITCHOVER
 from raftfleet.checks import CAUSES, CHECKS, EVIDENCE, ExitClass, Verdict, adds_up
 from raftfleet.errors import ExitCode
 from raftfleet.journal.cluster_state import ISOLATING
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
 
 __all__ = ["zeros"]
 
-_SURVIVED = {*ISOLATING, LOST, PROCESS_KILL}
+_SURVIVED = {*ISOLATING, LOST, PROCESS_KILL, SWITCHOVER}
 """The faults that a process survives, and that are therefore not followed by a rejoin."""
 _POLLS = ("polls", "missed_polls")
 _STATUSES = ("ok", "changed", "failed", "skipped", "unreachable", "ignored", "rescued")

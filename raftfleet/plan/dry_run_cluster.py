@@ -38,6 +38,7 @@ from raftfleet.record import Record
 from raftfleet.systems import needed
 from raftfleet.workload.verification import REQUEST_TIMEOUT, Verification
 
+from .operations import DryRunOperations
 from .predicted_state import healthy, predict_state
 from .supervision import DryRunSupervision
 from .triggers import DryRunTriggers
@@ -153,7 +154,7 @@ class DryRunCluster:
         self.system = system
         self.nodes = tuple(nodes)
         self.view = view
-        self.guarded = False
+        self.guarded = self.in_drill = False
         self.hashing = ""
         self._verification = Verification()
         self.limit = limit
@@ -179,6 +180,7 @@ class DryRunCluster:
         self.triggers = DryRunTriggers(self)
         self.supervision = DryRunSupervision(self)
         self.waits = DryRunWaits(self)
+        self.operations = DryRunOperations(self, self.supervision.warn)
         self.upgrades = DryRunUpgrades(
             self, {node.name: self._seen.node(node.name).version for node in self.nodes}
         )
@@ -223,7 +225,7 @@ class DryRunCluster:
 
     def begin(self, drill: Declaration) -> None:
         """Record a drill's setup as dry-run steps: wait for a healthy cluster, start writing."""
-        self.guarded = not drill.allow_quorum_loss
+        self.guarded, self.in_drill = not drill.allow_quorum_loss, True
         self._verification = drill.verification
         self.undoes_faults = drill.leaves == "running"
         self.note("all", "query the nodes, and wait until they agree", self.wait_timeout)
@@ -249,7 +251,7 @@ class DryRunCluster:
         self.note("all", "collect the logs", _COLLECT)
         if drill.writes and self.system.writes and not drill.keep_data:
             self.note("all", "remove the test keys", _WRITE)
-        self.guarded = self.undoes_faults = False
+        self.guarded = self.undoes_faults = self.in_drill = False
         self.traffic.budget.room = None
 
     # --- queries -----------------------------------------------------------------------------

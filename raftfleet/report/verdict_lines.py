@@ -6,6 +6,7 @@ import math
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
+from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
 from raftfleet.analysis.outages import longest_bounds
 from raftfleet.checks import ExitClass, Outcome, Verdict
 from raftfleet.errors import ExitCode
@@ -86,6 +87,7 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
     whole = summary.whole
     answers = [
         *_upgrade(whole.upgrades),
+        *_maintenance(whole),
         *_failover(summary),
         ResultRow("outage", *_outage(whole)),
         *_latency(whole),
@@ -134,6 +136,21 @@ def _upgrade(upgrades: Upgrades) -> Iterator[ResultRow]:
     yield ResultRow("upgrade", text, Verdict.FAIL if failed else Verdict.PASS)
 
 
+def _maintenance(whole: DrillSummary) -> Iterator[ResultRow]:
+    """Yield the result line for maintenance commands, or nothing if none was run."""
+    commands = [each for each in whole.operations if each.kind == MAINTENANCE]
+    if not commands:
+        return
+    completed = [each for each in commands if each.completed]
+    names = one_line(", ".join(dict.fromkeys(each.name for each in commands)))
+    text = f"{len(completed)} of {len(commands)} completed ({names})"
+    if slowest := max(completed, key=lambda each: each.hi - each.lo, default=None):
+        took = slowest.hi - slowest.lo
+        text += f"; the slowest was {one_line(slowest.name)} on {slowest.node}, {took:.2f} s"
+    failed = any(each.problem for each in commands)
+    yield ResultRow("commands", text, Verdict.FAIL if failed else Verdict.PASS)
+
+
 def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
     whole, slowest = summary.whole, summary.whole.slowest
     if hidden := _hidden_failover(whole):
@@ -149,7 +166,8 @@ def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
     if len(whole.failovers) > 1:
         text += f", the slowest of {len(whole.failovers)}"
     text += f": {slowest.victim} -> {slowest.new_leader or 'no new leader'}"
-    text += f" (group {slowest.group}, fault: {slowest.cause}"
+    cause = "planned switchover" if slowest.cause == SWITCHOVER else f"fault: {slowest.cause}"
+    text += f" (group {slowest.group}, {cause}"
     if len(summary.drills) > 1:
         text += (
             f", drill: {next(drill.drill for drill in summary.drills if drill.slowest is slowest)}"
@@ -169,6 +187,8 @@ def _hidden_failover(drill: DrillSummary) -> str:
 
 
 def _why_none(whole: DrillSummary) -> str:
+    if any(operation.kind == SWITCHOVER for operation in whole.operations):
+        return "the switchover did not produce a new leader"
     if not whole.not_replaced:
         return "no leader had to be replaced"
     failover = whole.not_replaced[0]
@@ -189,7 +209,8 @@ def _expected(whole: DrillSummary) -> tuple[str, Verdict]:
     assert slowest is not None  # noqa: S101 - checked by the caller
     expected = f"{seconds(slowest.predicted)} from the configuration"
     if slowest.predicted is None:
-        text = "no expected range is known for this failover"
+        text = "no expected range is known for this "
+        text += "switchover" if slowest.cause == SWITCHOVER else "failover"
         ended = slowest.outcome is Outcome.ELECTED
         verdict = Verdict.PASS if ended else Verdict.INCONCLUSIVE
     elif slowest.outcome is Outcome.CENSORED:

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from raftfleet.analysis.latency import PathLatency
+    from raftfleet.analysis.operations import Operation
     from raftfleet.checks import AppliedChanges, DrillJudgement, Exit, Failover, Judgement, Outage
     from raftfleet.checks.recommendations import Recommendation
     from raftfleet.journal import Journal
@@ -95,6 +96,7 @@ class DrillSummary(Record, frozen=True):
     look_at: tuple[Finding, ...]
     """The findings, most important first: violations, then missing evidence, then warnings."""
     upgrades: Upgrades
+    operations: tuple[Operation, ...]
     applied_changes: tuple[AppliedChanges, ...]
     """The longest failure of `kubectl apply` through each Kubernetes API server."""
     outage_bounds: Interval | None
@@ -198,6 +200,7 @@ def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSumma
         unclean=tuple(exit_ for exit_ in drill.exits if not is_clean(exit_)),
         look_at=_by_importance(drill.findings if drill.completed else _without_consequences(drill)),
         upgrades=drill.upgrades,
+        operations=drill.operations,
         applied_changes=drill.applied_changes,
         outage_bounds=longest_bounds(outage for outage in drill.outages if not outage.via),
         unobserved_outage=_longest(
@@ -249,6 +252,7 @@ def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSumm
         exits=tuple(exit_ for drill in drills for exit_ in drill.exits),
         unclean=tuple(exit_ for drill in drills for exit_ in drill.unclean),
         look_at=_by_importance(findings),
+        operations=tuple(operation for drill in drills for operation in drill.operations),
         upgrades=Upgrades(
             steps=tuple(step for drill in drills for step in drill.upgrades.steps),
             mixed=tuple(sorted({version for drill in drills for version in drill.upgrades.mixed})),

@@ -8,11 +8,13 @@ cluster of this size carries out all its tasks.
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
 from raftfleet.checks.evidence import NEEDS
+from raftfleet.cluster.operations import why_unsupported
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import TaskError
 from raftfleet.faults import FillDisk, RemoveMember, injected_by, stalls_nodes
@@ -181,6 +183,34 @@ def _known_log_size(control: Control) -> str:
     return f"the number of writes that forces a snapshot transfer in {system.name} is unknown"
 
 
+def _maintenance(control: Control, *, discarding: bool = False) -> str:
+    """Return why no node can run a maintenance command, or "" if one can.
+
+    ``discarding`` selects the commands that delete data irreversibly, instead of the other commands.
+    """
+    system = control.system
+    commands = [each for each in system.maintenance if bool(each.discards) is discarding]
+    if not commands and discarding:
+        return f"no maintenance command of {system.name} discards history"
+    reasons = []
+    for command in commands or system.maintenance:
+        for node in control.cluster.names:
+            if not (reason := control.operations.why_unavailable(command, node)):
+                return ""
+            reasons.append(reason)
+    return "; ".join(dict.fromkeys(reasons)) or why_unsupported(system, "maintenance")
+
+
+def _switchover(control: Control) -> str:
+    command = control.system.switchover
+    if command is None:
+        return why_unsupported(control.system, "switchover")
+    if len(control.nodes) == 1:
+        return "the cluster has no other node that could become leader"
+    operations = control.operations
+    return _first(operations.why_unavailable(command, node) for node in control.cluster.names)
+
+
 def _membership_changes(control: Control) -> str:
     if control.system.membership is None:
         return f"raftfleet cannot change the membership of a {control.system.name} cluster"
@@ -223,14 +253,17 @@ def _zones(control: Control) -> str:
 
 
 _REQUIREMENTS: Final[Mapping[str, Callable[[Control], str]]] = {
+    "compaction": partial(_maintenance, discarding=True),
     "data-disk": _data_disk,
     "dcs-hosts": _dcs_hosts,
     "frequent-syncs": _frequent_syncs,
     "known-log-size": _known_log_size,
+    "maintenance": _maintenance,
     "membership-changes": _membership_changes,
     "replicated-writes": _replicated_writes,
     "separate-controller": _separate_controller,
     "shared-hosts": _shared_hosts,
+    "switchover": _switchover,
     "zones": _zones,
 }
 """For each requirement, a function that returns why the cluster does not meet it, or ""."""

@@ -19,13 +19,17 @@ MARK = "@raftfleet-mark@"
 
 @dataclass(frozen=True, slots=True)
 class HttpQuery:
-    """An HTTP request to a port of the node."""
+    """An HTTP request to a port of the node.
+
+    With ``download``, the response body is read completely, but only its first bytes are kept.
+    """
 
     port: int
     path: str
     method: str = "GET"
     body: str = ""
     headers: tuple[tuple[str, str], ...] = ()
+    download: bool = False
 
 
 @dataclass(frozen=True, slots=True)

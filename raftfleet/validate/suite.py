@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from raftfleet.drills.declaration import parse_declaration
 from raftfleet.drills.suite import LEVELS
 from raftfleet.errors import UsageError
@@ -103,8 +105,16 @@ def select_drills(
             f"the drill {name} runs only with an explicit opt-in",
             hint=f"add `--allow {','.join(missing)}`",
         )
-    chosen = tuple(drill for drill in candidates if drill.name not in needs_opt_in)
-    return Selection(chosen, needs_opt_in, higher)
+    chosen = [drill for drill in candidates if drill.name not in needs_opt_in]
+    return Selection(tuple(_permitted(drill, allowed) for drill in chosen), needs_opt_in, higher)
+
+
+def _permitted(drill: SuiteDrill, allowed: Collection[str]) -> SuiteDrill:
+    """Return a drill with the variables that its `vars_if_allowed` sets for these `--allow` values."""
+    variables = dict(drill.suite.variables)
+    for risk, more in drill.suite.variables_if_allowed.items():
+        variables.update(more if risk in allowed else {})
+    return replace(drill, suite=replace(drill.suite, variables=variables))
 
 
 def _position(drill: SuiteDrill) -> tuple[bool, bool, int]:

@@ -12,7 +12,7 @@ import pytest
 
 from raftfleet.cli import run
 from raftfleet.explore.sequence_playbook import playbook
-from raftfleet.explore.sequences import KINDS, Limits, describe, random_sequence
+from raftfleet.explore.sequences import KINDS, OPERATIONS, Limits, describe, random_sequence
 from raftfleet.report.text import cells
 from raftfleet.session import Session
 from raftfleet.session.shipped_drills import FULL, drills
@@ -43,6 +43,8 @@ SKIPPED = {
     "lose-store": "Partition leader from the DCS",
     "store-outage": "Partition every node from the DCS for 60 s",
     "control-plane": "Kill the whole control plane on the host of leader",
+    "switchover": "Transfer the leadership",
+    "maintenance": "Run the maintenance commands",
 }
 """Drills for other products, and what they skip here."""
 
@@ -353,13 +355,25 @@ def test_an_old_seed_with_its_kinds_repeats_its_mix(
 
 
 def test_the_quorum_guard_lets_the_sequences_of_an_exploration_pass(hosts: Path) -> None:
-    kinds = tuple(kind for kind in KINDS if kind not in {"lose store", "replace"})
+    kinds = tuple(kind for kind in KINDS if kind not in {"lose store", "replace", *OPERATIONS})
     chance, limits = Random(1), Limits(3, 1, kinds, 500)
     for number in range(12):
         sequence = random_sequence(chance, limits)
         file = hosts.with_name(f"{number}.yml")
         file.write_text(playbook(sequence, {"id": "explore", "expects": ["writes-survive"]}))
         assert run(["drill", str(file), "--plan", "-i", str(hosts)]) == 0, describe(sequence)
+
+
+@pytest.mark.parametrize("discards", [True, False])
+def test_a_plan_warns_before_history_is_discarded(
+    hosts: Path, capsys: pytest.CaptureFixture[str], discards: bool
+) -> None:
+    variables = ["-e", "raft_system=etcd", "-e", f"discard_history={discards}"]
+    assert run(["drill", "switchover", "maintenance", "--plan", "-i", str(hosts), *variables]) == 0
+    plan = capsys.readouterr().out
+    assert "n1  switchover" in plan
+    assert "defragment, 3 times" in plan
+    assert ("`compact` irreversibly discards" in plan) is discards
 
 
 @pytest.mark.needs("ssh")

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import re
 import shutil
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
 import yaml
 
 from .client_loop import RedisServer
-from .conftest import Fleet, need_hosts, only_in_soak, shipped_fleet
+from .conftest import REPOSITORY, Fleet, need_hosts, only_in_soak, shipped_fleet
 from .many_kills import check_many_kills
+from .operations import maintain, switch_over
 from .test_existing_cluster import on
 from .test_planted_defects import ALONE, violated
 
@@ -59,6 +61,45 @@ def redis(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
 
 def test_a_replica_with_changed_data_is_found(redis: Fleet) -> None:
     assert "writes-survive" in violated(redis, str(redis.write("changed.yml", CHANGED)))
+
+
+def test_maintenance_rewrites_only_the_files_that_the_servers_keep(redis: Fleet) -> None:
+    on(redis, "n3", "redis-cli CONFIG SET save ''")
+    try:
+        assert maintain(redis) == [*["bgsave"] * 2, *["bgrewriteaof"] * 3]
+    finally:
+        on(redis, "n3", "redis-cli CONFIG SET save '3600 1 300 100 60 10000'")
+
+
+@only_in_soak
+def test_a_switchover_promotes_a_replica(redis: Fleet) -> None:
+    leader = switch_over(redis)["new_leader"]
+    assert "role:master" in on(redis, leader, "redis-cli INFO replication")
+
+
+@only_in_soak
+@pytest.mark.parametrize(
+    ("drill", "command", "problem"),
+    [
+        ("switchover", {"sentinel": "PING"}, "accepted, but n\\d is still the leader"),
+        ("switchover", {"sentinel": "SENTINEL FAILOVER other"}, "No such master"),
+        ("maintenance", {"redis": "PING"}, "did not report completion"),
+        ("maintenance", {"redis": "BGREWRITEAOF now"}, "wrong number of arguments"),
+    ],
+)
+def test_a_command_that_does_nothing_or_returns_an_error_fails_its_drill(
+    redis: Fleet, drill: str, command: dict[str, str], problem: str
+) -> None:
+    description = yaml.safe_load((REPOSITORY / "config/systems/redis.yml").read_text())
+    section = description[drill].get("bgrewriteaof", description[drill])
+    section |= {"ask": command, "acknowledged": "answer == '+PONG'"}
+    inventory = yaml.safe_load(redis.inventory.read_text())
+    inventory["all"]["vars"]["raft_system"] = description | {"name": "redis"}
+    planted = replace(
+        redis, inventory=redis.write("planted.yml", yaml.safe_dump(inventory, sort_keys=False))
+    )
+    assert violated(planted, drill, ("-e", "within=3")) == {f"{drill}-completes"}
+    assert any(re.search(problem, finding["message"]) for finding in redis.summary()["findings"])
 
 
 @only_in_soak

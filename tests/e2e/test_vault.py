@@ -14,6 +14,7 @@ import pytest
 import yaml
 
 from .conftest import REPOSITORY, Fleet, only_in_soak
+from .operations import maintain, switch_over
 from .test_deploy import changed
 from .test_existing_cluster import on
 from .vault import active_node, cli, vault_hosts
@@ -96,6 +97,19 @@ def test_drills_agree_with_the_cli(vault: Fleet, drill: str) -> None:
     assert cli(vault, before, "list cubbyhole", token)
     assert "not read: followers forward reads to the leader" in output.unwrapped
     assert (WARNING in output.unwrapped) == (drill != "isolate-leader")
+
+
+@only_in_soak
+def test_switchover_and_maintenance_need_their_capabilities(vault: Fleet) -> None:
+    token = credentials(vault)["root_token"]
+    with secrets_stay_hidden(vault):
+        assert switch_over(vault)["new_leader"] == active_node(vault, token)
+        assert maintain(vault) == ["snapshot"]
+    limited = cli(vault, active_node(vault, token), "token create -policy=default", token)
+    options = ("-e", f"vault_token={limited['auth']['client_token']}")
+    listed = vault.run("drill", "--list", "-i", vault.inventory, *options)
+    assert "`sudo` on sys/step-down" in listed.unwrapped
+    assert "`read` on sys/storage/raft/snapshot" in listed.unwrapped
 
 
 def test_a_second_up_changes_nothing(vault: Fleet) -> None:

@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 from raftfleet.explore.sequences import (
     KINDS,
     LEADER,
+    OPERATIONS,
     Limits,
     Step,
     describe,
@@ -129,3 +130,12 @@ def test_active_faults_are_kept_when_the_beginning_is_removed() -> None:
     sequence = [Step("stop", "B"), *restarts, Step("stop", "A")]
     first = next(shrink(sequence, limits(5, 2), lambda _: True))
     assert describe(first) == "stop B, stop D, start D, stop E, start E, stop A"
+
+
+def test_planned_operations_name_no_node_and_leave_no_fault() -> None:
+    limits = Limits(3, 1, ("kill", "switchover", "maintenance"))
+    sequences = [random_sequence(Random(seed), limits) for seed in range(30)]
+    steps = {step for sequence in sequences for step in sequence}
+    assert {Step("switchover"), Step("maintenance")} == {s for s in steps if s.what in OPERATIONS}
+    assert limits.allow([Step("switchover"), Step("kill", "A")], Step("maintenance"))
+    assert not limits.allow([Step("kill", "A")], Step("switchover"))

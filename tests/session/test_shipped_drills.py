@@ -116,9 +116,12 @@ def test_every_drill_states_the_evidence_that_its_verdict_needs(name: str) -> No
         "cpu_loads",
         "clock_jumps",
         "process_kills",
+        "switchovers",
+        "maintenance_operations",
     }
     if "writes-survive" in declared["expects"]:
         assert evidence >= {"acknowledged_after", "nodes_read"}
-    if "leader-moves" in declared["expects"]:
+    # A switchover can take less time than lies between two writes.
+    if "leader-moves" in declared["expects"] and "switchovers" not in evidence:
         assert evidence >= {"acknowledged_before", "acknowledged_during"}
         assert evidence & {"leader_stops", "failovers"} or name == "isolate-follower"

@@ -35,6 +35,12 @@ def test_a_drill_with_two_risks_needs_both_opt_ins() -> None:
     assert "host-reset-all" in names("thorough", "reset-hosts", "break-quorum")
 
 
+@pytest.mark.parametrize(("allowed", "discards"), [("wipe-data", False), ("damage-data", True)])
+def test_maintenance_discards_history_only_with_an_opt_in(allowed: str, discards: bool) -> None:
+    (drill,) = (d for d in select_drills("standard", [allowed]).drills if d.name == "maintenance")
+    assert drill.step(()).extra_vars == {"discard_history": discards}
+
+
 def test_no_drill_wipes_resets_or_breaks_the_quorum_without_an_opt_in(project: Project) -> None:
     risky = []
     with Session(

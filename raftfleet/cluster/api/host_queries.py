@@ -144,6 +144,7 @@ class HostQueries:
                     "method": question.method,
                     "body": question.body,
                     "headers": question.headers,
+                    "download": question.download,
                 }
             case TcpQuery():
                 here = self._route.address(self._port(question.port))

@@ -47,6 +47,9 @@ CTRL_C = 0.2  # seconds for a program to exit after SIGINT
 STDERR_GRACE = 0.3  # seconds to wait for a response after output on stderr
 LATE = "no answer in time"
 MARK = "@raftfleet-mark@"
+DOWNLOAD_KEEPS = 1024
+"""The bytes that are kept of a download, such as a snapshot. They suffice for an error message."""
+DOWNLOAD_PIECE = 65536
 
 
 def now() -> float:
@@ -209,7 +212,7 @@ class Http:
                 headers[name.lower()] = value.strip().lower()
         stays = "close" if version == "HTTP/1.0" else "keep-alive"
         self.reusable = headers.get("connection", stays) == "keep-alive"
-        body = b""
+        body, keep = b"", DOWNLOAD_KEEPS if question.get("download") else None
         if method == "HEAD" or status in (204, 304):
             pass
         elif headers.get("transfer-encoding", "").endswith("chunked"):
@@ -217,18 +220,26 @@ class Http:
                 size = int(wire.line(until).partition(";")[0], 16)
                 if not size:
                     break
-                body += wire.take(size, until)
+                body = (body + take_body(wire, size, keep, until))[:keep]
                 wire.line(until)
             while wire.line(until):
                 pass
         elif "content-length" in headers:
-            body = wire.take(int(headers["content-length"]), until)
+            body = take_body(wire, int(headers["content-length"]), keep, until)
         else:
             self.reusable = False
             while wire.receive(until):
-                pass
+                wire.buffer = wire.buffer[:keep]
             body = wire.buffer
         return body.decode("utf-8", "replace"), status
+
+
+def take_body(wire: Wire, size: int, keep: Any, until: float) -> bytes:
+    """Read ``size`` bytes of an HTTP body. Return the first ``keep`` bytes, or all if it is None."""
+    kept = wire.take(min(size, keep or size), until)
+    for offset in range(len(kept), size, DOWNLOAD_PIECE):
+        wire.take(min(size - offset, DOWNLOAD_PIECE), until)
+    return kept
 
 
 def request(question: Any) -> str:

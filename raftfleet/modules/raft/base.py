@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from raftfleet.cluster.supervisors import external_supervisor
 from raftfleet.errors import TaskError
@@ -10,7 +10,7 @@ from raftfleet.modules.base import TaskModule
 from raftfleet.playbook.module import Result, Status
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Mapping
 
     from raftfleet.cluster import Control
     from raftfleet.playbook.module import ModuleContext
@@ -96,6 +96,21 @@ class RaftModule(TaskModule):
         """
         self.control.declare_inconclusive(f"{self.name}: {reason}")
         return Result(Status.SKIPPED, reason)
+
+    def operation_result(
+        self, problem: str, values: Mapping[str, Any], nodes: Iterable[str]
+    ) -> Result:
+        """Return the result of a switchover or maintenance task. ``problem`` is why it failed, or "".
+
+        In a drill, a failure is left to the checks, so that the verdict is FAIL and not
+        INCONCLUSIVE. Outside a drill, it raises `TaskError`.
+        """
+        if problem and not self.control.in_drill:
+            raise TaskError(f"{self.name}: {problem}", hint="the node's log may show the cause")
+        values = {**values, "met": not problem}
+        return Result(
+            Status.CHANGED, problem, values, acted_on=tuple(nodes), timed_out=bool(problem)
+        )
 
     def within_limit(self, nodes: Iterable[str]) -> list[str]:
         """Return ``nodes`` as a list. Raise `TaskError` if `--limit` excludes any of them."""

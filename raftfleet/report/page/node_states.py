@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.absences import fault_spans
 from raftfleet.analysis.exits import plain_signal
+from raftfleet.analysis.operations import SWITCHOVER, operations_in
 from raftfleet.analysis.processes import processes_of
 from raftfleet.analysis.rejoins import ready_at
 from raftfleet.journal import events as ev
@@ -17,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from raftfleet.analysis.absences import FaultSpan
+    from raftfleet.analysis.operations import Operation
     from raftfleet.analysis.processes import NodeProcess
     from raftfleet.journal.reader import Journal
 
@@ -30,6 +33,7 @@ class NodeStates:
         self._processes = processes_of(journal.notable)
         self._faults = fault_spans(journal.notable)
         self._members = journal.of(ev.MemberChanged)
+        self._operations = operations_in(event for _, event in journal.notable)
 
     def of_node(self, node: str, over: Interval) -> Iterator[Mark]:
         """Yield timeline bars for a node's starts, shutdowns, downtimes and injected faults.
@@ -46,7 +50,7 @@ class NodeStates:
                 yield Mark(kind, *_span(fault, over), text=_described(fault), label=fault.kind)
 
     def faults(self, over: Interval) -> list[Mark]:
-        """Return timeline bars for all faults, stops, kills and membership changes, arranged in rows.
+        """Return timeline bars for all faults, stops, membership changes and planned operations.
 
         ``over`` is the end of the run. The bar of a fault that was never undone extends to it.
         """
@@ -75,7 +79,19 @@ class NodeStates:
             )
             for change in self._members
         ]
+        marks += [_operation(operation, over) for operation in self._operations]
         return in_rows(marks)
+
+
+def _operation(operation: Operation, over: Interval) -> Mark:
+    """Return the timeline bar for a switchover or a maintenance command."""
+    name = SWITCHOVER if operation.kind == SWITCHOVER else operation.name
+    text = f"{operation.kind} on {operation.node}: {operation.name}"
+    text += f", which failed: {operation.problem}" if operation.problem else ""
+    end = Interval(operation.hi, operation.hi) if math.isfinite(operation.hi) else over
+    return Mark(
+        "fault", Interval(operation.lo, operation.lo), end, text, f"{name} {operation.node}"
+    )
 
 
 def _life(process: NodeProcess, following: NodeProcess | None, over: Interval) -> Iterator[Mark]:

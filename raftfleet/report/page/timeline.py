@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from raftfleet.analysis.operations import SWITCHOVER
 from raftfleet.checks import Outcome
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
@@ -170,6 +171,8 @@ def _failover(failover: Failover, drill_end: float) -> Iterator[Mark]:
             else ""
         )
         text = f"{failover.group} had no leader for {took.lo:.3f} to {took.hi:.3f} s after the {cause}{place}"
+        if failover.cause == SWITCHOVER:  # the old leader keeps its role for part of that time
+            text = f"{failover.group} had a new leader {took.lo:.3f} to {took.hi:.3f} s after the request for the {cause}"
         label = (duration_range(took),) * 2 if failover.unobserved else _length(took.middle)
         yield Mark("leaderless", failover.counted_from, end, text, *label, group=failover.group)
     else:

@@ -25,6 +25,7 @@ from .latest_leader import LatestLeader
 from .logs import DescribedLogs
 from .members import Members
 from .membership import DescribedMembership
+from .operations import DescribedMaintenance, DescribedSwitchover
 from .recommendations import evaluate_rules
 from .settings import hosts_in, ports_of, settings_of
 from .setup import DescribedSetup
@@ -98,6 +99,13 @@ class Described(System):
             self.membership = DescribedMembership(
                 description.membership, self._client, self._members.name_of
             )
+        if description.switchover:
+            self.switchover = DescribedSwitchover(
+                description.switchover, self._client, self._members.name_of
+            )
+        self.maintenance = tuple(
+            DescribedMaintenance(command, self._client) for command in description.maintenance
+        )
         if description.digest:
             self.digests = DescribedDigests(description.digest, self._client)
         if description.logs:

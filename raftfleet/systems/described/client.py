@@ -140,6 +140,11 @@ class NodeClient:
         self._variables = settings_of(description, at.node)
         self._ports = {port.name: port.number for port in ports_of(description, at.node)}
 
+    @property
+    def variables(self) -> Mapping[str, Any]:
+        """The node's inventory variables, with the defaults of the YAML system description."""
+        return self._variables
+
     def query(self, ask: QueryTemplate, values: Values | None = None) -> Query:
         """Build a query by quoting ``values`` and inserting them into the template ``ask``."""
         values, way = values or {}, ask.way
@@ -182,6 +187,7 @@ class NodeClient:
             ask.method,
             text,
             tuple((name, self._render(value, in_url)) for name, value in ask.headers.items()),
+            ask.download,
         )
 
     def _render(self, template: str, values: Values | None = None) -> str:

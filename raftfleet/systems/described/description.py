@@ -25,14 +25,17 @@ __all__ = [
     "ANSWER",
     "OUTPUT_WORD",
     "AfterStartSection",
+    "ConfirmSection",
     "ConnectionMethod",
     "Description",
     "DigestSection",
     "DiscoverySection",
     "FirstStartSection",
     "LogsSection",
+    "MaintenanceSection",
     "MayLoseSection",
     "MembershipSection",
+    "OperationSection",
     "QueryTemplate",
     "ReadSection",
     "Seconds",
@@ -40,6 +43,7 @@ __all__ = [
     "SetupSection",
     "StatusSection",
     "StoreSection",
+    "SwitchoverSection",
     "TimingSection",
     "Unsupported",
     "VotesSection",
@@ -93,7 +97,8 @@ class QueryTemplate(Record, frozen=True):
     """A template for a query to a node, as written under `ask` in a YAML system description.
 
     ``text`` is the query itself or, for HTTP, the request path. ``body`` is the HTTP request body,
-    and is sent as JSON if it is a mapping.
+    and is sent as JSON if it is a mapping. With ``download``, the body of an HTTP response is read
+    completely, but only its first bytes are kept.
     """
 
     way: ConnectionMethod
@@ -101,6 +106,7 @@ class QueryTemplate(Record, frozen=True):
     method: str = "GET"
     body: Any = None
     headers: Mapping[str, str] = field(default_factory=dict)
+    download: bool = False
 
 
 class SettingsSection(Record, frozen=True):
@@ -405,6 +411,49 @@ class MembershipSection(Record, frozen=True):
     also: Mapping[str, QueryTemplate]
 
 
+class ConfirmSection(Record, frozen=True):
+    """A query that is repeated until a command that runs in the background has ended.
+
+    ``done`` is a condition for success. ``failed`` is an expression for the reason of a failure.
+    """
+
+    ask: QueryTemplate
+    done: str
+    failed: str
+
+
+class OperationSection(Record, frozen=True):
+    """A switchover or maintenance command in a YAML system description.
+
+    ``also`` holds preliminary queries, whose responses the other fields can use. ``unavailable`` is
+    an expression for the reason why a node cannot run the command, such as a missing permission.
+    """
+
+    command: WriteSection
+    also: Mapping[str, QueryTemplate]
+    unavailable: str
+    confirm: ConfirmSection | None
+
+
+class SwitchoverSection(Record, frozen=True):
+    """The command for a planned leader change: `switchover` in a YAML system description."""
+
+    name: str
+    operation: OperationSection
+    takes_candidate: bool
+    needs_candidate: bool
+    may_lose: bool
+
+
+class MaintenanceSection(Record, frozen=True):
+    """One command, such as a compaction, under `maintenance` in a YAML system description."""
+
+    name: str
+    operation: OperationSection
+    leader_only: bool
+    discards: str
+
+
 class Description(Record, frozen=True):
     """A validated YAML system description. docs/any-system.md documents its keys.
 
@@ -450,6 +499,8 @@ class Description(Record, frozen=True):
     starts_within: Seconds | None = None
     """The time that a started node is given to become ready."""
     membership: MembershipSection | None = None
+    switchover: SwitchoverSection | None = None
+    maintenance: tuple[MaintenanceSection, ...] = ()
     recommendations: tuple[Rule, ...] = ()
     shared_prefix: bool = False
     """Whether other tools use variables with the system's prefix, so that unknown ones are ignored."""

@@ -16,18 +16,22 @@ from raftfleet.portability import LinuxSignal
 from .description import (
     ANSWER,
     AfterStartSection,
+    ConfirmSection,
     ConnectionMethod,
     Description,
     DigestSection,
     FirstStartSection,
+    MaintenanceSection,
     MayLoseSection,
     MembershipSection,
+    OperationSection,
     QueryTemplate,
     ReadSection,
     SettingsSection,
     SetupSection,
     StatusSection,
     StoreSection,
+    SwitchoverSection,
     VotesSection,
     WriteSection,
     WritesSection,
@@ -74,6 +78,8 @@ _KEYS: Final = (
     "start",
     "after_start",
     "membership",
+    "switchover",
+    "maintenance",
     "shared_prefix",
     "recommendations",
 )
@@ -90,7 +96,7 @@ _WAY_KEYS: Final = (
     "denied",
     "hosts",
 )
-_HTTP: Final = ("path", "method", "body", "headers")
+_HTTP: Final = ("path", "method", "body", "headers", "download")
 _METHODS: Final = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE")
 _STATUS_KEYS: Final = (
     "leader",
@@ -126,7 +132,9 @@ _WRITES: Final = (
     "harmless",
 )
 _CHANGE: Final = ("acknowledged", "refused", "leader", "revision")
-_OPTIONAL_PARTS: Final = ("writes", "logs", "timing", "membership")
+_OPTIONAL_PARTS: Final = ("writes", "logs", "timing", "membership", "switchover", "maintenance")
+_OPERATION: Final = ("also", "unavailable", "ask", "acknowledged", "refused")
+_CANDIDATE: Final = ("candidate", "candidate_address")
 _FLAGS: Final = re.compile(r"\A\(\?([imsx]+)\)(.*)\Z", re.DOTALL)
 _NAME: Final = re.compile(r"[a-z][a-z0-9_-]*")
 
@@ -181,6 +189,8 @@ class _Reader:
             after_start=self._after_start(),
             starts_within=read_seconds(top.section("start", ("within",)), "within", self._known),
             membership=self._membership(),
+            switchover=self._switchover(),
+            maintenance=self._maintenance(),
             shared_prefix=top.switch("shared_prefix"),
         )
 
@@ -332,6 +342,7 @@ class _Reader:
             section.word("method", _METHODS, "GET" if body is None else "POST"),
             body,
             {name: headers.template(name, names) for name in headers},
+            section.switch("download"),
         )
 
     def _stop_signal(self) -> str:
@@ -438,6 +449,54 @@ class _Reader:
         names = ("member", "member_address", *also)
         remove, add = (self._change(section, key, (), names) for key in ("remove", "add"))
         return MembershipSection(remove, add, also)
+
+    def _switchover(self) -> SwitchoverSection | None:
+        if "switchover" not in self._top:
+            return None
+        if "takes_writes" in self._top.names("status"):
+            raise self._top.error("switchover", "cannot be used in a system without a leader")
+        section = self._top.section(
+            "switchover", ("name", *_OPERATION, "needs_candidate", "may_lose")
+        )
+        operation = self._operation(section, _CANDIDATE)
+        takes, needs = _uses(operation.command.ask, _CANDIDATE), section.switch("needs_candidate")
+        if needs and not takes:
+            raise section.error("ask", "must contain {{ candidate }} or {{ candidate_address }}")
+        name = str(section.text("name", "switchover"))
+        return SwitchoverSection(name, operation, takes, needs, section.switch("may_lose"))
+
+    def _maintenance(self) -> tuple[MaintenanceSection, ...]:
+        commands = self._top.names("maintenance")
+        return tuple(
+            MaintenanceSection(
+                name,
+                self._operation(section, ()),
+                section.switch("leader_only"),
+                str(section.text("discards")),
+            )
+            for name in commands
+            for section in [
+                commands.section(name, (*_OPERATION, "confirm", "leader_only", "discards"))
+            ]
+        )
+
+    def _operation(self, section: Section, values: Collection[str]) -> OperationSection:
+        section.need("acknowledged")
+        also = self._also(section)
+        names = (*self._known, *ANSWER, *values, *also)
+        command = WriteSection(
+            self._ask(section, values=(*values, *also)),
+            section.expression("acknowledged", names),
+            section.expression("refused", names),
+        )
+        confirm = None
+        if "confirm" in section:
+            given = section.section("confirm", ("ask", "done", "failed"))
+            given.need("done")
+            done, failed = (given.expression(key, names) for key in ("done", "failed"))
+            confirm = ConfirmSection(self._ask(given), done, failed)
+        unavailable = section.expression("unavailable", (*self._known, *also))
+        return OperationSection(command, also, unavailable, confirm)
 
     def _also(self, section: Section) -> dict[str, QueryTemplate]:
         also = section.names("also")

@@ -20,6 +20,7 @@ from .discovery import Discovery
 from .locks import Locks
 from .logs import Logs, redact
 from .membership import Membership
+from .operations import MAINTENANCE, MoveLeader
 from .recommendations import tunable_settings
 from .settings import ENVIRONMENT_FILE, Settings, settings_of, variable_of
 from .status import GROUP, Leadership, NodeView, read_cluster_id, read_version
@@ -77,6 +78,8 @@ class Etcd(System):
         self.digests = _Digests()
         self.logs = Logs()
         self.membership = Membership()
+        self.switchover = MoveLeader()
+        self.maintenance = MAINTENANCE
         self.timing = _Timings()
         self.deploy = _Deploy()
         self.discovery = Discovery()

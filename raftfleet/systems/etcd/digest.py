@@ -20,7 +20,7 @@ from .login import post
 if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
 
-__all__ = ["read_digest", "read_revision", "read_size"]
+__all__ = ["read_digest", "read_file_size", "read_revision", "read_size"]
 
 _OK = 200
 
@@ -52,6 +52,11 @@ def read_size(at: Access, *, timeout: float) -> int:
     """Return the member's database size in bytes, excluding free pages if etcd reports them."""
     sizes = call(at, "maintenance/status", {}, _Sizes, timeout=timeout)
     return sizes.db_size_in_use or sizes.db_size
+
+
+def read_file_size(at: Access, *, timeout: float) -> int:
+    """Return the size of the member's database file in bytes, including free pages."""
+    return call(at, "maintenance/status", {}, _Sizes, timeout=timeout).db_size
 
 
 def read_digest(at: Access, revision: int, *, timeout: float) -> StoreDigest:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from .status import Member
 
-__all__ = ["Membership"]
+__all__ = ["Membership", "change_member"]
 
 _MAY_HAVE_CHANGED = (
     "etcdserver: request timed out",
@@ -46,26 +46,31 @@ class Membership:
         Until the node first starts, etcd's member list shows its peer URL but no name.
         """
         body = {"peerURLs": [settings_of(node).peer_url], "isLearner": True}
-        return _change(at, "add", body, timeout)
+        return _change(at, "cluster/member/add", body, timeout)
 
     def promote(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
         """Promote a learner to a voter. etcd refuses if the learner is too far behind."""
-        return self._change_by_id(at, "promote", node, timeout)
+        return change_member(at, "cluster/member/promote", "ID", node, timeout)
 
     def remove(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
         """Remove a member from the cluster. Its etcd process then exits by itself."""
-        return self._change_by_id(at, "remove", node, timeout)
+        return change_member(at, "cluster/member/remove", "ID", node, timeout)
 
-    def _change_by_id(self, at: Access, path: str, node: Node, timeout: float) -> WriteOutcome:
-        until = time.monotonic() + timeout
-        try:
-            members = read_members(at, timeout=timeout)
-        except AccessError as error:
-            return Refused(str(error))
-        member_id = next((member.id for member in members if _is(member, node)), None)
-        if member_id is None:
-            return Refused(f"etcd has no member {node.identity.id}")
-        return _change(at, path, {"ID": str(member_id)}, max(0.001, until - time.monotonic()))
+
+def change_member(at: Access, path: str, field: str, node: Node, timeout: float) -> WriteOutcome:
+    """Send a request about one etcd member to the gateway endpoint ``path``.
+
+    The request body has the member ID of ``node`` under the key ``field``.
+    """
+    until = time.monotonic() + timeout
+    try:
+        members = read_members(at, timeout=timeout)
+    except AccessError as error:
+        return Refused(str(error))
+    member_id = next((member.id for member in members if _is(member, node)), None)
+    if member_id is None:
+        return Refused(f"etcd has no member {node.identity.id}")
+    return _change(at, path, {field: str(member_id)}, max(0.001, until - time.monotonic()))
 
 
 def _is(member: Member, node: Node) -> bool:
@@ -76,7 +81,7 @@ def _is(member: Member, node: Node) -> bool:
 
 def _change(at: Access, path: str, body: dict[str, object], timeout: float) -> WriteOutcome:
     try:
-        call(at, f"cluster/member/{path}", body, msgspec.Raw, timeout=timeout)
+        call(at, path, body, msgspec.Raw, timeout=timeout)
     except UnsentError as error:
         return Refused(str(error))
     except GatewayError as error:

@@ -197,6 +197,28 @@ def test_a_client_program_receives_the_login_first(node: HostQueries) -> None:
     assert {node.ask(question, timeout=TIMEOUT).text for _ in "ab"} == {"I am ops\n"}
 
 
+@pytest.mark.parametrize(
+    "head", ["Content-Length: 200000\r\n", "Transfer-Encoding: chunked\r\n\r\n30d40"]
+)
+def test_a_download_is_read_in_full_but_not_kept(node: HostQueries, head: str) -> None:
+    """The second response on the connection is parsed only if all of the first was read."""
+    ending = "\r\n0\r\n\r\n" if "chunked" in head else ""
+
+    class Snapshots(socketserver.StreamRequestHandler):
+        def handle(self) -> None:
+            for line in self.rfile:
+                if line == b"\r\n":
+                    self.wfile.write(
+                        f"HTTP/1.1 200 OK\r\n{head}\r\n{'x' * 200000}{ending}".encode()
+                    )
+
+    with serving(socketserver.ThreadingTCPServer(("127.0.0.1", 0), Snapshots)) as port:
+        for download, size in ((True, 1024), (False, 200000)):
+            query = HttpQuery(port, "/", download=download)
+            assert node.ask(query, timeout=TIMEOUT).text == "x" * size
+        node.close()
+
+
 def test_a_client_program_can_report_errors_on_stdout(node: HostQueries) -> None:
     shell = ("sh", "-c", "exec sh 2>&1")
     pids = set()

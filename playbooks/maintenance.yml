@@ -1,0 +1,55 @@
+# Maintenance: run the product's maintenance commands, such as compaction and snapshots, node by node while clients write.
+#
+# On etcd, compaction IRREVERSIBLY discards all earlier revisions of every key, including the keys of your application.
+# `raftfleet validate` skips such commands unless you pass `--allow damage-data`. No snapshot file is left behind.
+#
+#   -e discard_history=false    skip commands that delete data irreversibly (default: true)
+#   -e operations=defragment    the commands to run, separated by commas (default: all; `--plan` lists them)
+#   -e victim=follower          the nodes that run them: all, leader, follower, any or a node name (default: all)
+#   -e within=600               seconds allowed for one command on one node (default: 300)
+- name: "Maintenance: run the maintenance commands node by node"
+  hosts: "{{ raft_group | default('raft') }}"
+  gather_facts: false
+  vars:
+    discard_history: true
+    operations: "{{ omit }}"
+    victim: all
+    within: 300
+  drill:
+    id: maintenance
+    suite:
+      level: standard
+      vars: {discard_history: false}
+      vars_if_allowed: {damage-data: {discard_history: true}}
+    requires: [maintenance]
+    expects:
+      - maintenance-completes
+      - converges
+      - membership-agrees
+      - membership-unchanged
+      - one-leader-per-term
+      - terms-monotonic
+      - applied-monotonic
+      - applied-within-log
+      - bystanders-alive
+      - progress
+      - stores-equal
+      - writes-survive
+      - reads-current
+      - logs-clean
+    evidence:
+      maintenance_operations: 1
+      acknowledged_writes: 10
+      acknowledged_before: 5
+      acknowledged_after: 5
+      nodes_read: "{{ groups[raft_group | default('raft')] | length }}"
+      groups_seen: 1
+      watched_percent: 90
+      log_lines: 1
+  tasks:
+    - name: Run the maintenance commands
+      raft_maintenance:
+        node: "{{ victim }}"
+        operations: "{{ operations }}"
+        discard_history: "{{ discard_history }}"
+        timeout: "{{ within }}"

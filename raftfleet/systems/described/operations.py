@@ -1,0 +1,112 @@
+"""Runs the commands under `switchover` and `maintenance` in a YAML system description."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING, Any, Final
+
+from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
+
+from .client import Expressions, response_variables
+from .writes import send_change
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from raftfleet.systems.protocol import Access, Node, WriteOutcome
+
+    from .client import NodeClient
+    from .description import MaintenanceSection, OperationSection, SwitchoverSection
+
+__all__ = ["DescribedMaintenance", "DescribedSwitchover"]
+
+_POLL: Final = 0.1
+
+
+def _left(until: float) -> float:
+    return max(0.001, until - time.monotonic())
+
+
+class _Operation:
+    """A command of a YAML system description, with its preliminary queries and its confirmation."""
+
+    def __init__(self, part: OperationSection, client_for: Callable[[Access], NodeClient]) -> None:
+        self._part = part
+        self._client_for = client_for
+
+    def why_unavailable(self, at: Access, *, timeout: float) -> str:
+        """Evaluate the command's `unavailable` expression: why the node cannot run it, or ""."""
+        if not self._part.unavailable:
+            return ""
+        client = self._client_for(at)
+        responses = self._preliminary(client, time.monotonic() + timeout)
+        return Expressions((responses, client.variables)).text(self._part.unavailable)
+
+    def _preliminary(self, client: NodeClient, until: float) -> dict[str, Any]:
+        return {
+            name: response_variables(ask, client.at.ask(client.query(ask), timeout=_left(until)))
+            for name, ask in self._part.also.items()
+        }
+
+    def _send(self, at: Access, values: dict[str, Any], timeout: float) -> WriteOutcome:
+        until, client = time.monotonic() + timeout, self._client_for(at)
+        try:
+            values = values | self._preliminary(client, until)
+        except AccessError as error:
+            return Refused(f"a query under `also` failed: {error}")
+        outcome, _ = send_change(client, self._part.command, values, _left(until))
+        confirm = self._part.confirm
+        if confirm is None or not isinstance(outcome, Ack):
+            return outcome
+        while time.monotonic() < until - _POLL:
+            response = client.send(confirm.ask, values, timeout=_left(until))
+            if problem := response.text(confirm.failed):
+                return Unknown(problem)
+            if response.holds(confirm.done):
+                return outcome
+            time.sleep(_POLL)
+        return Unknown(f"the node accepted it, but did not report completion within {timeout:g} s")
+
+
+class DescribedSwitchover(_Operation):
+    """Requests a planned leader change with the `switchover` query of a YAML system description.
+
+    ``name_of`` converts a node id to the product's name for the node.
+    """
+
+    def __init__(
+        self,
+        part: SwitchoverSection,
+        client_for: Callable[[Access], NodeClient],
+        name_of: Callable[[str], str],
+    ) -> None:
+        super().__init__(part.operation, client_for)
+        self.command = part.name
+        self.takes_candidate = part.takes_candidate
+        self.needs_candidate = part.needs_candidate
+        self.may_lose = part.may_lose
+        self._name_of = name_of
+
+    def request(self, at: Access, candidate: Node | None, *, timeout: float) -> WriteOutcome:
+        """Ask the leader for a switchover to ``candidate``, or to a node of the product's choice."""
+        values = {
+            "candidate": self._name_of(candidate.identity.id) if candidate else "",
+            "candidate_address": candidate.identity.address if candidate else "",
+        }
+        return self._send(at, values, timeout)
+
+
+class DescribedMaintenance(_Operation):
+    """Runs one of the commands under `maintenance` in a YAML system description."""
+
+    def __init__(
+        self, part: MaintenanceSection, client_for: Callable[[Access], NodeClient]
+    ) -> None:
+        super().__init__(part.operation, client_for)
+        self.name = part.name
+        self.leader_only = part.leader_only
+        self.discards = part.discards
+
+    def run(self, at: Access, *, timeout: float) -> WriteOutcome:
+        """Run the maintenance command on a node, and return `Ack` once it has completed."""
+        return self._send(at, {}, timeout)

@@ -1,0 +1,88 @@
+"""The sections `switchover` and `maintenance` of a description are validated, sent and confirmed."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from raftfleet.errors import SourceError
+from raftfleet.systems import Ack, Refused, Unknown, system_named
+from raftfleet.systems.queries import ProgramQuery
+from tests.systems.described.examples import STORE, described, node, saying
+
+if TYPE_CHECKING:
+    from raftfleet.systems import WriteOutcome
+    from raftfleet.systems.queries import Query
+
+SWITCHOVER = """
+switchover:
+  ask: {cli: "PROMOTE {{ candidate }}"}
+  needs_candidate: true
+  acknowledged: answer == 'OK'
+  refused: answer == 'BUSY'
+"""
+MAINTENANCE = """
+maintenance:
+  save:
+    also: {before: {cli: INFO}}
+    unavailable: "'snapshots are off' if before.fields.saves == 'off' else none"
+    ask: {cli: SAVE}
+    acknowledged: answer == 'OK'
+    confirm: {ask: {cli: INFO}, done: fields.saves != before.fields.saves, failed: fields.error}
+"""
+
+
+@pytest.mark.parametrize(("response", "outcome"), [("OK", Ack), ("BUSY", Refused), ("?", Unknown)])
+def test_a_switchover_names_its_candidate(response: str, outcome: type[WriteOutcome]) -> None:
+    switchover, at = described(STORE + SWITCHOVER).switchover, saying(node("n1"), response)
+    assert switchover
+    assert isinstance(switchover.request(at, node("n2"), timeout=30), outcome)
+    (query,) = at.questions
+    assert isinstance(query, ProgramQuery)
+    assert query.send == 'PROMOTE "n2"'
+
+
+def test_a_required_candidate_must_appear_in_the_query() -> None:
+    with pytest.raises(SourceError, match=r"switchover\.ask must contain"):
+        described(STORE + SWITCHOVER.replace(" {{ candidate }}", ""))
+
+
+@pytest.mark.parametrize(
+    ("afterwards", "timeout", "outcome"),
+    [
+        ("saves: 2", 30, Ack()),
+        ("saves: 1\nerror: disk full", 30, Unknown("disk full")),
+        (
+            "saves: 1",
+            0.3,
+            Unknown("the node accepted it, but did not report completion within 0.3 s"),
+        ),
+    ],
+)
+def test_a_background_command_is_confirmed(
+    afterwards: str, timeout: float, outcome: WriteOutcome
+) -> None:
+    responses = iter(["saves: 1", "OK", "saves: 1"])
+
+    def respond(_: Query) -> str:
+        return next(responses, afterwards)
+
+    (save,) = described(STORE + MAINTENANCE).maintenance
+    assert save.run(saying(node("n1"), respond), timeout=timeout) == outcome
+
+
+@pytest.mark.parametrize(("saves", "reason"), [("off", "snapshots are off"), ("1", "")])
+def test_availability_is_checked_without_running_the_command(saves: str, reason: str) -> None:
+    (save,) = described(STORE + MAINTENANCE).maintenance
+    at = saying(node("n1"), f"saves: {saves}")
+    assert save.why_unavailable(at, timeout=30) == reason
+    assert len(at.questions) == 1
+
+
+@pytest.mark.parametrize(("status", "reason"), [(400, ""), (401, "`patroni_api_user`")])
+def test_patroni_needs_credentials_only_if_it_demands_them(status: int, reason: str) -> None:
+    switchover = system_named("patroni").switchover
+    assert switchover
+    given = switchover.why_unavailable(saying(node("n1"), "{}", status), timeout=30)
+    assert reason in given if reason else not given
