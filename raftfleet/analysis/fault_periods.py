@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING
 
 from raftfleet.record import Record
 
+from .operations import SWITCHOVER
+
 if TYPE_CHECKING:
     from .window import Window
 
@@ -19,7 +21,7 @@ class FaultPeriod(Record, frozen=True):
     """The time from ``start`` to ``end`` in which one fault, or several overlapping faults, lasted.
 
     ``name`` describes the faults, as in "kill of n1". A node that was stopped or killed counts as
-    faulty until it is ready again.
+    faulty until it is ready again. A switchover or a maintenance command counts as a fault too.
     """
 
     name: str
@@ -38,6 +40,10 @@ def fault_periods(window: Window) -> list[FaultPeriod]:
         (absence.lo, absence.hi, absence.kind, (absence.node,))
         for absence in window.absences
         if not absence.isolated and window.start <= absence.lo <= window.end
+    ]
+    faults += [
+        (op.lo, op.hi, op.kind if op.kind == SWITCHOVER else op.name, (op.node,))
+        for op in window.operations
     ]
     periods: list[FaultPeriod] = []
     targets: dict[str, set[str]] = {}

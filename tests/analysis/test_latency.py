@@ -137,6 +137,14 @@ def test_the_phase_before_a_second_fault_begins_when_latency_is_back() -> None:
     assert measured(workload).phases[0].max == pytest.approx(0.005)
 
 
+def test_a_maintenance_command_is_measured_like_a_fault() -> None:
+    workload = Workload().run(1)
+    workload.story.record(ev.OperationBegan(kind="maintenance", name="defrag", node="n2"))
+    workload.run(1, 0.3).story.record(ev.OperationEnded(node="n2"))
+    fault = measured(workload.run(1))
+    assert (fault.fault, fault.phases[1].p50) == ("defrag of n2", pytest.approx(0.3))
+
+
 def test_background_noise_in_a_recorded_drill_does_not_hide_the_recovery() -> None:
     file = Path(__file__).parents[1] / "real_broker/journals/freeze-leader.jsonl.xz"
     (drill,) = judge(parse_journal(lzma.decompress(file.read_bytes()), str(file))).drills
