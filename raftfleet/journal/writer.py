@@ -142,6 +142,11 @@ class Recorder:
         """
         self._listeners.append(listener)
 
+    def unsubscribe(self, listener: Callable[[Event], None]) -> None:
+        """Stop calling ``listener`` with events. Does nothing if it is not subscribed."""
+        if listener in self._listeners:
+            self._listeners.remove(listener)
+
     def status_recorder(self) -> StatusRecorder:
         """Create a `StatusRecorder` that writes the results of status polls to this journal."""
         made = StatusRecorder(self.record, self._clock, lock=_Exclusive(self))
@@ -292,7 +297,7 @@ class Recorder:
             try:
                 listener(event)
             except Exception as error:  # noqa: BLE001 - a view that breaks must not break the run
-                self._listeners.remove(listener)
+                self.unsubscribe(listener)
                 if not isinstance(error, OSError):  # the reader closed the pipe
                     _log.exception("a listener of the journal failed")
                     self.broken.append(error)

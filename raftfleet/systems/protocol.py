@@ -15,7 +15,7 @@ import time
 from dataclasses import dataclass, field
 from pathlib import PurePosixPath
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Protocol, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Protocol, TypeAlias, TypeVar, runtime_checkable
 
 from raftfleet.errors import TaskError
 from raftfleet.journal.values import VoteOrder, Votes
@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from raftfleet.transport.protocol import Command
 
     from .queries import Query, Response
+    from .watches import ResponseStream, Subscription
 
 __all__ = [
     "JOINS",
@@ -46,6 +47,7 @@ __all__ = [
     "Answer",
     "Artifact",
     "CasMismatch",
+    "CompactedError",
     "Deploy",
     "Digests",
     "Discovery",
@@ -67,12 +69,14 @@ __all__ = [
     "Setup",
     "Store",
     "StoreDigest",
+    "StreamingAccess",
     "Swaps",
     "Switchover",
     "System",
     "Timings",
     "Unknown",
     "UnsentError",
+    "Watches",
     "WriteOutcome",
     "Writes",
     "needed",
@@ -108,6 +112,10 @@ class AccessError(Exception):
 
 class UnsentError(AccessError):
     """No connection could be established, so no part of the request was sent."""
+
+
+class CompactedError(AccessError):
+    """A watch cannot continue, because the node has discarded the revisions that it needs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -215,6 +223,17 @@ class Access(Protocol):
         Raises `AccessError` if the first query in ``questions`` failed or nothing arrived within
         ``timeout`` seconds. A failure of any other query is reported in its `Response.error`.
         """
+        ...
+
+
+@runtime_checkable
+class StreamingAccess(Access, Protocol):
+    """A connection to one node's API that can also receive an endless HTTP response."""
+
+    def stream(
+        self, port: str, path: str, body: bytes, headers: Mapping[str, str], *, timeout: float
+    ) -> ResponseStream:
+        """Send a POST request on a new connection to the named port. Raises `AccessError`."""
         ...
 
 
@@ -356,6 +375,7 @@ class System(Protocol):
     reads: Reads | None = None
     swaps: Swaps | None = None
     locks: Locks | None = None
+    watches: Watches | None = None
     leadership: Leadership | None = None
     store: Store | None = None
     digests: Digests | None = None
@@ -758,6 +778,20 @@ class Locks(Protocol):
 
     def release(self, at: Access, lock: str, holder: int, *, timeout: float) -> WriteOutcome:
         """Release the lock."""
+        ...
+
+
+class Watches(Protocol):
+    """An optional adapter component that subscribes to the changes of keys."""
+
+    def open(
+        self, at: StreamingAccess, prefix: str, after: int | None, *, timeout: float
+    ) -> Subscription:
+        """Watch the keys that begin with ``prefix``, for all revisions above ``after``.
+
+        If ``after`` is None, the watch begins after the node's latest revision. Raises
+        `AuthenticationError` if the user is not permitted to watch, and otherwise `AccessError`.
+        """
         ...
 
 

@@ -33,6 +33,7 @@ from .rates import Rates
 from .read_back import ReadBack
 from .reader import Reader
 from .verification import Verification
+from .watchers import Watchers
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -114,6 +115,7 @@ class Traffic:
         self._reader = Reader(system, serving, recorder, clock)
         self._clients = Clients(system, self._client, serving, recorder, clock, prefix)
         self._gap_writes = GapWrites(recorder, clock)
+        self._watchers = Watchers(system, serving, recorder, clock, prefix)
         self._bursts = 0
         self._failed: dict[str, str] = {}
         self._lock = threading.RLock()
@@ -139,6 +141,7 @@ class Traffic:
         ]
         self._running.set()
         self._reader.start()
+        self._watchers.begin()
         self._set_pace(self.budget.look(self._recorder.cluster_state))
         self._pacing = threading.Thread(target=self._keep_pace, name="write: pace", daemon=True)
         self._pacing.start()
@@ -150,7 +153,10 @@ class Traffic:
             self._pacing.join()
             self._pacing = None
         self._load.end()
-        self._set_pace(None)
+        try:
+            self._set_pace(None)
+        finally:
+            self._watchers.end()
         self._reader.end()
         if self._error is not None:
             raise self._error
@@ -193,6 +199,7 @@ class Traffic:
             self._failed[write.via] = write.reason
         else:
             self._gap_writes.acknowledged()
+            self._watchers.acknowledged(write)
         if kind == "register" and write.outcome == "ok":
             self._reader.acknowledged(write.key)
 

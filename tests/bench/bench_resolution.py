@@ -114,10 +114,17 @@ def etcd(nodes: int, folder: Path) -> Iterator[Etcd]:
         yield Etcd(box, folder)
 
 
-def pid_of_etcd(host: SandboxHost) -> int:
-    """Return the pid on this machine of the etcd process on a sandbox host."""
+def parent_of_etcd(host: SandboxHost) -> str:
+    """Return the pid on this machine of the parent of the etcd process on a sandbox host."""
     listed = ["pgrep", "--ns", str(host.init_pid), "--nslist", "pid", "--exact", "etcd"]
-    return int(subprocess.check_output(listed))
+    pid = int(subprocess.check_output(listed))
+    return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[1]
+
+
+def exit_time(seen: list[kernel.Seen], parent: str) -> float:
+    """Return when the kernel first told the process ``parent`` that a child had exited."""
+    wanted = (str(int(signal.SIGCHLD)), parent)
+    return next(r.t for r in seen if (r.fields.get("sig"), r.fields.get("pid")) == wanted)
 
 
 def distance(folder: Path, round_trip: float, trials: int, drill: str) -> bool:
@@ -128,7 +135,7 @@ def distance(folder: Path, round_trip: float, trials: int, drill: str) -> bool:
         stack.enter_context(delayed_links(cluster.box, round_trip))
         trace = stack.enter_context(kernel.Kernel())
         for via in ("direct", "ssh") * trials:
-            pids = {host.name: pid_of_etcd(host) for host in cluster.box.hosts}
+            parents = {host.name: parent_of_etcd(host) for host in cluster.box.hosts}
             trace.forget()
             with logged_elections(cluster.box) as elections:
                 summary = cluster.drill(drill, "-e", f"api_via={via}")
@@ -137,7 +144,7 @@ def distance(folder: Path, round_trip: float, trials: int, drill: str) -> bool:
             line = f"{via:6} {summary['verdict']:4} {lo:.3f}-{hi:.3f} s, {1e3 * (hi - lo):3.0f} ms wide"
             is_right = hi - lo <= round_trip + MARGIN and summary["verdict"] == "pass"
             if failover["counted_from"] == "exit":
-                gone = kernel.ended(trace.seen(), pids[failover["victim"]])
+                gone = exit_time(trace.seen(), parents[failover["victim"]])
                 earliest, latest = (t - gone for t in elections[failover["term"][1]])
                 line += f", true {earliest:.3f}-{latest:.3f} s"
                 is_right = is_right and lo <= latest and earliest <= hi

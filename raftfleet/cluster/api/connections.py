@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import threading
 import time
+from contextlib import ExitStack
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import CertificateError, ForwardingError, UnreachableError
@@ -18,6 +19,7 @@ from raftfleet.transport.deadline_socket import left
 
 from .exchange import HttpExchangeError, exchange, request
 from .routes import DirectRoute
+from .streams import HttpStream
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -106,6 +108,33 @@ class NodeAccess:
             raise
         self._keep(port, connection)
         return answer
+
+    def stream(
+        self, port: str, path: str, body: bytes, headers: Mapping[str, str], *, timeout: float
+    ) -> HttpStream:
+        """Send a POST request on a new connection, and return the response as it arrives.
+
+        Raises the same errors as `request`. The caller has to close the result.
+        """
+        until, target = time.monotonic() + timeout, self._ports[port]
+        sent = request(_host_header(self._route, target), "POST", path, headers, body)
+        with ExitStack() as stack:
+            try:
+                tunnel = (
+                    self._on_host.relay(target.number)
+                    if port in self._ports_on_host
+                    else self._route.connect(target, timeout=timeout)
+                )
+                stack.callback(tunnel.close)
+                tunnel.sendall(sent, timeout=left(until))
+            except (CertificateError, ForwardingError):
+                raise
+            except UnreachableError as error:
+                raise AccessError(error.message) from None
+            except OSError as error:
+                raise AccessError(_reason(error) or "timed out") from None
+            stack.pop_all()
+        return HttpStream(tunnel)
 
     def ask(self, question: Query, *, timeout: float) -> Response:
         """Run an HTTP, TCP or command-line query once from the node's host; return the response."""
@@ -197,8 +226,7 @@ class _Connection:
         """Send an HTTP request, and return the response if it arrives by the time ``until``."""
         self._sent = False
         if (method, path, headers, body) != self._last_arguments:  # polls repeat the same request
-            name, number = self._route.authority(self._port)
-            host = f"[{name}]:{number}" if ":" in name else f"{name}:{number}"
+            host = _host_header(self._route, self._port)
             self._request = request(host, method, path, headers, body)
             self._last_arguments = (method, path, dict(headers), body)
         tunnel = self._ready(until)
@@ -220,6 +248,11 @@ class _Connection:
         tunnel, self._tunnel = self._tunnel, None
         if tunnel is not None:
             tunnel.close()
+
+
+def _host_header(route: Route, port: Port) -> str:
+    name, number = route.authority(port)
+    return f"[{name}]:{number}" if ":" in name else f"{name}:{number}"
 
 
 def _reason(error: Exception) -> str:

@@ -300,6 +300,12 @@ class HelperSession:
             with suppress(UnsentError):
                 self._send(self._stream, {"renew": True}, time.monotonic() + _PING)
 
+    def hang_up(self, relay: str) -> None:
+        """Make the helper process close the connection that it relays under the ID ``relay``."""
+        if self._stream is not None and not self.over:
+            with suppress(UnsentError):
+                self._send(self._stream, {"hang_up": relay}, time.monotonic() + _PING)
+
     # --- receiver thread -----------------------------------------------------------------------
 
     def _work(self) -> None:

@@ -19,6 +19,7 @@ from raftfleet.journal.values import Port
 from raftfleet.systems.queries import HttpQuery, ProgramQuery, Query, TcpQuery
 
 from .helper_session import HelperSession
+from .streams import HelperTunnel
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -98,6 +99,11 @@ class HostQueries:
         node = self._node
         question = {"way": "time", "at": [token, node.name, node.identity.address], "peers": peers}
         return self._helper([]).ask(question, timeout=timeout).text
+
+    def relay(self, port: int) -> HelperTunnel:
+        """Return a connection to a port of the node, which the node's host opens and relays."""
+        target = {"at": self._route.address(self._port(port)), "tls": self._tls.get(port)}
+        return HelperTunnel(self._helper([HttpQuery(port, "")]), target)
 
     def _in_container(self, question: Query) -> Query:
         """Wrap a command-line query so that it runs inside the node's container, if it has one."""

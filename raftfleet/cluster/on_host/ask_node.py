@@ -11,6 +11,7 @@ per line:
     {"unwatch": 2}  ends that loop
     {"ping": 3}  ->  {"ping": 3, "began": TIME, "ended": TIME}
     {"renew": true}  the node was restarted: discard open connections and client programs
+    {"hang_up": ID}  close a relayed connection
     {"end": 4}
 
 ``ask`` runs a query once, and ``watch`` repeats queries in a loop. TIMES are a query's start and
@@ -37,7 +38,7 @@ import subprocess
 import sys
 import threading
 import time
-from typing import Any
+from typing import Any, ClassVar
 
 BOOT_CLOCK = 7  # Python 3.6 has no name for it
 PARTIAL_CHAIN = 0x80000  # trusts a certificate without its issuer; Python 3.6 has no name for it
@@ -296,6 +297,38 @@ class Tcp:
                 raise NoResponseError(f"the connection was closed after {text[-200:]!r}")
 
 
+class Relay:
+    """A connection whose received bytes are passed on to the controller, such as a watch's events."""
+
+    reusable = True
+    by_id: ClassVar[Any] = {}
+
+    def __init__(self, question: Any, until: float) -> None:
+        if not question["send"]:
+            raise UnsentError("the connection was closed")
+        self.id, self.wire = question["id"], Wire(question, until)
+        self.stale = bool
+        Relay.by_id[self.id] = self
+
+    def ask(self, question: Any, until: float) -> Any:
+        """Send a request, or else return the bytes that arrive within ``wait`` seconds."""
+        if question["send"]:
+            self.wire.send(question["send"], until)
+            return "", 0
+        with contextlib.suppress(socket.timeout, TimeoutError):
+            if not self.wire.receive(now() + question["wait"]):
+                raise NoResponseError("the connection was closed")
+        data, self.wire.buffer = self.wire.buffer, b""
+        return data.decode("latin-1"), 0
+
+    def close(self) -> None:
+        """Close the connection, and wake the thread that waits for its data."""
+        Relay.by_id.pop(self.id, None)
+        with contextlib.suppress(OSError):
+            self.wire.socket.shutdown(socket.SHUT_RDWR)
+        self.wire.socket.close()
+
+
 class Program:
     """A client program, such as `psql`, that reads queries from its standard input."""
 
@@ -445,7 +478,13 @@ class TimeExchange:
         return json.dumps({"port": port, "now": now(), "received": dict(received)}), 0
 
 
-CONNECTION_TYPES: Any = {"http": Http, "tcp": Tcp, "program": Program, "time": TimeExchange}
+CONNECTION_TYPES: Any = {
+    "http": Http,
+    "tcp": Tcp,
+    "program": Program,
+    "relay": Relay,
+    "time": TimeExchange,
+}
 
 
 class Node:
@@ -494,7 +533,7 @@ class Node:
         """Take a usable idle connection from the pool, or return None."""
         while True:
             with self.lock:
-                idle = self.idle.get((question["way"], *question["at"]))
+                idle = self.idle.get(pool_key(question))
                 if not idle:
                     return None
                 connection = idle.pop()
@@ -511,9 +550,14 @@ class Node:
         with self.lock:
             kept = connection.reusable and generation == self.generation
             if kept:
-                self.idle.setdefault((question["way"], *question["at"]), []).append(connection)
+                self.idle.setdefault(pool_key(question), []).append(connection)
         if not kept:
             connection.close()
+
+
+def pool_key(question: Any) -> Any:
+    """Return the key under which the connections that can serve a query are pooled."""
+    return (question["way"], question.get("id"), *question["at"])
 
 
 def reason(error: Exception) -> str:
@@ -548,6 +592,9 @@ def main() -> None:
             node.renew()
         elif "unwatch" in order:
             node.unwatched.add(order["unwatch"])
+        elif "hang_up" in order:
+            with contextlib.suppress(KeyError):
+                Relay.by_id[order["hang_up"]].close()
         elif "ping" in order:
             send_message({"ping": order["ping"], "began": began, "ended": now()})
         else:

@@ -28,6 +28,7 @@ from .store import delete, put, read_keys, stored_keys, swap, write_nothing
 from .timing import exit_times_of, timing_of
 from .variables import PREFIX, home_of, read_variables
 from .versions import downgrade_blocker, enable_downgrade, program_version
+from .watches import Watches
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -73,6 +74,7 @@ class Etcd(System):
         self.reads = _Reads()
         self.swaps = _Swaps()
         self.locks = Locks()
+        self.watches = Watches()
         self.leadership = Leadership()
         self.store = _Store()
         self.digests = _Digests()

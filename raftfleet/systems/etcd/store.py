@@ -22,6 +22,7 @@ __all__ = [
     "ask_for_change",
     "create_with_lease",
     "delete",
+    "prefix_range",
     "put",
     "read_keys",
     "stored_keys",
@@ -164,9 +165,14 @@ def read_keys(
 
 def stored_keys(at: Access, prefix: str, *, timeout: float) -> list[str]:
     """Return the sorted keys in this node's local data that start with ``prefix``."""
-    start = prefix.encode() or b"\0"
-    body = {"key": _base64(start), "range_end": _base64(_after(start)), "keys_only": True}
+    body = {**prefix_range(prefix), "keys_only": True}
     return [_decoded(pair.key) for pair in _range(at, body, timeout)]
+
+
+def prefix_range(prefix: str) -> dict[str, object]:
+    """Return the fields with which a request selects all keys that start with ``prefix``."""
+    start = prefix.encode() or b"\0"
+    return {"key": _base64(start), "range_end": _base64(_after(start))}
 
 
 def _range(

@@ -1,0 +1,322 @@
+"""Watch clients, which subscribe to the changes of a drill's keys and record what they receive.
+
+There is one client per node. While its node is unavailable, a client continues on another node from
+the last revision that it received, and afterwards it returns.
+"""
+
+from __future__ import annotations
+
+import logging
+import threading
+from typing import TYPE_CHECKING, Final, cast
+
+from raftfleet.errors import RaftfleetError, UnreachableError
+from raftfleet.journal import events as ev
+from raftfleet.journal.values import Role
+from raftfleet.journal.watch_events import Delivery, WatchClosed, WatchOpened, WatchReceived
+from raftfleet.systems.protocol import AccessError, CompactedError, StreamingAccess
+
+from .load.padding import PaddedSystem
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from raftfleet.clock import Clock
+    from raftfleet.journal import Recorder
+    from raftfleet.systems.protocol import Access, System, Watches
+    from raftfleet.systems.watches import Change, Subscription
+
+__all__ = ["Watchers"]
+
+_log = logging.getLogger(__name__)
+_OPEN_TIMEOUT: Final = 2.0
+_RECEIVE_TIMEOUT: Final = 0.5
+_RETRY_AFTER: Final = 0.2
+_BATCH: Final = 0.02
+"""Seconds between two reads of a busy subscription. Reading in batches saves CPU time."""
+_BUSY: Final = 0.01
+_RECORD_EVERY: Final = 2.0
+_STAY: Final = 2.0
+"""The minimum seconds that a client stays on another node before it returns to its own."""
+_DRAIN: Final = 5.0
+"""How many seconds a client waits for outstanding changes after the last write."""
+_MAX_LAG: Final = 100
+"""A client does not resume on a node that is more than this many revisions behind it."""
+_ROLLED_BACK: Final = 5.0
+"""A client starts anew if for this many seconds it only finds nodes that are behind its revision."""
+
+
+class Watchers:
+    """Runs one watch client per node, on the keys that begin with ``prefix``.
+
+    It does nothing if the system has no watches.
+    """
+
+    def __init__(
+        self,
+        system: System,
+        accesses: Mapping[str, Access],
+        recorder: Recorder,
+        clock: Clock,
+        prefix: str,
+    ) -> None:
+        self._recorder = recorder
+        streaming = {name: at for name, at in accesses.items() if isinstance(at, StreamingAccess)}
+        watches, proxy = system.watches, cast("object", system)
+        padding = proxy if isinstance(proxy, PaddedSystem) else None
+        self._watchers = [
+            _Watcher(name, watches, streaming, recorder, clock, prefix, padding)
+            for name in streaming
+            if watches is not None
+        ]
+
+    def begin(self) -> None:
+        """Start the clients. They connect in the background."""
+        if self._watchers:
+            self._recorder.subscribe(self._on_event)
+        for watcher in self._watchers:
+            watcher.thread.start()
+
+    def end(self) -> None:
+        """Wait until the clients have received the acknowledged writes, and stop them.
+
+        Call this after the last write has ended. Re-raises any client thread's exception.
+        """
+        watchers, self._watchers = self._watchers, []
+        self._recorder.unsubscribe(self._on_event)
+        for watcher in watchers:
+            watcher.drain()
+        for watcher in watchers:
+            watcher.thread.join()
+        for watcher in watchers:
+            if watcher.error is not None:
+                raise watcher.error
+
+    def acknowledged(self, write: ev.WriteEnded) -> None:
+        """Take note of an acknowledged write, which the clients have to receive."""
+        for watcher in self._watchers:
+            watcher.expect(write)
+
+    def _on_event(self, event: ev.Event) -> None:
+        # An open watch would delay a node's graceful shutdown, and hangs on an unresponsive node.
+        if isinstance(event, ev.NodeStopIntent) and event.signal != "KILL":
+            for watcher in self._watchers:
+                watcher.leave(event.node, "the node is about to be stopped")
+        elif isinstance(event, ev.StatusMissed):
+            for watcher in self._watchers:
+                watcher.leave(event.node, "the node does not respond to status polls")
+
+
+class _Watcher:
+    """One watch client, which runs in its own thread and prefers the node ``name``."""
+
+    def __init__(
+        self,
+        name: str,
+        watches: Watches,
+        accesses: Mapping[str, StreamingAccess],
+        recorder: Recorder,
+        clock: Clock,
+        prefix: str,
+        padding: PaddedSystem | None,
+    ) -> None:
+        self.thread = threading.Thread(target=self._run, name=f"watch: {name}", daemon=True)
+        self.error: Exception | None = None
+        self._name = name
+        self._watches = watches
+        self._accesses = accesses
+        self._recorder = recorder
+        self._clock = clock
+        self._prefix = prefix
+        self._padding = padding
+        self._lock = threading.Lock()
+        self._draining = threading.Event()
+        self._open: tuple[str, Subscription] | None = None
+        self._why_left = ""
+        self._revision: int | None = None
+        self._behind_since: float | None = None
+        self._refusals: dict[str, str] = {}
+        self._began = float("inf")
+        self._outstanding: set[tuple[str, str | None]] = set()
+        self._early: set[tuple[str, str | None]] = set()  # received before they were acknowledged
+        self._unrecorded: list[tuple[Change, float]] = []
+
+    # --- called by other threads ---------------------------------------------------------------
+
+    def expect(self, write: ev.WriteEnded) -> None:
+        with self._lock:
+            if (write.key, write.value) in self._early:
+                self._early.remove((write.key, write.value))
+            elif write.sent > self._began and write.key.startswith(self._prefix):
+                self._outstanding.add((write.key, write.value))
+
+    def leave(self, node: str, reason: str) -> None:
+        """Close the subscription if it is on ``node``, so that the client moves to another node."""
+        via, subscription = self._open or ("", None)
+        if subscription is not None and via == node:
+            self._why_left = reason
+            subscription.close()
+
+    def drain(self) -> None:
+        """Make the client stop as soon as it has received all acknowledged writes."""
+        self._draining.set()
+        if self._open is not None and self._is_done():
+            self.leave(self._open[0], "")
+
+    # --- the client's thread -------------------------------------------------------------------
+
+    def _is_done(self) -> bool:
+        return self._draining.is_set() and not self._outstanding
+
+    def _run(self) -> None:
+        try:
+            self._watch()
+        except RaftfleetError as error:  # a retry cannot fix it, for example a denied permission
+            self._recorder.record(WatchClosed(watcher=self._name, via="", reason=error.message))
+        except Exception as error:  # noqa: BLE001 - kept, and raised by `Watchers.end`
+            _log.exception("a watch client failed")
+            self.error = error
+
+    def _watch(self) -> None:
+        """Subscribe again and again, until the writes have arrived or the time for them is up."""
+        names = [*self._accesses]
+        first = names.index(self._name)
+        order, attempts_left = names[first:] + names[:first], len(names)
+        while attempts_left and not self._is_done():
+            attempts_left -= self._draining.is_set()
+            opened = next(filter(None, map(self._subscribe, filter(self._is_usable, order))), None)
+            if opened is not None and self._follow(*opened):
+                return
+            if opened is None or not self._why_left:
+                self._draining.wait(_RETRY_AFTER)
+
+    def _is_usable(self, node: str) -> bool:
+        """Return whether a node is running, reachable, a voter, and knows a leader."""
+        cluster_state = self._recorder.cluster_state
+        state = cluster_state.node(node)
+        statuses = [observation.status for observation in state.groups.values()]
+        return (
+            node in cluster_state.live()
+            and node not in cluster_state.isolated
+            and state.silent_since is None
+            and not state.stopped_by_us
+            and all(status.leader and status.role is not Role.LEARNER for status in statuses)
+        )
+
+    def _subscribe(self, via: str) -> tuple[str, Subscription] | None:
+        """Open a watch through one node. Return None if the node cannot serve it."""
+        after = self._revision
+        try:
+            subscription = self._watches.open(
+                self._accesses[via], self._prefix, after, timeout=_OPEN_TIMEOUT
+            )
+        except (AccessError, UnreachableError) as error:
+            self._refused(via, error)
+            return None
+        now = self._clock.monotonic()
+        if after is not None and subscription.revision < after - _MAX_LAG:
+            # The node is still catching up, or the cluster's data was restored from a backup.
+            subscription.close()
+            self._behind_since = self._behind_since or now
+            kind = CompactedError if now - self._behind_since > _ROLLED_BACK else AccessError
+            self._refused(via, kind(f"the node has not reached revision {after}"))
+            return None
+        self._behind_since, self._why_left = None, ""
+        self._refusals.clear()
+        if after is None:
+            self._revision, self._began = subscription.revision, now
+        self._recorder.record(
+            WatchOpened(
+                t=now,
+                watcher=self._name,
+                via=via,
+                prefix=self._prefix,
+                after=subscription.revision if after is None else after,
+                resumed=after is not None,
+            )
+        )
+        return via, subscription
+
+    def _refused(self, via: str, error: Exception) -> None:
+        if isinstance(error, CompactedError):
+            self._start_anew()
+        if self._refusals.get(via) != str(error):
+            self._refusals[via] = str(error)
+            self._recorder.record(WatchClosed(watcher=self._name, via=via, reason=str(error)))
+
+    def _start_anew(self) -> None:
+        """Give up the changes that no node can deliver any more."""
+        with self._lock:
+            self._revision, self._began = None, float("inf")
+            self._outstanding.clear()
+
+    def _follow(self, via: str, subscription: Subscription) -> bool:
+        """Receive changes until the subscription ends. Return whether the final wait timed out."""
+        self._open, reason, waited = (via, subscription), "", 0.0
+        try:
+            waited = self._receive(via, subscription)
+        except AccessError as error:
+            reason = str(error)
+            if isinstance(error, CompactedError):
+                self._start_anew()
+        finally:
+            self._open = None
+            subscription.close()
+            self._record_received()
+        reason = "" if self._is_done() else self._why_left or reason
+        self._recorder.record(
+            WatchClosed(watcher=self._name, via=via, reason=reason, waited=waited)
+        )
+        return waited > 0
+
+    def _receive(self, via: str, subscription: Subscription) -> float:
+        """Read a subscription until it should be closed. Return the seconds of a wait in vain."""
+        opened = previous = self._clock.monotonic()
+        waited = 0.0
+        # The node may have been lost before other threads could see this subscription.
+        self._why_left = "" if self._is_usable(via) else "the node is unavailable"
+        while not (self._why_left or self._is_done()):
+            was_draining = self._draining.is_set()
+            changes = subscription.receive(timeout=_RECEIVE_TIMEOUT)
+            now = self._clock.monotonic()
+            self._received(changes, now)
+            if was_draining and not self._is_usable(via):
+                self._why_left = "the node is unavailable"
+            elif was_draining:
+                waited += min(now - previous, _RECEIVE_TIMEOUT)  # a stalled controller did not wait
+                if waited >= _DRAIN and self._outstanding:
+                    return round(waited, 3)
+            elif via != self._name and now - opened > _STAY and self._is_usable(self._name):
+                self._why_left = f"the client returns to {self._name}"
+            elif now - previous < _BUSY or len(changes) > 2:
+                self._draining.wait(_BATCH)
+            previous = self._clock.monotonic()
+        return 0.0
+
+    def _received(self, changes: Sequence[Change], now: float) -> None:
+        if padding := self._padding:  # the journal holds the writes' values without their padding
+            changes = [c._replace(value=padding.strip({c.key: c.value})[c.key]) for c in changes]
+        with self._lock:
+            for revision, key, value in changes:
+                self._revision = max(revision, self._revision or 0)
+                if (key, value) in self._outstanding:
+                    self._outstanding.remove((key, value))
+                else:
+                    self._early.add((key, value))
+        self._unrecorded += [(change, now) for change in changes]
+        if self._unrecorded and now - self._unrecorded[0][1] >= _RECORD_EVERY:
+            self._record_received()
+
+    def _record_received(self) -> None:
+        now, unrecorded, self._unrecorded = self._clock.monotonic(), self._unrecorded, []
+        changes = tuple(
+            Delivery(
+                revision,
+                key.removeprefix(self._prefix),
+                "" if value == key else value,
+                round(1000 * (now - arrived)),
+            )
+            for (revision, key, value), arrived in unrecorded
+        )
+        if changes:
+            self._recorder.record(WatchReceived(t=now, watcher=self._name, changes=changes))
