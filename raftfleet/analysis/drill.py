@@ -14,6 +14,7 @@ from raftfleet.journal.values import Interval
 
 from .allowed_losses import AllowedLosses
 from .data_resets import Emptied, emptied, unrecorded_generations
+from .endpoints import EndpointResult, endpoint_results
 from .failovers import leadership_changes
 from .failsafe import FailsafeOutage, failsafe_outages
 from .fault_periods import FaultPeriod, fault_periods
@@ -98,6 +99,12 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
     def latency(self) -> tuple[PathLatency, ...]:
         """The latency and throughput of writes before, during and after each fault."""
         return tuple(path_latency(self, path, self.fault_periods) for path in self.write_paths)
+
+    @cached_property
+    def endpoints(self) -> tuple[EndpointResult, ...]:
+        """The outage, recovery and lost writes of each client endpoint."""
+        gaps, allowed = self.observation_gaps, self.allowed_losses
+        return tuple(endpoint_results(self, gaps, allowed, self.excluded_from_limits))
 
     @cached_property
     def emptied(self) -> tuple[Emptied, ...]:

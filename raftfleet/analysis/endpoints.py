@@ -15,12 +15,14 @@ from raftfleet.record import Record
 from .spans import TimeSpan, joined, longest_of, total, within, without
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from raftfleet.journal.events import Event
 
-    from .drill import DrillFacts
+    from .allowed_losses import AllowedLosses
+    from .observation_gaps import ObservationGaps
     from .takeovers import Takeover
+    from .window import Window
 
 __all__ = [
     "IN_A_ROW",
@@ -144,16 +146,31 @@ def works_since(reads: Iterable[ev.EndpointRead], since: float) -> bool:
     )
 
 
-def endpoint_results(window: DrillFacts) -> Iterator[EndpointResult]:
-    """Yield the measurements of each client endpoint that a drill used."""
+def endpoint_results(
+    window: Window,
+    gaps: ObservationGaps,
+    allowed: AllowedLosses,
+    excluded: Callable[[float, float], Interval],
+) -> Iterator[EndpointResult]:
+    """Yield the measurements of each client endpoint that a drill used.
+
+    ``excluded`` returns how many seconds between two times do not count against the user's limits.
+    """
     for described in window.of(ev.EndpointDescribed):
-        yield _Endpoint(window, described).result()
+        yield _Endpoint(window, described, gaps.unsent(), excluded).result(allowed)
 
 
 class _Endpoint:
     """The journal events of one client endpoint in one drill."""
 
-    def __init__(self, window: DrillFacts, described: ev.EndpointDescribed) -> None:
+    def __init__(
+        self,
+        window: Window,
+        described: ev.EndpointDescribed,
+        unsent: Iterable[TimeSpan],
+        excluded: Callable[[float, float], Interval],
+    ) -> None:
+        self._excluded = excluded
         self._window = window
         self._described = described
         self._writes = self._of(ev.EndpointWrite)
@@ -173,7 +190,7 @@ class _Endpoint:
             (event.since - _SHORTEST, event.t + _SHORTEST)  # covers the time between operations
             for event in self._of(ev.EndpointTunnelFailed)
         ]
-        self._unobserved = joined([*late, *no_tunnel, *window.observation_gaps.unsent()])
+        self._unobserved = joined([*late, *no_tunnel, *unsent])
 
     def _of(self, kind: type[E], connection: str = "") -> list[E]:
         return [
@@ -183,7 +200,7 @@ class _Endpoint:
             and connection in {"", getattr(event, "connection", "")}
         ]
 
-    def result(self) -> EndpointResult:
+    def result(self, allowed: AllowedLosses) -> EndpointResult:
         described = self._described
         if bugs := self._of(ev.EndpointClientFailed):
             return EndpointResult(
@@ -197,7 +214,7 @@ class _Endpoint:
         if failed:
             recovered = False if any(failure.observed for failure in failed) else None
         read_back = next(reversed(self._of(ev.EndpointReadBack)), None)
-        lost, allowed, seconds = self._losses(read_back.missing if read_back else ())
+        lost, excused, seconds = self._losses(read_back.missing if read_back else (), allowed)
         acknowledged = sum(write.outcome == "ok" for write in self._writes)
         return EndpointResult(
             name=described.endpoint,
@@ -218,7 +235,7 @@ class _Endpoint:
             recovered=recovered,
             failed_recoveries=failed,
             lost=lost if read_back and not read_back.reason else None,
-            lost_as_configured=allowed,
+            lost_as_configured=excused,
             lost_seconds=seconds,
             read_back_error=read_back.reason if read_back else "",
         )
@@ -266,7 +283,7 @@ class _Endpoint:
             math.inf if endless else total(possible),
         )
         if bounds.hi > _SHORTEST:
-            excluded = self._window.excluded_from_limits
+            excluded = self._excluded
             no_quorum = endless and excluded(end - _LATE, end).lo > 0
             at_most = total(possible) if no_quorum else bounds.hi
             counted = Interval(
@@ -308,16 +325,16 @@ class _Endpoint:
             observed=unobserved < wait.timeout / 2 and not self._window.holes,
         )
 
-    def _losses(self, missing: Iterable[str]) -> tuple[int, int, float]:
+    def _losses(self, missing: Iterable[str], allowed: AllowedLosses) -> tuple[int, int, float]:
         """Return (writes lost, writes lost as configured, longest period lost as configured)."""
-        keys, allowed = set(missing), self._window.allowed_losses
+        keys = set(missing)
         wiped = max((event.t for event in self._window.of(ClusterGeneration)), default=-math.inf)
         lost = 0
         excused: list[tuple[Takeover, float]] = []
         for write in self._writes:
             if write.key not in keys or write.sent < wiped:
                 continue
-            takeover = allowed.lost_with(write)  # type: ignore[arg-type]
+            takeover = allowed.lost_at(write.t)
             if takeover is None or (takeover.new and takeover.lost.lo - write.t > allowed.limit):
                 lost += 1
             else:

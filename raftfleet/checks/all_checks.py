@@ -9,6 +9,7 @@ from .api_servers import API_SERVERS
 from .bystanders_alive import BYSTANDERS_ALIVE
 from .cache_agrees import CACHE_AGREES
 from .converges import CONVERGES
+from .endpoints import ENDPOINTS
 from .exits_graceful import EXITS_GRACEFUL
 from .failover_in_interval import FAILOVER_IN_INTERVAL
 from .latency import LATENCY
@@ -64,6 +65,7 @@ CHECKS: Mapping[str, Check] = {
         PROGRESS,
         LATENCY,
         API_SERVERS,
+        ENDPOINTS,
         REJOINS,
         CONVERGES,
         STORES_EQUAL,

@@ -402,26 +402,25 @@ def why_not_started(window: DrillFacts) -> list[Finding]:
     return list(_failed_tasks(window))[:1]  # a task that runs once fails for every host
 
 
+_ABORT_HINTS = {
+    phrases.ENDPOINT_UNUSABLE: "fix the endpoint, its settings in `raft_endpoints` or its client, and run the drill again",
+    phrases.NO_NODE_UP: "start the cluster with `raftfleet up -i INVENTORY`",
+    "the adapter of ": "docs/adding-a-system.md explains how to add the missing part to the adapter",
+    phrases.NO_STEADY_STATE: "run `raftfleet status` to see why the cluster is not healthy",
+    phrases.NEEDS_STEP: "set the variables that the step needs in the inventory, and run the drill again",
+    phrases.SKIPPED: "provide the missing tools or privileges on the hosts, and run the drill again",
+    phrases.EFFECT_NOT_SEEN: "find out on the host why the fault has no effect, and run the drill again",
+    phrases.CONDITION_NOT_SEEN: "find out why the condition did not occur, or raise the task's `within:` timeout",
+    phrases.LOCK_LOST: "check the connection to the hosts, then run `raftfleet heal`",
+}
+"""The next action after an aborted drill, by a phrase that occurs in the reason for the abort."""
+
+
 def _hint_aborted(why: str) -> str:
-    if phrases.NO_NODE_UP in why:
-        return "start the cluster with `raftfleet up -i INVENTORY`"
     if why.startswith(("raft_switchover: ", "raft_maintenance: ")):
         return "`raftfleet drill --list -i INVENTORY` shows which drills apply to the cluster"
-    if "the adapter of " in why:
-        return "docs/adding-a-system.md explains how to add the missing part to the adapter"
-    if phrases.NO_STEADY_STATE in why:
-        return "run `raftfleet status` to see why the cluster is not healthy"
-    if phrases.NEEDS_STEP in why:
-        return "set the variables that the step needs in the inventory, and run the drill again"
-    if phrases.SKIPPED in why:
-        return "provide the missing tools or privileges on the hosts, and run the drill again"
-    if phrases.EFFECT_NOT_SEEN in why:
-        return "find out on the host why the fault has no effect, and run the drill again"
-    if phrases.CONDITION_NOT_SEEN in why:
-        return "find out why the condition did not occur, or raise the task's `within:` timeout"
-    if phrases.LOCK_LOST in why:
-        return "check the connection to the hosts, then run `raftfleet heal`"
-    return "fix the cause that this message names, and run the drill again"
+    hints = (hint for phrase, hint in _ABORT_HINTS.items() if phrase in why)
+    return next(hints, "fix the cause that this message names, and run the drill again")
 
 
 def _failed_tasks(window: DrillFacts) -> Iterator[Finding]:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from raftfleet.analysis.percentiles import CERTAINTY, Percentile, percentile, values_needed
-from raftfleet.journal.values import Interval
+from raftfleet.analysis.spans import longest_of
 from raftfleet.record import Record
 
 from .failover_in_interval import FAILOVER_IN_INTERVAL
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from raftfleet.journal.events import ClusterDescribed
+    from raftfleet.journal.values import Interval
 
     from .verdict import DrillJudgement
 
@@ -58,16 +59,16 @@ class SeriesRun(Record, frozen=True):
     def longest(self, what: str) -> Interval | None:
         """Return the duration of this run's longest failover or outage, or None if it had none.
 
-        ``what`` selects the measurement, such as "failover" or "outage".
+        ``what`` selects the measurement, such as "failover" or "outage". Outages include those of
+        client endpoints.
         """
-        durations = [
-            duration for drill in self.judgement.drills if (duration := drill.longest.get(what))
-        ]
-        return (
-            Interval(max(o.lo for o in durations), max(o.hi for o in durations))
-            if durations
-            else None
+        drills = self.judgement.drills
+        through_endpoints = (
+            {"outage": endpoint.counted, "total outage": endpoint.outage}.get(what)
+            for drill in drills
+            for endpoint in drill.endpoints
         )
+        return longest_of([*(drill.longest.get(what) for drill in drills), *through_endpoints])
 
     def in_brief(self) -> SeriesRun:
         """Return a smaller copy of this run's results, so that a long series fits in memory.

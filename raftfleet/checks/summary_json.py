@@ -10,8 +10,10 @@ from raftfleet.analysis.failovers import Outcome
 from .evidence import adds_up
 from .finding import Severity
 from .latency_json import latency_json
+from .verdict import Verdict
 
 if TYPE_CHECKING:
+    from raftfleet.analysis.endpoints import EndpointResult
     from raftfleet.analysis.exits import Exit
     from raftfleet.analysis.failover_timelines import Timeline
     from raftfleet.analysis.failovers import Failover
@@ -44,6 +46,7 @@ def judgement_json(judgement: Judgement) -> json.Summary:
         "run": judgement.run,
         "cluster": judgement.cluster,
         "verdict": judgement.verdict,
+        "scope": "endpoints" if any(drill.endpoints for drill in judgement.drills) else "nodes",
         "simulated": list(judgement.simulated),
         "drills": [_drill(drill) for drill in judgement.drills],
         "findings": rows,
@@ -140,6 +143,7 @@ def _drill(drill: DrillJudgement) -> json.Drill:
             }
             for changes in drill.applied_changes
         ],
+        "endpoints": [_endpoint(endpoint, drill) for endpoint in drill.endpoints],
         "not_exercised": [
             {
                 "victim": f.victim,
@@ -157,6 +161,26 @@ def _drill(drill: DrillJudgement) -> json.Drill:
         "counted_latency": _interval(drill.longest.get("latency")),
         "latency": latency_json(drill.latency),
         "journal_damaged": drill.damaged,
+    }
+
+
+def _endpoint(endpoint: EndpointResult, drill: DrillJudgement) -> json.Endpoint:
+    return {
+        "name": endpoint.name,
+        "address": endpoint.address,
+        "via": endpoint.via or None,
+        "verdict": Verdict.of_endpoint(endpoint, drill.findings),
+        "recovered": endpoint.recovered,
+        "outage": _interval(endpoint.outage),
+        "outages": {name: _interval(bounds) for name, bounds in endpoint.longest.items()},
+        "counted_outage": _interval(endpoint.counted),
+        "acknowledged_writes": endpoint.acknowledged,
+        "failed_writes": endpoint.failed_writes,
+        "failed_reads": endpoint.failed_reads,
+        "stale_reads": endpoint.stale_reads,
+        "lost": endpoint.lost,
+        "lost_as_configured": endpoint.lost_as_configured,
+        "last_error": endpoint.last_error or None,
     }
 
 

@@ -16,6 +16,7 @@ from .verdict import Verdict  # noqa: TC001 - as above
 
 __all__ = [
     "Drill",
+    "Endpoint",
     "Exit",
     "Failover",
     "Finding",
@@ -79,6 +80,7 @@ class Drill(TypedDict):
     upgrades: NotRequired[list[Upgrade]]
     mixed_versions_seconds: NotRequired[float | None]
     kubectl: NotRequired[list[Kubectl]]
+    endpoints: NotRequired[list[Endpoint]]
     not_exercised: list[NotExercised]
     longest_outage: NotRequired[Seconds | None]
     counted_outage: NotRequired[Seconds | None]
@@ -86,6 +88,32 @@ class Drill(TypedDict):
     counted_latency: NotRequired[Seconds | None]
     latency: NotRequired[list[Latency]]
     journal_damaged: NotRequired[bool]
+
+
+class Endpoint(TypedDict):
+    """What the clients of one endpoint in `raft_endpoints` experienced during a drill.
+
+    ``outage`` is the longest time without an acknowledged write, and ``outages`` has it separately
+    for ``pooled`` and for ``new`` connections. ``counted_outage`` excludes the time in which the
+    drill left no quorum, and is compared with limits. ``lost`` excludes ``lost_as_configured``.
+    ``recovered`` and ``lost`` are null if they are unknown.
+    """
+
+    name: str
+    address: str
+    via: str | None
+    verdict: Verdict
+    recovered: bool | None
+    outage: Seconds | None
+    outages: dict[str, Seconds | None]
+    counted_outage: Seconds | None
+    acknowledged_writes: int
+    failed_writes: int
+    failed_reads: int
+    stale_reads: int
+    lost: int | None
+    lost_as_configured: int
+    last_error: str | None
 
 
 class Kubectl(TypedDict):
@@ -293,12 +321,15 @@ class Summary(TypedDict):
     """The outcome of a run, or of all runs of a repeated drill.
 
     ``simulated`` names the nodes that ran a simulator. If there are any, the measurements are not
-    those of the real product. ``cluster`` is the name of the tested cluster.
+    those of the real product. ``cluster`` is the name of the tested cluster. ``scope`` is ``nodes``
+    if the drills measured only directly on the nodes, and ``endpoints`` if they also measured
+    through client endpoints.
     """
 
     run: str
     cluster: NotRequired[str]
     verdict: Verdict
+    scope: NotRequired[str]
     simulated: NotRequired[list[str]]
     drills: list[Drill]
     findings: list[Finding]

@@ -54,6 +54,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
     from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.endpoints import EndpointResult
     from raftfleet.analysis.exits import Exit
     from raftfleet.analysis.failovers import Failover
     from raftfleet.analysis.kubernetes_writes import AppliedChanges
@@ -87,6 +88,12 @@ class Verdict(enum.StrEnum):
         if Severity.VIOLATION in severities:
             return cls.FAIL
         return cls.INCONCLUSIVE if Severity.GAP in severities else cls.PASS
+
+    @classmethod
+    def of_endpoint(cls, endpoint: EndpointResult, findings: Iterable[Finding]) -> Verdict:
+        """Return the verdict of one client endpoint. It passes only if it was seen to recover."""
+        verdict = cls.of(finding for finding in findings if finding.endpoint == endpoint.name)
+        return cls.worst([verdict, cls.PASS if endpoint.recovered else cls.INCONCLUSIVE])
 
     @classmethod
     def worst(cls, verdicts: Iterable[Verdict]) -> Verdict:
@@ -136,6 +143,7 @@ class DrillJudgement(Record, frozen=True):
     operations: tuple[Operation, ...] = ()
     applied_changes: tuple[AppliedChanges, ...] = ()
     latency: tuple[PathLatency, ...] = ()
+    endpoints: tuple[EndpointResult, ...] = ()
     damaged: bool = False
     """The journal is missing events on which the measurements of this drill may depend."""
     lost_contact: tuple[str, ...] = ()
@@ -287,6 +295,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         operations=window.operations,
         applied_changes=window.applied_changes,
         latency=window.latency,
+        endpoints=window.endpoints,
         started=not refusal,
         recommendations=() if refusal else from_drill(window, findings),
         damaged=bool(window.holes),

@@ -166,6 +166,7 @@ def series_options(options: RunOptions) -> dict[str, str]:
 def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> int:
     from raftfleet.plan.dry_run import dry_run, inspect_cluster, query_timing
     from raftfleet.session import Session
+    from raftfleet.session.endpoints import report_endpoints
     from raftfleet.session.privileges import by_reason
 
     from .plan_screen import step_table, summary_lines
@@ -192,6 +193,7 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
             say(_initial_state(session, view))
             if unknown_timing := query_timing(session):
                 say(f"warning: {unknown_timing}")
+        report_endpoints(session.fleet, session.connections, say)
         codes += _report_privileges(session, playbooks, say)
         for refusal in session.refusals() if rehearse or session.fleet.externally_managed else ():
             say(f"blocker: {refusal}")

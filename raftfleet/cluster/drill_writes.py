@@ -6,19 +6,23 @@ import os
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.clock import Deadline
+from raftfleet.cluster.concurrently import on_each
 from raftfleet.cluster.selection import view_of
 from raftfleet.errors import TaskError
+from raftfleet.journal import phrases
 from raftfleet.journal.agreement import awaits_quorum
 from raftfleet.systems.protocol import needed
+from raftfleet.workload.endpoints.traffic import EndpointTraffic
 from raftfleet.workload.traffic import Rates, Traffic
 
 if TYPE_CHECKING:
     import threading
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from raftfleet.cluster.cluster import Cluster
     from raftfleet.cluster.waits import Waits
     from raftfleet.journal import ClusterState
+    from raftfleet.workload.endpoints.settings import Endpoint
     from raftfleet.workload.verification import Verification
 
 __all__ = ["DrillWrites"]
@@ -36,6 +40,9 @@ class DrillWrites:
 
     def __init__(self, cluster: Cluster, waits: Waits, stop: threading.Event) -> None:
         self.traffic: Traffic | None = None
+        self.endpoints: Callable[[], Sequence[Endpoint]] = tuple
+        """Returns the client endpoints through which each drill also writes."""
+        self._through: dict[str, EndpointTraffic] = {}
         self._cluster = cluster
         self._waits = waits
         self._stop = stop
@@ -62,7 +69,43 @@ class DrillWrites:
         )
         self.traffic.start()
         self._waits.first_statuses()  # the next wait ignores nodes whose status is outdated
-        return self.traffic.await_acknowledged(_BEFORE, _FIRST_WRITES)
+        missing = self.traffic.await_acknowledged(_BEFORE, _FIRST_WRITES)
+        return missing or self._begin_endpoints(self.traffic)
+
+    def _begin_endpoints(self, traffic: Traffic) -> str | None:
+        """Start writing through each client endpoint. Return a message if one does not work."""
+        cluster = self._cluster
+        self._through = {
+            endpoint.name: EndpointTraffic(
+                endpoint,
+                cluster.recorder,
+                cluster.clock,
+                # The checks of the nodes' data must not find these keys under their own prefix.
+                prefix=f"raftfleet-{self._token}-e{self._drills}-{number}-",
+                wait_timeout=cluster.settings.wait_timeout,
+                stop=self._stop,
+            )
+            for number, endpoint in enumerate(self.endpoints(), 1)
+        }
+        problems = [
+            f"endpoint {name} {phrases.ENDPOINT_UNUSABLE}: {problem}"
+            for name, through in self._through.items()  # in turn, as they may create the same table
+            if (problem := through.begin())
+        ]
+        traffic.on_pause = lambda paused: self._on_endpoints(lambda each: each.set_paused(paused))
+        if self._through:
+            self._waits.raise_if_interrupted()
+        return "; ".join(problems) or None
+
+    def _on_endpoints(self, act: Callable[[EndpointTraffic], None]) -> None:
+        """Call ``act`` for the workloads of all client endpoints in parallel."""
+        for error in on_each(self._through, lambda name: act(self._through[name])).values():
+            raise error
+
+    def _await_endpoints(self, without: str = "") -> None:
+        """Wait until each client endpoint works again. A timeout is left for the checks to report."""
+        self._on_endpoints(lambda each: each.await_recovery(without))
+        self._waits.raise_if_interrupted()
 
     def observe_for(self, seconds: float) -> None:
         """Keep the workload running for ``seconds``, to reveal delayed effects of the faults.
@@ -74,6 +117,8 @@ class DrillWrites:
         self._waits.sleep_for(seconds, "delayed effects of the faults")
         if self.traffic and self.traffic.under_way:
             self.traffic.await_acknowledged(_BASELINE, _LAST_WRITES, before)
+            if self._through and self._has_quorum():
+                self._await_endpoints()
         self._waits.raise_if_interrupted()
 
     def await_writes_without(self, victim: str, timeout: float | None) -> str | None:
@@ -81,6 +126,7 @@ class DrillWrites:
 
         Returns None on success, or a message on timeout. In a leader-based system, one acknowledged
         write is enough. In a leaderless system, every remaining node has to acknowledge writes.
+        Client endpoints are awaited too, because the target's return would hide a missing failover.
         """
         traffic, cluster_state = self.traffic, self._cluster.recorder.cluster_state
         others = [
@@ -98,6 +144,8 @@ class DrillWrites:
                 traffic.await_acknowledged(_BASELINE, within, before, node) for node in others
             ]
             self._waits.raise_if_interrupted()
+            if not any(missing):
+                self._await_endpoints(victim)
             return "; ".join(filter(None, missing)) or None
 
         def unmet(_: ClusterState) -> str | None:
@@ -106,6 +154,8 @@ class DrillWrites:
             return None if taken else f"no write through {', '.join(others)} was acknowledged"
 
         met = self._waits.until(unmet, f"a write without {victim}", timeout)
+        if met:
+            self._await_endpoints(victim)
         return None if met else unmet(cluster_state)
 
     def end(self) -> None:
@@ -115,7 +165,8 @@ class DrillWrites:
 
     def forget(self, *, keep_data: bool) -> None:
         """Discard the finished workload, and delete its keys unless ``keep_data`` is set."""
-        traffic, self.traffic = self.traffic, None
+        self._on_endpoints(lambda each: each.close(keep_data=keep_data))
+        traffic, self.traffic, self._through = self.traffic, None, {}
         if traffic is not None and not keep_data:
             traffic.remove()
 
@@ -174,6 +225,8 @@ class DrillWrites:
                 )
             else:
                 problem = self._waits.agreement(timeout) or self._waits.converged(timeout)
+            if self._through and not traffic.under_way and self._has_quorum():
+                self._on_endpoints(EndpointTraffic.read_back)
             down = view_of(self._cluster).down
             return traffic.read_back([n for n in self._cluster.names if n not in down]), problem
 
@@ -181,6 +234,9 @@ class DrillWrites:
         """Return the live nodes whose Raft groups have too few running voters for a quorum."""
         cluster_state = self._cluster.recorder.cluster_state
         return [name for name in cluster_state.live() if awaits_quorum(cluster_state, name)]
+
+    def _has_quorum(self) -> bool:
+        return bool(view_of(self._cluster).up) and not self.without_quorum()
 
     def _writing(self) -> Traffic:
         if self.traffic is None:

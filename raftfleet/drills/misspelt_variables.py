@@ -51,6 +51,7 @@ _CLUSTER: Final = (
     "raft_commands",
     "raft_container",
     "raft_container_engine",
+    "raft_endpoints",
     "raft_group",
     "raft_node_id",
     "raft_output_file",

@@ -17,6 +17,7 @@ from raftfleet.journal.events import (
 )
 from raftfleet.journal.values import IMPRECISE, Interval
 
+from .endpoint_samples import endpoint_samples
 from .latency_samples import latency_samples
 from .names import METRICS
 from .values import Sample
@@ -59,6 +60,7 @@ def drill_samples(
     yield from _outages(drill, labels, offset)
     yield from _writes(journal, span, labels)
     yield from latency_samples(drill, labels)
+    yield from endpoint_samples(drill, labels)
     yield from _logs(journal, span, labels)
     yield from _findings(drill, labels)
     yield from _evidence(drill, labels)

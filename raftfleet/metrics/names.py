@@ -309,6 +309,20 @@ TABLE: dict[str, tuple[Metric, ...]] = {
         Metric("raftfleet_latency_budget_seconds", G, _DRILL,
                help="The drill's limit for the 99th percentile of write latency, if it has one."),
     ),
+    "Client endpoints": (
+        Metric("raftfleet_endpoint_outage_min_seconds", G, (*_DRILL, "endpoint", "connection"),
+               help="Lower bound of the longest time without an acknowledged write through a "
+                    "client endpoint, in the drill's latest run."),
+        Metric("raftfleet_endpoint_outage_max_seconds", G, (*_DRILL, "endpoint", "connection"),
+               help="Upper bound of the longest time without an acknowledged write through a "
+                    "client endpoint. Absent if the outage did not end."),
+        Metric("raftfleet_endpoint_recovered", G, (*_DRILL, "endpoint"),
+               help="1 if the client endpoint worked again after every fault of the drill's "
+                    "latest run, else 0."),
+        Metric("raftfleet_endpoint_lost_writes", G, (*_DRILL, "endpoint"),
+               help="Number of writes that were acknowledged through a client endpoint in the "
+                    "drill's latest run and were missing at its end."),
+    ),
     "Nodes": (
         Metric("raftfleet_exit_latency_seconds", H, _EXIT,
                help="Time from the signal to the exit of a node's process, by exit class."),

@@ -21,6 +21,7 @@ from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.journal import events as ev
 from raftfleet.record import Record
 
+from .endpoint_lines import endpoint_text
 from .results import outcome, result_lines
 from .text import one_line, plain
 from .verdict_lines import format_verdict
@@ -271,7 +272,11 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
     """
     suite = Suite(f"drill {drill.drill}", drill.start, started.wall, drill.end)
     kinds = {severity: (kind, verdict) for verdict, (kind, severity) in _BAD.items()}
-    not_passed = [finding.check for finding in drill.findings if finding.severity in kinds]
+    not_passed = [
+        finding.check
+        for finding in drill.findings
+        if finding.severity in kinds and not finding.endpoint
+    ]
     for check in dict.fromkeys([*started.expects, *started.forbids, *not_passed]):
         bad = [
             finding
@@ -286,4 +291,22 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
         kind, verdict = kinds[worst.severity]
         text = "\n".join(finding.message for finding in bad)
         suite.cases.append(Case(check, where, 0.0, kind, worst.message, text, str(verdict)))
+    suite.cases += _endpoint_cases(drill)
     return suite
+
+
+def _endpoint_cases(drill: DrillJudgement) -> Iterator[Case]:
+    """Yield a JUnit test case for each client endpoint of a drill."""
+    for endpoint in drill.endpoints:
+        name, where = f"endpoint {endpoint.name}", f"raftfleet.drill.{drill.drill}"
+        verdict, text = Verdict.of_endpoint(endpoint, drill.findings), endpoint_text(endpoint)
+        if verdict not in _BAD:
+            yield Case(name, where, 0.0, text=text)
+            continue
+        kind, severity = _BAD[verdict]
+        messages = [f.message for f in drill.of(severity) if f.endpoint == endpoint.name]
+        if messages or drill.verdict is not Verdict.PASS:
+            lines = [*messages, text]
+            yield Case(name, where, 0.0, kind, lines[0], "\n".join(lines), str(verdict))
+        else:  # the drill leaves the cluster down, so the endpoint was not expected to recover
+            yield Case(name, where, 0.0, "skipped", text)

@@ -10,6 +10,7 @@ from raftfleet.analysis.percentiles import CERTAINTY, values_needed
 from raftfleet.checks import Severity, Verdict
 from raftfleet.record import Record
 
+from .endpoint_lines import scope_of
 from .text import aligned, one_line, seconds, wrapped
 
 if TYPE_CHECKING:
@@ -59,6 +60,8 @@ def show_series(series: Series, folder: Path, out: Terminal) -> None:
         rows = [(row.name, row.seconds, row.note) for row in spread(series, what)]
         for number, line in enumerate(aligned(rows) or ["none was measured"]):
             out.parts((f"{'' if number else what:<10}", "dim"), (line, ""))
+    for number, line in enumerate(wrapped(scope_of(series.judgement()), _TEXT, most=2)):
+        out.parts((f"{'' if number else 'measured':<10}", "dim"), (line, ""))
     findings = problems(series)
     for number, (severity, text) in enumerate(findings[:_SHOWN]):
         colour = "red" if severity is Severity.VIOLATION else "yellow"

@@ -10,6 +10,7 @@ from raftfleet.journal import phrases
 from raftfleet.journal.events import RunStarted
 from raftfleet.journal.values import Interval
 
+from .endpoint_lines import endpoint_text, scope_of
 from .latency_text import latency_table
 from .summary_footer import show_closing
 from .terminal import Terminal
@@ -70,6 +71,7 @@ def show_judgement(
             out.line(f"  {label}: {one_line(text)}")
     if judgement.drills:
         out.line(f"verdict: {format_verdict(summary.whole)}", _COLOURS[judgement.verdict])
+        out.line(f"measured {scope_of(judgement)}")
         if argv := next((event.argv for event in journal.of(RunStarted)), ()):
             out.line(f"command: {one_line(shlex.join(['raftfleet', *argv[1:]]))}")
     show_closing(out, journal, folder)
@@ -89,6 +91,8 @@ def _show_drill(out: Terminal, drill: DrillJudgement, answers: DrillSummary) -> 
     _show_timelines(out, drill.timelines)
     _show_exits(out, drill.exits)
     _show_outages(out, drill)
+    for endpoint in drill.endpoints:
+        out.line(f"  endpoint {endpoint_text(endpoint)}")
     for number, line in enumerate(latency_table(drill.latency)):
         if not number:
             out.line("  write latency")

@@ -11,6 +11,7 @@ from raftfleet.analysis.outages import longest_bounds
 from raftfleet.checks import ExitClass, Outcome, Verdict
 from raftfleet.errors import ExitCode
 
+from .endpoint_lines import endpoint_text, scope_text
 from .latency_text import latency_line
 from .text import duration_range, one_line, seconds
 
@@ -93,10 +94,16 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
         *_latency(whole),
         *_kubectl(whole.applied_changes),
         ResultRow("lost", *_lost(whole)),
+        *_endpoints(whole),
         *_hashes(summary),
         ResultRow("exits", *_exits(whole)),
     ]
-    return [*_simulated(summary), *(map(_unconfirmed, answers) if whole.damaged else answers)]
+    scope = ResultRow("measured", scope_text([endpoint.name for endpoint in whole.endpoints]))
+    return [
+        *_simulated(summary),
+        *(map(_unconfirmed, answers) if whole.damaged else answers),
+        scope,
+    ]
 
 
 def _unconfirmed(answer: ResultRow) -> ResultRow:
@@ -286,6 +293,16 @@ def _latency(drill: DrillSummary) -> Iterator[ResultRow]:
         figures, recovery = line or ("not measured", "")
         text, verdict = _with_limit(figures, Verdict.PASS, drill.latency_limit)
         yield ResultRow("latency", f"{text}; {recovery}" if recovery else text, verdict)
+
+
+def _endpoints(drill: DrillSummary) -> Iterator[ResultRow]:
+    """Yield a result line for each client endpoint, beginning with those that did not pass."""
+    limit = drill.outage_limit.seconds if drill.outage_limit else None
+    rows = [
+        ResultRow("endpoint", endpoint_text(e, limit), Verdict.of_endpoint(e, drill.look_at))
+        for e in drill.endpoints
+    ]
+    yield from sorted(rows, key=lambda row: list(Verdict).index(row.verdict), reverse=True)
 
 
 def _kubectl(servers: Sequence[AppliedChanges]) -> Iterator[ResultRow]:

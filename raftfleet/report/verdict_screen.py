@@ -41,7 +41,8 @@ _COMMAND = 3
 _LOOK_AT = 4
 """The number of lines that are reserved for findings."""
 _FINDINGS = 3
-_ANSWER = (4, 3, 2)
+_ENDPOINTS = 2
+_ANSWER = (4, 3, 2, 1)
 """The maximum number of lines per label: the first of these values with which the screen fits."""
 
 
@@ -78,12 +79,22 @@ def _show_refusal(out: Terminal, summary: VerdictSummary, reason: Finding) -> No
 def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | None) -> None:
     """Print the verdict, the measurements and the most important findings of a run with drills."""
     several = len(summary.drills) > 1
-    answers = result_rows(summary)
+    answers = _with_few_endpoints(result_rows(summary))
     if several:  # the table shows the remaining measurements
         answers = [
             answer
             for answer in answers
-            if answer.about in {"simulated", "upgrade", "failover", "expected", "kubectl", "hashes"}
+            if answer.about
+            in {
+                "simulated",
+                "upgrade",
+                "failover",
+                "expected",
+                "kubectl",
+                "hashes",
+                "endpoint",
+                "measured",
+            }
         ]
     below = [ResultRow("report", str(_report(folder)))] if folder else []
     below += _again(summary.argv)
@@ -104,6 +115,15 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
         out.line(line, _style(verdict))
     for about, text, verdict in [*above, *findings, *advice, *below]:
         out.parts((f"{about:<{_LABEL}}", "dim"), (text, _style(verdict)))
+
+
+def _with_few_endpoints(rows: Sequence[ResultRow]) -> list[ResultRow]:
+    """Replace the result lines of all but the first client endpoints with a count, to fit the screen."""
+    hidden = [row for row in rows if row.about == "endpoint"][_ENDPOINTS:]
+    if len(hidden) <= 1:
+        return list(rows)
+    more = ResultRow("endpoint", f"and {len(hidden)} more: see the report", hidden[0].verdict)
+    return [more if row is hidden[0] else row for row in rows if row not in hidden[1:]]
 
 
 def _report(folder: Path) -> Path:

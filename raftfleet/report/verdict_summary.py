@@ -13,9 +13,12 @@ from raftfleet.checks import ExitClass, Finding, Outcome, Severity, Upgrades, Ve
 from raftfleet.journal.events import ClusterDescribed, DrillStarted, RunEnded, RunStarted
 from raftfleet.record import Record
 
+from .endpoint_lines import combined_endpoints
+
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+    from raftfleet.analysis.endpoints import EndpointResult
     from raftfleet.analysis.latency import PathLatency
     from raftfleet.analysis.operations import Operation
     from raftfleet.checks import AppliedChanges, DrillJudgement, Exit, Failover, Judgement, Outage
@@ -99,6 +102,7 @@ class DrillSummary(Record, frozen=True):
     operations: tuple[Operation, ...]
     applied_changes: tuple[AppliedChanges, ...]
     """The longest failure of `kubectl apply` through each Kubernetes API server."""
+    endpoints: tuple[EndpointResult, ...]
     outage_bounds: Interval | None
     """The range in which the longest outage lies. It is wide if there were observation gaps."""
     unobserved_outage: Outage | None
@@ -202,6 +206,7 @@ def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSumma
         upgrades=drill.upgrades,
         operations=drill.operations,
         applied_changes=drill.applied_changes,
+        endpoints=drill.endpoints,
         outage_bounds=longest_bounds(outage for outage in drill.outages if not outage.via),
         unobserved_outage=_longest(
             outage for outage in drill.outages if outage.gaps and not outage.via
@@ -259,6 +264,7 @@ def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSumm
             seconds=sum(drill.upgrades.seconds for drill in drills),
         ),
         applied_changes=_worst_changes(drills),
+        endpoints=combined_endpoints(result for drill in drills for result in drill.endpoints),
         outage_bounds=longest_bounds(
             outage for drill in judgement.drills for outage in drill.outages if not outage.via
         ),

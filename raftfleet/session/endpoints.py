@@ -10,23 +10,23 @@ from raftfleet.inventory import mark_of
 from raftfleet.unavailable import Unavailable
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
 
     from raftfleet.workload.endpoints.settings import Endpoint
 
-    from .session import Session
+    from .connections import Connections
+    from .fleet import Fleet
 
-__all__ = ["describe_endpoints", "endpoints_of"]
+__all__ = ["endpoints_of", "report_endpoints"]
 
 _VARIABLE = "raft_endpoints"
 
 
-def endpoints_of(session: Session) -> tuple[Endpoint, ...]:
-    """Return the client endpoints of a session's cluster, without connecting to them.
+def endpoints_of(fleet: Fleet, connections: Connections) -> tuple[Endpoint, ...]:
+    """Return the client endpoints of the selected cluster, without connecting to them.
 
     Raises `UsageError` if `raft_endpoints` is invalid, or differs between the nodes.
     """
-    fleet = session.fleet
     values = {
         name: value
         for name, host in fleet.hosts.items()
@@ -48,21 +48,23 @@ def endpoints_of(session: Session) -> tuple[Endpoint, ...]:
         value, fleet.system, fleet.inventory.hosts, fleet.system_folders[0], mark
     )
     return tuple(
-        _with_transport(endpoint, session) if endpoint.via else endpoint for endpoint in endpoints
+        _with_transport(endpoint, fleet, connections) if endpoint.via else endpoint
+        for endpoint in endpoints
     )
 
 
-def describe_endpoints(session: Session) -> Iterator[str]:
-    """Yield a line for `--plan` about each client endpoint through which drills would write."""
-    for endpoint in endpoints_of(session):
+def report_endpoints(fleet: Fleet, connections: Connections, say: Callable[[str], None]) -> None:
+    """Pass ``say`` a line for `--plan` about each client endpoint through which drills would write."""
+    for endpoint in endpoints_of(fleet, connections):
         via = f" via {endpoint.via}" if endpoint.via else ""
         client = endpoint.client.__name__
-        yield f"endpoint {endpoint.name}: writes and reads at {endpoint.shown_address}{via} ({client})"
+        say(
+            f"endpoint {endpoint.name}: writes and reads at {endpoint.shown_address}{via} ({client})"
+        )
 
 
-def _with_transport(endpoint: Endpoint, session: Session) -> Endpoint:
+def _with_transport(endpoint: Endpoint, fleet: Fleet, connections: Connections) -> Endpoint:
     """Return the endpoint with the SSH connection to its `via` host, without opening it."""
-    fleet = session.fleet
     host = fleet.hosts.get(endpoint.via) or fleet.inventory.hosts[endpoint.via]
     evaluated = replace(host, variables=fleet.variables(host))
-    return replace(endpoint, transport=session.connections.unconnected(evaluated))
+    return replace(endpoint, transport=connections.unconnected(evaluated))

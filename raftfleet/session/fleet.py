@@ -97,6 +97,14 @@ class Fleet:
         register_secrets(options.extra_vars)
         for host in self.inventory.hosts.values():
             register_secrets(host.variables)
+        for variables in (
+            options.extra_vars,
+            *(h.variables for h in self.inventory.hosts.values()),
+        ):
+            if "raft_endpoints" in variables:
+                from raftfleet.workload.endpoints.credentials import conceal_passwords  # noqa: PLC0415 - only for endpoints
+
+                conceal_passwords(variables["raft_endpoints"])
         self._finder = ClusterFinder(self._loaded, self._setting, self._has_coordinator)
         self.inventory = self._for_selected(self._loaded)
         self._check_connections()

@@ -45,6 +45,7 @@ from raftfleet.transport import SILENT_HOST_TIMEOUT, add_defaults
 from .connections import Connections
 from .ctrl_c import SignalHandler
 from .disk_space import check_free_space
+from .endpoints import endpoints_of
 from .errors import all_errors, as_event
 from .event_log import log_event
 from .exports import Exports, write_index, write_junit, write_report
@@ -518,6 +519,7 @@ class Session:
             ),
             watch_dcs=(lambda control: watching_dcs(control, dcs)) if uses_dcs else None,
         )
+        control.writes.endpoints = lambda: endpoints_of(self.fleet, self.connections)
         control.other_clusters = OtherClusters(
             control, related.selected_name, related.topology, related.control_named
         )
@@ -663,6 +665,7 @@ class Session:
         if not (drills and self.fleet.hosts):
             return
         self.probes.check()
+        endpoints_of(self.fleet, self.connections)  # rejects invalid settings early
         warnings = refuse_misspelt(
             given,
             drills,

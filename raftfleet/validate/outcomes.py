@@ -82,6 +82,8 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         data_loss: The longest period whose acknowledged writes were lost.
         lost_writes: The number of acknowledged writes that were lost, even if the cluster's
             configuration allows the loss.
+        endpoints: The client endpoints whose measurements ``outage``, ``data_loss`` and
+            ``lost_writes`` include. It is empty if the run measured only directly on the nodes.
     """
 
     outcome: Outcome
@@ -96,6 +98,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     latency: Bounds | None = None
     data_loss: Bounds | None = None
     lost_writes: int = 0
+    endpoints: tuple[str, ...] = ()
     problems: tuple[Problem, ...] = ()
     recommendations: tuple[Recommendation, ...] = ()
 

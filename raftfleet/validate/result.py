@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from pathlib import Path
 
+    from raftfleet.analysis.endpoints import EndpointResult
     from raftfleet.checks import DrillJudgement
     from raftfleet.journal import Journal
     from raftfleet.journal.values import Interval
@@ -87,6 +88,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         outcome = Outcome.INCONCLUSIVE
         reasons = [*errors, *reasons, (f"the run ended with exit code {int(code)}", "")]
     drills = judgement.drills
+    endpoints = [endpoint for drill in drills for endpoint in drill.endpoints]
     expected = [failover.predicted.hi for failover in summary.failovers if failover.predicted]
     losses = sum(loss.count for drill in drills for loss in drill.stores.failovers)
     return AttemptResult(
@@ -98,12 +100,17 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         seconds=round(journal.events[-1].t - journal.events[0].t, 3) if journal.events else 0.0,
         failover=_worst([_bounds(drill.longest.get("failover")) for drill in drills]),
         expected_failover=max(filter(math.isfinite, expected), default=None),
-        outage=_worst([_bounds(drill.longest.get("outage")) for drill in drills]),
+        outage=_worst(
+            [_bounds(drill.longest.get("outage")) for drill in drills]
+            + [_bounds(endpoint.counted) for endpoint in endpoints]
+        ),
         latency=_worst([_bounds(drill.longest.get("latency")) for drill in drills]),
-        data_loss=_worst([_data_loss(drill) for drill in drills]),
+        data_loss=_worst([*map(_data_loss, drills), *map(_endpoint_data_loss, endpoints)]),
         lost_writes=max(
             [summary.lost_as_configured + max(summary.lost.values(), default=0), losses]
-        ),
+        )
+        + sum((endpoint.lost or 0) + endpoint.lost_as_configured for endpoint in endpoints),
+        endpoints=tuple(endpoint.name for endpoint in summary.endpoints),
         problems=problems,
         recommendations=judgement.recommendations,
     )
@@ -132,6 +139,13 @@ def _data_loss(drill: DrillJudgement) -> Bounds | None:
     span = round(max((loss.span for loss in stores.failovers), default=0.0), 6)
     unbounded = any(stores.lost.values()) or stores.not_read
     return span, None if unbounded else span
+
+
+def _endpoint_data_loss(endpoint: EndpointResult) -> Bounds | None:
+    if endpoint.lost is None and not endpoint.read_back_error:
+        return None
+    span = round(endpoint.lost_seconds, 6)
+    return span, span if endpoint.lost == 0 else None
 
 
 def is_pending(drill: PlannedDrill, evaluate: Callable[[Attempt], AttemptResult]) -> bool:

@@ -23,6 +23,7 @@ from .wording import (
     objective_text,
     opt_in_lines,
     remarks,
+    scope,
 )
 
 if TYPE_CHECKING:
@@ -237,6 +238,8 @@ def _show_cluster(terminal: Terminal, cluster: ClusterResult) -> None:
     for objective in cluster.objectives:
         text = f"objective: {objective_text(objective)}"
         show_wrapped(terminal, text, 2, _STYLES.get(objective.status, ""))
+    if measured := scope(cluster):
+        show_wrapped(terminal, measured, 2)
     _show_recommendations(terminal, cluster.recommendations)
 
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.checks import Severity
 from raftfleet.journal.values import Interval
+from raftfleet.report.endpoint_lines import scope_text
 from raftfleet.report.text import duration_range
 
 from .outcomes import Outcome, tally
@@ -14,7 +15,15 @@ from .outcomes import Outcome, tally
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from .outcomes import AttemptResult, Bounds, Change, DrillResult, Objective, Result
+    from .outcomes import (
+        AttemptResult,
+        Bounds,
+        Change,
+        ClusterResult,
+        DrillResult,
+        Objective,
+        Result,
+    )
 
 __all__ = [
     "OBJECTIVES",
@@ -26,6 +35,7 @@ __all__ = [
     "objective_text",
     "opt_in_lines",
     "remarks",
+    "scope",
 ]
 
 OBJECTIVES: Final = {
@@ -103,6 +113,13 @@ def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
         warnings = [p for p in drill.final.problems if p.severity is Severity.WARNING]
         first = {problem.check: problem.message for problem in reversed(warnings)}
         yield from (("warning", message) for message in reversed(first.values()))
+
+
+def scope(cluster: ClusterResult) -> str:
+    """State through which paths a cluster's drills measured, or return "" if no drill ran."""
+    attempts = [drill.final for drill in cluster.drills if drill.final]
+    endpoints = dict.fromkeys(name for attempt in attempts for name in attempt.endpoints)
+    return f"measured {scope_text(list(endpoints))}" if attempts else ""
 
 
 def change_text(change: Change) -> str:

@@ -32,6 +32,7 @@ NOT_IN_A_DEMO = {
     "Environment: Failover time by cluster and version: B",  # and no failover limit
     "Environment: Failover time against the objective: B",
     "Environment: Failover time against the objective: C",
+    "Writes: Outage through client endpoints: A",  # the demo has no endpoint
     "annotation Faults",  # the demo pauses and partitions nothing
 }
 

@@ -188,6 +188,16 @@ def _writes() -> Iterator[Builder[model.Panel]]:
         {"{{result}}": within("raftfleet_writes_total", "result", DRILL)},
         unit="short",
     )
+    yield lines(
+        "Outage through client endpoints",
+        "The longest time without an acknowledged write through each endpoint (lower bound), on pooled and on new connections.",
+        {
+            "{{drill}} {{endpoint}} {{connection}}": peak(
+                "raftfleet_endpoint_outage_min_seconds", f"{by}, endpoint, connection", DRILL
+            )
+        },
+        size=(24, 8),
+    )
     yield from _latency()
 
 

@@ -20,6 +20,7 @@ from raftfleet.metrics.backfill import write_openmetrics
 from raftfleet.metrics.textfile import write_shared
 from raftfleet.shipped import shipped
 from raftfleet.testing.journal import Story
+from tests.checks.endpoint_story import EndpointStory
 from tests.grafana.dashboard import FILE, rendered
 from tests.metrics.servers import Prometheus, prometheus, promtool, running, tool, until
 from tests.metrics.test_prometheus_files import unknown, wrong_labels
@@ -168,7 +169,7 @@ def told() -> Journal:
     )
     story.let(0.5).say("n1").let(1.5)
     story.fault("pause", "n3").let(7).undo("pause", "n3").let(2).writer_stops("n2")
-    return story.end().journal()
+    return EndpointStory(story).wait().end()
 
 
 @dataclass(frozen=True)

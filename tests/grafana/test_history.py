@@ -162,6 +162,7 @@ def expected_latest(history: History) -> dict[str, Values]:
         "Failovers: Failover quantiles: D": {"": failover.predicted.hi},
         "Failovers: Phases of the latest failovers: A": phases,
         "Failovers: Phases over time: A": phases,
+        "Writes: Outage through client endpoints: A": {},  # these runs have no endpoint
         "Writes: Outages: A": {"": outage},
         "Writes: Outages: C": {"": LIMITS["outage"]},
         "Nodes: Exit latency by class: A": {"graceful": totals.exits[0]},

@@ -21,12 +21,22 @@ from raftfleet.journal.values import GroupStatus, NodeIdentity, Role
 from raftfleet.metrics import TABLE, Live, MetricValues, Sample, run_metrics
 from raftfleet.metrics.http_server import MetricsServer
 from raftfleet.testing.journal import Story
+from tests.checks.endpoint_story import EndpointStory
 from tests.metrics.servers import fetch, promtool, until
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-HEADINGS = ("Runs", "Drills", "Failovers", "Outages", "Latency", "Nodes", "Live")
+HEADINGS = (
+    "Runs",
+    "Drills",
+    "Failovers",
+    "Outages",
+    "Latency",
+    "Client endpoints",
+    "Nodes",
+    "Live",
+)
 OPENMETRICS = "application/openmetrics-text; version=1.0.0"
 
 
@@ -261,7 +271,8 @@ def test_every_defined_metric_is_exported() -> None:
     story.writes(1, via="n2").start("n1").stop("n3", took=20.5).let(1)
     story.record(ev.TaskResult(task=1, host="n1", status="ok", seconds=0.1))
     passing = Story().running().drill("exits-graceful").stop("n3").let(1)
-    for journal in (story.end().journal(), passing.end().journal()):
+    endpoint = EndpointStory(Story().running().drill()).wait().end()
+    for journal in (endpoint, story.end().journal(), passing.end().journal()):
         metric_values = run_metrics(judge(journal), journal)
         cluster |= {*metric_values.values, *metric_values.histograms}
     ours = {metric.name for heading in HEADINGS for metric in TABLE[heading]}

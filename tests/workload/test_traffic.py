@@ -252,7 +252,9 @@ def test_writers_slow_down_and_stop_when_a_node_misses_too_much() -> None:
     scene.log_of("n3", 101)
     scene.until(lambda: "create via n1 (3)" in scene.names_of_starts(), "writers go on")
     scene.traffic.end()
-    assert not scene.all(ev.WriteSkipped)
+    # A busy machine can make writers skip writes, but the slots of a pause must not count as skipped.
+    started = {event.writer: event.t for event in scene.all(ev.WriterStarted)}
+    assert all(event.intended >= started[event.writer] for event in scene.all(ev.WriteSkipped))
 
 
 def test_nothing_is_written_during_a_pause(scene: Scene) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.run_folder import REPORT
+from raftfleet.report.endpoint_lines import scope_of
 from raftfleet.report.series import headline, problems, spread
 
 from .render import render
@@ -34,6 +35,7 @@ def series_page(series: Series) -> str:
         name=series.name,
         verdict=str(series.judgement().verdict),
         headline=headline(series),
+        scope=scope_of(series.judgement()),
         measured=measured,
         problems=[(str(severity), text) for severity, text in problems(series)],
         runs=runs,

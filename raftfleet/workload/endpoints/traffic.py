@@ -109,7 +109,7 @@ class EndpointTraffic:
                 via=endpoint.via,
             )
         )
-        deadline = Deadline.after(min(self._timeout, _START_TIMEOUT), self._clock)
+        deadline = Deadline.after(_START_TIMEOUT, self._clock)
         with self._recorder.waiting(f"endpoint {endpoint.name} to work", deadline.seconds) as wait:
             problem = self._until(self._set_up, deadline) or self._first_operations(deadline)
             problem = self._connector.bug or problem
@@ -221,7 +221,7 @@ class EndpointTraffic:
             return bool(missing)
 
         if read():
-            self._until(read, Deadline.after(min(self._timeout, _READ_BACK_TIMEOUT), self._clock))
+            self._until(read, Deadline.after(_READ_BACK_TIMEOUT, self._clock))
         return list(missing), error if unread else ""
 
     def close(self, *, keep_data: bool) -> None:

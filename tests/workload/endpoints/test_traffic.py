@@ -62,6 +62,7 @@ class Fake(Client):
 @pytest.fixture(autouse=True)
 def _fast(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(traffic, "_PERIOD", 0.01)
+    monkeypatch.setattr(traffic, "_START_TIMEOUT", PATIENT)
     monkeypatch.setattr(traffic, "_CHECK_INTERVAL", 0.02)
     monkeypatch.setattr(traffic, "_READ_BACK_TIMEOUT", 0.05)
 
@@ -73,10 +74,10 @@ def endpoint_of(client: type[Client], server: Server, address: str = "db:1") -> 
 
 @contextmanager
 def running(
-    endpoint: Endpoint, recorder: Recorder, *, wait: float = PATIENT, keep_data: bool = False
+    endpoint: Endpoint, recorder: Recorder, *, keep_data: bool = False
 ) -> Iterator[traffic.EndpointTraffic]:
     through = traffic.EndpointTraffic(
-        endpoint, recorder, SystemClock(), prefix="p-", wait_timeout=wait, stop=threading.Event()
+        endpoint, recorder, SystemClock(), prefix="p-", wait_timeout=PATIENT, stop=threading.Event()
     )
     try:
         yield through
@@ -135,7 +136,8 @@ def test_an_endpoint_that_does_not_work_is_reported_without_its_password(
             raise ConnectionRefusedError(f"{self.target.address} rejects hunter22")
 
     monkeypatch.setattr(redaction, "_concealed", {"hunter22"})
-    with running(endpoint_of(Down, Server(), "db://u:pw@db"), recorder, wait=0.05) as through:
+    monkeypatch.setattr(traffic, "_START_TIMEOUT", 0.05)
+    with running(endpoint_of(Down, Server(), "db://u:pw@db"), recorder) as through:
         problem = through.begin()
     assert str(problem).startswith("ConnectionRefusedError: db://db rejects ********")
     assert recorder.journal().of(ev.EndpointDescribed)[0].address == "db://db"

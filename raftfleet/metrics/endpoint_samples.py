@@ -1,0 +1,33 @@
+"""Computes the metric samples of a drill's client endpoints."""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING
+
+from .values import Sample
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.checks import DrillJudgement
+
+    from .values import Labels
+
+__all__ = ["endpoint_samples"]
+
+
+def endpoint_samples(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
+    """Yield the outage, recovery and lost writes of each client endpoint. Unknown values are omitted."""
+    for endpoint in drill.endpoints:
+        series = (*labels, endpoint.name)
+        for connection, bounds in endpoint.longest.items():
+            for bound, seconds in (("min", bounds.lo), ("max", bounds.hi)):
+                if math.isfinite(seconds):
+                    name = f"raftfleet_endpoint_outage_{bound}_seconds"
+                    yield Sample(name, (*series, connection), seconds)
+        if endpoint.recovered is not None:
+            yield Sample("raftfleet_endpoint_recovered", series, endpoint.recovered)
+        if endpoint.lost is not None:
+            lost = endpoint.lost + endpoint.lost_as_configured
+            yield Sample("raftfleet_endpoint_lost_writes", series, lost)

@@ -1,0 +1,103 @@
+"""The texts that state a verdict's scope and the result of each client endpoint."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from raftfleet.analysis.spans import longest_of
+from raftfleet.checks.endpoints import CONNECTION_WORDS
+
+from .text import duration_range
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from raftfleet.analysis.endpoints import EndpointResult
+    from raftfleet.checks import Judgement
+
+__all__ = ["combined_endpoints", "endpoint_text", "scope_of", "scope_text"]
+
+_SIMILAR: Final = 0.5
+"""The outages of an endpoint's two writers are shown separately if they differ by more seconds."""
+
+
+def scope_text(endpoints: Sequence[str]) -> str:
+    """Return through which paths a verdict was measured, given the names of its client endpoints."""
+    if not endpoints:
+        return "directly on the nodes; `raft_endpoints` adds the application's path"
+    plural = "s" * (len(endpoints) > 1)
+    return f"on the nodes and through the endpoint{plural} {', '.join(endpoints)}"
+
+
+def scope_of(judgement: Judgement) -> str:
+    """Return through which paths the drills of a run were measured."""
+    names = (endpoint.name for drill in judgement.drills for endpoint in drill.endpoints)
+    return scope_text(list(dict.fromkeys(names)))
+
+
+def endpoint_text(endpoint: EndpointResult, limit: float | None = None) -> str:
+    """Describe a client endpoint's outage and lost writes. ``limit`` is the user's outage limit."""
+    if endpoint.bug or not endpoint.acknowledged:
+        why = "its client has a bug" if endpoint.bug else "no write was acknowledged"
+        return f"{endpoint.name}: not measured, because {why}"
+    parts = ["did NOT recover"] if endpoint.recovered is False else []
+    parts.append(_outage(endpoint))
+    if limit is not None and endpoint.counted:
+        how = "is met" if endpoint.counted.hi <= limit else "could not be checked"
+        parts.append(
+            f"your limit of {limit:g} s {'is EXCEEDED' if endpoint.counted.lo > limit else how}"
+        )
+    return f"{endpoint.name}: {'; '.join([*parts, _lost(endpoint)])}"
+
+
+def _outage(endpoint: EndpointResult) -> str:
+    longest = endpoint.outage
+    if longest is None:
+        return "outage not known"
+    if not endpoint.outages:
+        return f"no outage longer than {longest.hi + 0.05:.1f} s"
+    if all(longest.lo - bounds.lo <= _SIMILAR for bounds in endpoint.longest.values()):
+        return f"outage {duration_range(longest)}"
+    return "outage " + ", ".join(
+        f"{duration_range(bounds)} on {CONNECTION_WORDS[connection]}"
+        for connection, bounds in endpoint.longest.items()
+    )
+
+
+def _lost(endpoint: EndpointResult) -> str:
+    of = f"of {endpoint.acknowledged} writes"
+    if endpoint.lost:
+        return f"LOST {endpoint.lost + endpoint.lost_as_configured} {of}"
+    if endpoint.lost_as_configured:
+        return f"lost {endpoint.lost_as_configured} {of} as configured"
+    return "lost writes not known" if endpoint.lost is None else f"lost none {of}"
+
+
+def combined_endpoints(results: Iterable[EndpointResult]) -> tuple[EndpointResult, ...]:
+    """Combine each endpoint's results from several drills: the longest outages and total counts."""
+    combined: dict[str, EndpointResult] = {}
+    for result in results:
+        earlier = combined.get(result.name)
+        combined[result.name] = result if earlier is None else _combined(earlier, result)
+    return tuple(combined.values())
+
+
+def _combined(first: EndpointResult, second: EndpointResult) -> EndpointResult:
+    lost, recovered = (first.lost, second.lost), (first.recovered, second.recovered)
+    return replace(
+        second,
+        acknowledged=first.acknowledged + second.acknowledged,
+        outages=first.outages + second.outages,
+        longest={
+            name: bounds
+            for name in {**first.longest, **second.longest}
+            if (bounds := longest_of([first.longest.get(name), second.longest.get(name)]))
+        },
+        counted=longest_of([first.counted, second.counted]),
+        recovered=False if False in recovered else None if None in recovered else True,
+        lost=sum(filter(None, lost)) or (None if None in lost else 0),
+        lost_as_configured=first.lost_as_configured + second.lost_as_configured,
+        bug=first.bug or second.bug,
+    )
