@@ -1,5 +1,6 @@
 # MariaDB Galera. Every node accepts writes, so there is no leader. The keys are documented in docs/any-system.md.
 about: MariaDB Galera
+driver: mysql
 
 variables:
   galera_port: 3306

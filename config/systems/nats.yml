@@ -11,6 +11,7 @@
 #
 #   cluster {permissions: {export: {deny: "$JS.API.DIRECT.GET.raftfleet.>"}}}
 about: NATS JetStream
+driver: nats
 
 variables:
   nats_port: 4222

@@ -1,5 +1,6 @@
 # PostgreSQL managed by Patroni. Each host runs both, and the leader lock is kept in a DCS such as etcd or Consul.
 about: PostgreSQL under Patroni
+driver: postgresql
 
 variables:
   patroni_port: 8008

@@ -1,6 +1,7 @@
 # Redis or Valkey with Sentinels, which run on the servers' hosts or on separate hosts. The keys are documented in
 # docs/any-system.md.
 about: Redis or Valkey with Sentinel
+driver: redis
 
 # The defaults are those of Redis. All times are in seconds, even if Redis configures them in milliseconds.
 variables:

@@ -12,6 +12,7 @@
 # Drills write to the token's cubbyhole, so they need no secrets engine. With a Shamir seal, drills that restart nodes also
 # need `vault_unseal_keys`.
 about: HashiCorp Vault with integrated storage
+driver: vault
 shared_prefix: true                 # by convention, the secrets in ansible-vault files are named vault_* too
 
 variables:

@@ -1,6 +1,7 @@
 # ZooKeeper 3.5 or later. A server logs a line for every `srvr` command. To suppress these lines, set the logger
 # org.apache.zookeeper.server.NIOServerCnxn to WARN.
 about: ZooKeeper
+driver: zookeeper
 
 variables:
   zookeeper_client_port: 2181

@@ -29,12 +29,14 @@ def test_it_writes_to_each_kind_of_secrets_engine(vault: Fleet) -> None:  # noqa
 
     def client(address: str, **options: object) -> closing[VaultClient]:
         options = {"token": token, "ca_file": vault.folder / "cert.pem", **options}
-        return closing(VaultClient(Target(name="app", address=address, options=options, timeout=30)))
+        return closing(
+            VaultClient(Target(name="app", address=address, options=options, timeout=30))
+        )
 
     for host in sandbox.load(vault.name).hosts:
         for path, version in (("", 1), ("/versioned/drills", 2)):
             with client(f"{host.address}{path}", kv_version=version) as opened:
-                eventually(lambda: opened.write("k", "v") == Ack())  # noqa: B023
+                eventually(lambda: opened.write("k", "v") == Ack())
                 assert opened.read(["k", "absent"]) == {"k": "v"}
                 opened.clean_up(["k"])
                 assert opened.read(["k"]) == {}

@@ -19,6 +19,8 @@ from raftfleet.systems.unread_config import UNREAD_CONFIG
 
 from .after_start import DescribedAfterStart
 from .client import NodeClient, response_variables
+from .client_writes import ClientWrites
+from .description import ClientSection, WritesSection
 from .digests import DescribedDigests
 from .discovery import DescribedDiscovery
 from .latest_leader import LatestLeader
@@ -66,6 +68,7 @@ class Described(System):
         self.name = description.name
         self.groups = (description.name,)
         self.description = description
+        self.driver = description.driver
         self.inapplicable = ("listing", "peers", *_unreported(description.status))
         self.processes = description.processes
         self.uses_watchdog = bool(description.watchdog)
@@ -87,10 +90,7 @@ class Described(System):
         self._lock = threading.Lock()
         self._clients: dict[Access, NodeClient] = {}
         self._views: dict[Access, StatusView] = {}
-        if description.writes:
-            self.writes = DescribedWrites(description.writes, self._client, self._leader_for)
-            self.swaps = self.writes if description.writes.create else None
-            self.forwards_reads = description.writes.read.forwarded
+        self._add_writes(description)
         if description.after_start:
             self.after_start = DescribedAfterStart(
                 description, description.after_start, self._client
@@ -117,6 +117,15 @@ class Described(System):
         if description.programs:
             self.discovery = DescribedDiscovery(description.programs, description.discovery)
 
+    def _add_writes(self, description: Description) -> None:
+        if isinstance(description.writes, ClientSection):
+            self.writes = ClientWrites(description, description.writes, self._leader_for)
+            self.forwards_reads = description.writes.forwarded
+        elif description.writes:
+            self.writes = DescribedWrites(description.writes, self._client, self._leader_for)
+            self.swaps = self.writes if description.writes.create else None
+            self.forwards_reads = description.writes.read.forwarded
+
     def node_id(self, name: str, variables: Mapping[str, object]) -> str:
         """Return the node's id: the inventory variable `raft_node_id` if set, or else ``name``."""
         return super().node_id(name, variables) or name
@@ -133,6 +142,8 @@ class Described(System):
         """
         for node in nodes:
             self._members.add(node, ports_of(self.description, node))
+            if isinstance(self.writes, ClientWrites):
+                self.writes.check(node)
             self.may_lose(node)
             self.may_forget(node)
             self.tunable_settings(node, "")
@@ -269,7 +280,7 @@ class Described(System):
             self.description.status,
         )
         asks = [status.ask, *status.also.values()]
-        if writes and (part := self.description.writes):
+        if writes and isinstance(part := self.description.writes, WritesSection):
             asks += [part.read.ask, *([part.harmless] if part.harmless else [])]
         if writes and (setup := self.description.setup):
             asks.append(setup.missing.ask)
@@ -357,9 +368,9 @@ class Described(System):
     def clean_up(self, at: Access, *, timeout: float) -> WriteOutcome:
         """Remove the objects that were created to hold test writes, such as a database table.
 
-        Does nothing if the YAML system description has no `writes.clean_up` query.
+        Does nothing if the YAML system description has neither `writes.clean_up` nor `writes.client`.
         """
-        if isinstance(self.writes, DescribedWrites):
+        if isinstance(self.writes, DescribedWrites | ClientWrites):
             return self.writes.clean_up(at, timeout=timeout)
         return Ack()
 

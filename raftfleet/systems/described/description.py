@@ -25,6 +25,7 @@ __all__ = [
     "ANSWER",
     "OUTPUT_WORD",
     "AfterStartSection",
+    "ClientSection",
     "ConfirmSection",
     "ConnectionMethod",
     "Description",
@@ -271,6 +272,24 @@ class WritesSection(Record, frozen=True):
     """Reads several keys with one query; its value is a mapping of keys to values."""
 
 
+class ClientSection(Record, frozen=True):
+    """A `writes` section of a YAML system description that uses a Python client in place of queries.
+
+    Attributes:
+        client: A driver's name, ``FILE.py:Class`` or ``module:Class``.
+        address: A template for the address at which a node's own host reaches the node.
+        options: The client's options, which can contain templates.
+        forwarded: Whether followers forward reads to the leader instead of reading their own data.
+    """
+
+    client: str
+    address: str
+    options: Mapping[str, Any]
+    forwarded: bool = False
+    may_lose: MayLoseSection | None = None
+    may_forget: MayLoseSection | None = None
+
+
 class MayLoseSection(Record, frozen=True):
     """Which acknowledged writes a product is allowed to lose in a failover or power failure.
 
@@ -483,7 +502,9 @@ class Description(Record, frozen=True):
     setup: SetupSection | None = None
     unreachable: str = ""
     """A hint for the user on what to check if a running node does not respond."""
-    writes: WritesSection | None = None
+    writes: WritesSection | ClientSection | None = None
+    driver: str = ""
+    """The name of the built-in driver that client endpoints use by default."""
     digest: DigestSection | None = None
     logs: LogsSection | None = None
     timing: TimingSection | None = None

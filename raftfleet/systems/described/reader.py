@@ -12,10 +12,12 @@ from raftfleet.inventory.marked import MarkedDict, mark_of
 from raftfleet.journal.values import Chooser
 from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.portability import LinuxSignal
+from raftfleet.systems.drivers import DRIVERS
 
 from .description import (
     ANSWER,
     AfterStartSection,
+    ClientSection,
     ConfirmSection,
     ConnectionMethod,
     Description,
@@ -52,6 +54,7 @@ _NODE: Final = ("node", "address", "addresses")
 _KEYS: Final = (
     "name",
     "about",
+    "driver",
     "variables",
     "ports",
     "beside",
@@ -131,6 +134,7 @@ _WRITES: Final = (
     "may_forget",
     "harmless",
 )
+_CLIENT_WRITES: Final = ("client", "address", "options", "forwarded", "may_lose", "may_forget")
 _CHANGE: Final = ("acknowledged", "refused", "leader", "revision")
 _OPTIONAL_PARTS: Final = ("writes", "logs", "timing", "membership", "switchover", "maintenance")
 _OPERATION: Final = ("also", "unavailable", "ask", "acknowledged", "refused")
@@ -173,6 +177,7 @@ class _Reader:
             votes=self._votes(),
             settings=self._settings(),
             writes=self._writes(),
+            driver=top.word("driver", DRIVERS),
             setup=self._setup(),
             unreachable=top.text("unreachable"),
             digest=self._digest(),
@@ -513,9 +518,11 @@ class _Reader:
         }
         return SettingsSection(self._ask(section), also, expressions)
 
-    def _writes(self) -> WritesSection | None:
+    def _writes(self) -> WritesSection | ClientSection | None:
         if "writes" not in self._top:
             return None
+        if "client" in self._top.names("writes"):
+            return self._client_writes()
         section = self._top.section("writes", _WRITES)
         section.need("write", "read", "remove", *(["create"] if "swap" in section else []))
         return WritesSection(
@@ -532,6 +539,20 @@ class _Reader:
             else None,
             swap=self._swap(section) if "swap" in section else None,
             read_many=self._read_many(section) if "read_many" in section else None,
+        )
+
+    def _client_writes(self) -> ClientSection:
+        section = self._top.section("writes", _CLIENT_WRITES)
+        section.need("address")
+        options = section.names("options").given
+        _check_inside(options, self._known)
+        return ClientSection(
+            client=section.text("client"),
+            address=section.template("address", self._known),
+            options=options,
+            forwarded=section.switch("forwarded"),
+            may_lose=self._may_lose(section, "may_lose"),
+            may_forget=self._may_lose(section, "may_forget"),
         )
 
     def _setup(self) -> SetupSection | None:

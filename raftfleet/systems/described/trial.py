@@ -16,6 +16,7 @@ from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, Refused
 from raftfleet.systems.queries import HttpQuery
 
 from .client import NodeClient, UnexpectedResponseError
+from .description import ClientSection, WritesSection
 from .writes import UNPREPARED, DescribedWrites
 
 if TYPE_CHECKING:
@@ -25,7 +26,6 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access, Node, WriteOutcome
 
     from .adapter import Described
-    from .description import WritesSection
 
 __all__ = [
     "VALUE",
@@ -182,6 +182,32 @@ def try_settings(system: Described, accesses: Mapping[str, Access]) -> Iterator[
         yield TrialResult("settings", f"{name}: {understood or 'none'}")
 
 
+class _Sources(Record, frozen=True):
+    """The texts under `writes` in a YAML description whose lines an error about a step points to."""
+
+    prepare: str | None
+    acknowledged: str
+    refused: str
+    value: str
+    missing: str
+    remove: str
+    clean_up: str | None
+
+
+def _sources_of(part: WritesSection | ClientSection) -> _Sources:
+    if isinstance(part, ClientSection):
+        return _Sources(*[part.client] * len(_Sources.__struct_fields__))
+    return _Sources(
+        prepare=part.prepare.text if part.prepare else None,
+        acknowledged=part.write.acknowledged,
+        refused=part.write.refused or part.write.acknowledged,
+        value=part.read.value,
+        missing=part.read.missing or part.read.value,
+        remove=part.remove.acknowledged,
+        clean_up=part.clean_up.acknowledged if part.clean_up else None,
+    )
+
+
 def try_writes(
     system: Described, accesses: Mapping[str, Access], key: str
 ) -> Iterator[TrialResult]:
@@ -194,6 +220,7 @@ def try_writes(
     if writes is None or part is None:
         return
     outcomes: dict[str, WriteOutcome] = {}
+    sources = _sources_of(part)
     names = _names(accesses)
     keys = {name: f"{key}-{number}" for number, name in enumerate(accesses, 1)}
     for name in _leader_first(system, accesses):
@@ -202,34 +229,40 @@ def try_writes(
         if isinstance(outcome, Ack):
             yield TrialResult("writes", f"{name} acknowledges a write")
         elif isinstance(outcome, Refused) and outcome.reason.startswith(UNPREPARED):
-            where = part.prepare.text if part.prepare else None
-            yield _problem("writes", where, f"{name}: {outcome.reason}")
+            yield _problem("writes", sources.prepare, f"{name}: {outcome.reason}")
         elif isinstance(outcome, Refused):
             leader = names.get(outcome.leader, outcome.leader)
             where = f" and redirects to {leader}" if leader else ""
             yield TrialResult("writes", f"{name} refuses a write{where}: {outcome.reason!r}")
         else:
-            where = part.write.refused or part.write.acknowledged
             text = f"{name}: the outcome of a write is unknown: {outcome.reason}"
-            yield _problem("writes", where, text, _request_hint(system, accesses[name], keys[name]))
+            hint = _request_hint(system, accesses[name], keys[name])
+            yield _problem("writes", sources.refused, text, hint)
     written = [keys[name] for name, outcome in outcomes.items() if isinstance(outcome, Ack)]
     if not written:
-        yield _problem("writes", part.write.acknowledged, "no node acknowledges a write")
+        yield _problem("writes", sources.acknowledged, "no node acknowledges a write")
         return
-    yield from _try_reading(system, accesses, part, written[0])
-    if part.read_many and isinstance(writes, DescribedWrites):
+    yield from _try_reading(system, accesses, sources, written[0])
+    if isinstance(part, WritesSection) and part.read_many and isinstance(writes, DescribedWrites):
         access = accesses[_leader_first(system, accesses)[0]]
         yield _try_reading_many(writes, access, part.read_many.value, written[0])
-    yield from _try_removing(system, accesses, part, written)
+    yield from _try_removing(system, accesses, sources, written)
 
 
 def _request_hint(system: Described, at: Access, key: str) -> str:
     """Return an error hint that shows the exact write query that was sent to the node."""
     part = system.description.writes
-    assert part is not None  # noqa: S101 - the caller wrote with it
+    if not isinstance(part, WritesSection):
+        return ""
     query = NodeClient(system.description, at).query(part.write.ask, {"key": key, "value": VALUE})
     sent = f"{query.method} {query.path}" if isinstance(query, HttpQuery) else query.send
     return f"the query was {sent!r}"
+
+
+def _query_hint(system: Described, hint: str) -> str:
+    """Return ``hint``, which is about queries, unless a Python client sends the system's writes."""
+    uses_queries = isinstance(system.description.writes, WritesSection)
+    return hint if uses_queries else "check the client's methods `write`, `read` and `delete`"
 
 
 def _leader_first(system: Described, accesses: Mapping[str, Access]) -> Sequence[str]:
@@ -238,25 +271,24 @@ def _leader_first(system: Described, accesses: Mapping[str, Access]) -> Sequence
 
 
 def _try_reading(
-    system: Described, accesses: Mapping[str, Access], part: WritesSection, key: str
+    system: Described, accesses: Mapping[str, Access], sources: _Sources, key: str
 ) -> Iterator[TrialResult]:
     for name, at in accesses.items():
         observed = _await(system, at, key, lambda value: value is not None)
         if observed == VALUE:
             forwarded = "returns the value from the leader, so its local data is not verified"
-            is_local = not part.read.forwarded or at.node.identity.id == system.latest_leader
+            is_local = not system.forwards_reads or at.node.identity.id == system.latest_leader
             found = "has the value in its local data" if is_local else forwarded
             yield TrialResult("writes", f"{name} {found}")
         elif isinstance(observed, AccessError):
-            yield _failed("writes", part.read.value, f"{name} cannot be read: {observed}", observed)
+            yield _failed("writes", sources.value, f"{name} cannot be read: {observed}", observed)
         elif observed is None:
-            where = part.read.missing or part.read.value
             text = f"{name} does not have the value {_REPLICATION_TIMEOUT:g} s after it was written"
-            yield _problem("writes", where, text)
+            yield _problem("writes", sources.missing, text)
         else:
             text = f"{name}: {VALUE!r} was written, but {observed!r} was read"
             hint = "check the connection method's `quotes`, which encodes values, and `read.value`, which decodes them"
-            yield _problem("writes", part.read.value, text, hint)
+            yield _problem("writes", sources.value, text, _query_hint(system, hint))
 
 
 def _try_reading_many(
@@ -275,7 +307,7 @@ def _try_reading_many(
 
 
 def _try_removing(
-    system: Described, accesses: Mapping[str, Access], part: WritesSection, written: Sequence[str]
+    system: Described, accesses: Mapping[str, Access], sources: _Sources, written: Sequence[str]
 ) -> Iterator[TrialResult]:
     assert system.writes is not None  # noqa: S101 - the caller wrote with them
     for key in written:
@@ -287,7 +319,7 @@ def _try_removing(
             reasons[outcome.reason] += 1
         else:
             text = f"{key} could not be removed: {reasons.most_common(1)[0][0]}"
-            yield _problem("writes", part.remove.acknowledged, text)
+            yield _problem("writes", sources.remove, text)
             return
     for name, at in accesses.items():
         observed = _await(system, at, written[0], lambda value: value is None)
@@ -296,17 +328,17 @@ def _try_removing(
         ):  # errors were reported above
             text = f"{name} still returns {observed!r} for a key that was removed"
             hint = "`read.missing` must be true for the response to a key that does not exist"
-            yield _problem("writes", part.read.missing or part.read.value, text, hint)
+            yield _problem("writes", sources.missing, text, _query_hint(system, hint))
             return
     yield TrialResult("writes", "the test keys were removed")
-    if part.clean_up:
+    if sources.clean_up:
         leader = accesses[next(iter(_leader_first(system, accesses)))]
         outcome = system.clean_up(leader, timeout=_TIMEOUT)
         if isinstance(outcome, Ack):
             yield TrialResult("writes", "clean_up succeeded")
         else:
             text = f"clean_up failed: {outcome.reason}"
-            yield _problem("writes", part.clean_up.acknowledged, text)
+            yield _problem("writes", sources.clean_up, text)
 
 
 def _await(system: Described, at: Access, key: str, wanted: Callable[[Any], bool]) -> Any:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from .settings import Server
 
-__all__ = ["LibraryClient"]
+__all__ = ["LibraryClient", "in_background"]
 
 Connection = TypeVar("Connection")
 T = TypeVar("T")
@@ -75,9 +75,11 @@ class LibraryClient(Client, Generic[Connection]):
             return
         if abandoned:
             self.interrupt(connection)
-            abandoned.add_done_callback(lambda _: _start(lambda: self.disconnect(connection)))
+            abandoned.add_done_callback(
+                lambda _: in_background(lambda: self.disconnect(connection))
+            )
         else:
-            wait([_start(lambda: self.disconnect(connection))], self.target.timeout)
+            wait([in_background(lambda: self.disconnect(connection))], self.target.timeout)
 
     def write(self, key: str, value: str) -> WriteOutcome:
         """Store a value. The write is refused if it could not be sent."""
@@ -105,7 +107,7 @@ class LibraryClient(Client, Generic[Connection]):
     def call(self, operation: Callable[[Connection], T]) -> T:
         """Run ``operation`` with the connection, and raise `TimeoutError` if it takes too long."""
         connection = self._open() if self._connection is None else self._connection
-        running = _start(lambda: operation(connection))
+        running = in_background(lambda: operation(connection))
         if wait([running], self.target.timeout).done:
             return running.result()
         self._abandoned = running  # type: ignore[assignment]
@@ -125,14 +127,16 @@ class LibraryClient(Client, Generic[Connection]):
         raise UnsentError(f"cannot connect to {'; '.join(problems)}")
 
     def _connect_within(self, server: Server, timeout: float) -> Connection:
-        connecting = _start(lambda: self.connect(server, timeout))
+        connecting = in_background(lambda: self.connect(server, timeout))
         if wait([connecting], timeout).done:
             return connecting.result()
-        connecting.add_done_callback(lambda late: _start(lambda: self.disconnect(late.result())))
+        connecting.add_done_callback(
+            lambda late: in_background(lambda: self.disconnect(late.result()))
+        )
         raise TimeoutError(f"no response within {timeout:.2g} s")
 
 
-def _start(function: Callable[[], T]) -> Future[T]:
+def in_background(function: Callable[[], T]) -> Future[T]:
     """Call a function in a daemon thread. An executor's threads would delay the program's exit."""
     future: Future[T] = Future()
 
