@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.values import Port
     from raftfleet.systems.protocol import Node
     from raftfleet.systems.queries import Query, Response
-    from raftfleet.transport.protocol import Tunnel
+    from raftfleet.transport.protocol import Transport, Tunnel
 
     from .exchange import Exchanged
     from .helper_session import Watch
@@ -42,7 +42,8 @@ class NodeAccess:
 
     By default, HTTP requests go directly from the controller to the node. ``route`` can add an SSH
     tunnel or TLS. Requests to the ports named in ``on_host`` are instead sent from the node's host,
-    by the client object ``questions``.
+    by the client object ``questions``. ``transport`` is the connection to that host, through which
+    a Python client reaches the node.
     """
 
     def __init__(
@@ -52,8 +53,10 @@ class NodeAccess:
         route: Route | None = None,
         questions: HostQueries | None = None,
         on_host: Collection[str] = (),
+        transport: Transport | None = None,
     ) -> None:
         self.node = node
+        self.transport = transport
         self._ports = ports
         self._route = route or DirectRoute(node.identity.address)
         self._queries = questions

@@ -156,7 +156,8 @@ def access_to(node: Node, ports: Sequence[Port], transport: Transport) -> NodeAc
     secured = {named[name].number: tls for name in ports_under_tls}
     as_root = secured.keys() if settings.asks_on_host else ()
     queries = HostQueries(node, transport, route, ports, secured, as_root)
-    return NodeAccess(node, named, route, queries, ports_under_tls if settings.asks_on_host else ())
+    on_host = ports_under_tls if settings.asks_on_host else ()
+    return NodeAccess(node, named, route, queries, on_host, transport)
 
 
 def _tls_on_host(node: Node, settings: ApiSettings) -> dict[str, object]:
