@@ -10,14 +10,16 @@ from base64 import b64encode
 from typing import TYPE_CHECKING
 
 import pytest
+import requests
 import yaml
 
 from raftfleet import sandbox
 from raftfleet.journal import read_journal
-from raftfleet.journal.events import StoreDigested
+from raftfleet.journal.events import OperationSkipped, StoreDigested
 from tests.systems.etcd.versions import program
 
 from .conftest import FAULT_DRILLS, only_in_soak, sandbox_fleet
+from .operations import maintain, switch_over
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -58,6 +60,31 @@ def test_drills_pass(etcd: Fleet) -> None:
     stopped, killed, _ = etcd.summary()["failovers"]
     assert (stopped["cause"], killed["cause"]) == ("stop", "kill")
     assert stopped["seconds_after_exit"][0] == 0, "it hands over before it exits"
+
+
+def test_a_switchover_moves_the_leadership(etcd: Fleet) -> None:
+    switch_over(etcd)
+
+
+@only_in_soak
+def test_validate_runs_both_planned_operations_but_does_not_compact(etcd: Fleet) -> None:
+    drills = ("--drill", "switchover", "--drill", "maintenance")
+    output = etcd.run("validate", "-i", etcd.inventory, *drills)
+    assert output.code == 0, output.text
+    assert "2 passed" in output.unwrapped
+    (run, *_) = sorted(etcd.runs.rglob("*maintenance*/journal.jsonl"), reverse=True)
+    assert [event.name for event in read_journal(run.parent).of(OperationSkipped)] == ["compact"]
+
+
+def test_maintenance_compacts_once_and_then_runs_node_by_node(etcd: Fleet) -> None:
+    def oldest_revision_is_kept() -> bool:
+        address = sandbox.load(etcd.name).host("n1").address
+        request = {"key": "aw==", "revision": 1}
+        return requests.post(f"http://{address}:2379/v3/kv/range", json=request, timeout=10).ok
+
+    assert oldest_revision_is_kept()
+    assert maintain(etcd) == ["compact", *["defragment"] * 3, *["snapshot"] * 3]
+    assert not oldest_revision_is_kept()
 
 
 @only_in_soak

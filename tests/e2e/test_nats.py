@@ -84,6 +84,14 @@ def test_graceful_stops_lose_nothing(nats: Fleet, drill: str) -> None:
     assert nats.summary()["failovers"]
 
 
+@only_in_soak
+def test_the_stream_leader_steps_down_in_a_switchover(nats: Fleet) -> None:
+    assert violations_of(nats, "switchover") == []
+    (drilled,) = nats.summary()["drills"]
+    assert drilled["evidence"]["switchovers"] == 1
+    assert [change["cause"] for change in nats.summary()["failovers"]] == ["switchover"]
+
+
 @pytest.mark.parametrize("drill", ["member-change", "replace-member"])
 @only_in_soak
 def test_a_server_is_removed_from_the_stream_and_added_back(nats: Fleet, drill: str) -> None:
