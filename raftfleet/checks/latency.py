@@ -81,7 +81,16 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                 f"{which} {phase} exceeded the latency limit ({source}), but only while the "
                 "controller was stalled or could not reach the hosts"
             )
-        yield Finding(_NAME, severity, text, t=start, cause=fault, stated=True, hint=hint)
+        yield Finding(
+            _NAME,
+            severity,
+            text,
+            t=start,
+            cause=fault,
+            stated=True,
+            hint=hint,
+            endpoint=path.endpoint,
+        )
 
 
 def _measurements(window: DrillFacts) -> Iterator[_Measured]:
@@ -91,7 +100,7 @@ def _measurements(window: DrillFacts) -> Iterator[_Measured]:
         phases.append((f"during the {fault.name}", fault.name, fault.start))
         phases.append((f"after the {fault.name}", fault.name, fault.end))
     for path in window.write_paths:
-        exempt = _exempt_periods(window)
+        exempt = _exempt_periods(window, path)
         seen, unseen = (
             split_by_phase(partition_by_overlap(samples, exempt)[0], faults)
             for samples in (path.samples, path.unobserved)
@@ -106,19 +115,22 @@ def _measurements(window: DrillFacts) -> Iterator[_Measured]:
                 yield _Measured(path, *phases[number], observed.count, p99)
 
 
-def _exempt_periods(window: DrillFacts) -> list[TimeSpan]:
-    """Return the outages in which writes do not count against the latency limit."""
-    outages = [
-        outage
-        for outage in window.outages
-        if not outage.via
-        and (
-            "outage" in window.drill.budget
-            or window.excluded_from_limits(outage.start, outage.end).hi
-        )
-    ]
+def _exempt_periods(window: DrillFacts, path: WritePath) -> list[TimeSpan]:
+    """Return the outages in which one path's writes do not count against the latency limit."""
+
+    def is_exempt(start: float, end: float) -> bool:
+        return "outage" in window.drill.budget or window.excluded_from_limits(start, end).hi > 0
+
+    cluster = [o for o in window.outages if not o.via and is_exempt(o.start, o.end)]
     # Clients of a single node can take longer than the cluster to recover from the same outage.
-    return [(o.start, o.end) for o in window.outages if any(map(o.overlaps, outages))]
+    periods = [(o.start, o.end) for o in window.outages if any(map(o.overlaps, cluster))]
+    return periods + [
+        (outage.start, outage.end)
+        for endpoint in window.endpoints
+        for outage in endpoint.outages
+        if (endpoint.name, outage.connection) == (path.endpoint, path.connection)
+        and is_exempt(outage.start, outage.end)
+    ]
 
 
 LATENCY = Check(

@@ -174,6 +174,15 @@ def test_an_outage_limit_exempts_the_writes_that_wait_for_a_failover() -> None:
     assert not findings(stalled(latency=0.1, outage=5))
 
 
+def test_an_outage_limit_also_exempts_the_outage_of_an_endpoint() -> None:
+    def stalled(**limits: float) -> Workload:
+        workload = Workload(endpoint="app", **limits).run(1).fault().run(1)
+        return workload.run(2, app=(2, "unknown", "timeout")).undo().run(3)
+
+    assert [finding.endpoint for finding in findings(stalled(latency=0.1))] == ["app"]
+    assert not findings(stalled(latency=0.1, outage=5))
+
+
 def test_a_stalled_controller_makes_the_limit_inconclusive() -> None:
     workload = Workload(latency=0.1).run(1).fault().run(1).write(2.005, late=2)
     workload.story.let(2)

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.endpoint_events import EndpointRead, EndpointWrite, EndpointWritesSkipped
 from raftfleet.journal.probe_events import ProbeEnded, ProbeStarted, ProbeTripped
 from raftfleet.journal.values import Interval
+from raftfleet.report.text import duration_range
 
 from .marks import Lane, Mark
 from .write_runs import Attempt, WriteRuns, outcome_bars
@@ -15,6 +17,8 @@ from .write_runs import Attempt, WriteRuns, outcome_bars
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from raftfleet.analysis.endpoints import EndpointOutage
+    from raftfleet.checks import Judgement
     from raftfleet.journal.events import Event
     from raftfleet.journal.reader import Journal
 
@@ -46,18 +50,33 @@ class EndpointLanes:
         else:
             self._reads[lane].append(Attempt(event.sent, event.t, event.outcome, event.reason))
 
-    def lanes(self) -> Iterator[Lane]:
-        """Yield the lanes, with each endpoint's writes and failed reads."""
+    def lanes(self, judgement: Judgement) -> Iterator[Lane]:
+        """Yield the lanes, with each endpoint's writes, failed reads and outages."""
+        outages: dict[str, list[Mark]] = defaultdict(list)
+        for drill in judgement.drills:
+            for endpoint in drill.endpoints:
+                for outage in endpoint.outages:
+                    lane = _lane_name(endpoint.name, outage.connection)
+                    outages[lane].append(_outage(lane, outage))
         for name in sorted(self._endpoints):
             for connection in _CONNECTIONS:
                 lane = _lane_name(name, connection)
                 reads = outcome_bars(self._reads[lane], "read", f"through {lane}", _READS)
-                marks = [*self._writes.through(lane), *reads]
+                marks = [*self._writes.through(lane), *reads, *outages[lane]]
                 yield Lane("Endpoints", lane, marks)
 
 
 def _lane_name(endpoint: str, connection: str) -> str:
     return f"{endpoint} ({_CONNECTIONS.get(connection, connection)})"
+
+
+def _outage(lane: str, outage: EndpointOutage) -> Mark:
+    bounds = outage.bounds
+    length = duration_range(bounds if bounds.imprecise else Interval(bounds.hi, bounds.hi))
+    text = f"no write through {lane} was acknowledged for {duration_range(bounds)}"
+    text += f"; last error: {outage.error}" if outage.error else ""
+    end = Interval(outage.end, outage.end if outage.ended else math.inf)
+    return Mark("outage", Interval(outage.start, outage.start), end, text, length)
 
 
 def probe_lanes(journal: Journal) -> Iterator[Lane]:

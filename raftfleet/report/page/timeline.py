@@ -65,7 +65,7 @@ def timeline(judgement: Judgement, journal: Journal) -> Timeline:
     roles, writes, endpoints = _traffic(journal, nodes)
     lanes = [
         *_lanes(judgement, journal, nodes, roles, writes, over),
-        *endpoints.lanes(),
+        *endpoints.lanes(judgement),
         *probe_lanes(journal),
         *_finding_lanes(judgement, journal),
     ]

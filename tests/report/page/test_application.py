@@ -66,7 +66,7 @@ def test_the_charts_follow_the_timelines_axis_and_show_their_figures(
 
 def test_errors_of_endpoints_and_probes_are_shown_as_text(html: str, open_page: Open) -> None:
     page = open_page(html)
-    for selector, name in ((".plot .write.refused", NAME), (".plot .attempt.failed", "<i>shop")):
+    for selector, name in ((".plot .outage", NAME), (".plot .attempt.failed", "<i>shop")):
         page.locator(selector).last.hover()
         shown = page.locator("#about").inner_text()
         assert name in shown
