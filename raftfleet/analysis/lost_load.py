@@ -9,6 +9,9 @@ from __future__ import annotations
 from bisect import bisect_left
 from typing import TYPE_CHECKING, TypeAlias
 
+from msgspec.structs import replace
+
+from raftfleet.journal.events import ClusterGeneration
 from raftfleet.journal.load_events import LoadRead, LoadSampled, loss_group
 
 from .failover_losses import FailoverLoss
@@ -39,9 +42,9 @@ def with_lost_load(
     errors: dict[str, str] = {}
     for read_round in rounds:
         reads = [
-            read
+            _comparable(window, read_round, read)
             for read in window.of(LoadRead)
-            if read.round == read_round.number and read.node not in read_round.catching_up
+            if read.round == read_round.number
         ]
         errors |= {read.node: read.error for read in reads}
         allowed = {
@@ -69,11 +72,25 @@ def with_lost_load(
         checked.lost[name] = checked.lost.get(name, 0) + defect.lost
     for name, error in errors.items():
         if error:
-            checked.not_read.setdefault(name, f"reading the load generator's keys failed: {error}")
+            checked.not_read.setdefault(
+                name, f"the load generator's keys were not verified: {error}"
+            )
     for takeover in (*losses.power_cuts, *losses.takeovers):
         if groups := [group for cause, group in explained.values() if cause is takeover]:
             _add_loss(checked, losses, takeover, groups)
     return checked
+
+
+def _comparable(window: Window, read_round: ReadRound, read: LoadRead) -> LoadRead:
+    """Return a read of the load generator's keys without the missing writes that prove no loss.
+
+    Writes can be missing because the whole cluster was wiped, or because the node had not caught up.
+    """
+    wipes = [event.t for event in window.of(ClusterGeneration) if event.t < read.t]
+    lost = tuple(group for group in read.lost if group[0] > max(wipes, default=0.0))
+    if lost and read.node in read_round.catching_up:
+        return replace(read, lost=(), error=read_round.catching_up[read.node])
+    return replace(read, lost=lost)
 
 
 def _lost_everywhere(reads: Sequence[LoadRead]) -> dict[int, _Group]:

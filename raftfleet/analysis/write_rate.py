@@ -50,7 +50,8 @@ class WriteRate(Record, frozen=True):
         after: The rate after the first outage, or None if there was none.
         generated: The number of acknowledged writes that the load generator sent.
         bottleneck: What limited the rate, or None if the requested rate was reached.
-        reason: The evidence for ``bottleneck``.
+        reason: The evidence for ``bottleneck``. Without a bottleneck, it is why raftfleet reduced
+            the load briefly or stopped padding the values, if it did.
         unavailable: Why the load generator was not used although the rate calls for it.
     """
 
@@ -80,7 +81,9 @@ def write_rate(window: Window, outages: Sequence[Outage]) -> WriteRate | None:
     ]
     before, after = (part.rate if gaps and part.seconds >= 1 else None for part in parts)
     worst = min((part for part in parts if part.short), key=lambda part: part.rate, default=None)
-    bottleneck, reason = worst.bottleneck() if worst else (None, "")
+    reductions = [pace.reason for pace in window.of(LoadThrottled) if pace.reason]
+    reduced = reductions[-1] if reductions and (load.generated or load.value_size) else ""
+    bottleneck, reason = worst.bottleneck() if worst else (None, reduced)
     return WriteRate(
         requested=load.rate,
         achieved=sum(part.acknowledged for part in parts) / total(spans),

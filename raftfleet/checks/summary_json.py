@@ -123,6 +123,20 @@ def _total(judgement: Judgement) -> dict[str, int]:
     return total
 
 
+def _write_rate(drill: DrillJudgement) -> json.WriteRate | None:
+    if (rate := drill.write_rate) is None:
+        return None
+    return {
+        "requested": rate.requested,
+        "achieved": _number(rate.achieved),
+        "before": rate.before and _number(rate.before),
+        "after": rate.after and _number(rate.after),
+        "generated": rate.generated,
+        "bottleneck": rate.bottleneck,
+        "reason": rate.reason,
+    }
+
+
 def _drill(drill: DrillJudgement) -> json.Drill:
     return {
         "drill": drill.drill,
@@ -132,6 +146,7 @@ def _drill(drill: DrillJudgement) -> json.Drill:
         "needed": dict(drill.needed),
         "lost": dict(drill.stores.lost),
         "lost_as_configured": drill.stores.lost_as_configured,
+        "write_rate": _write_rate(drill),
         "upgrades": [_upgrade(step) for step in drill.upgrades.steps],
         "mixed_versions_seconds": _number(drill.upgrades.seconds),
         "kubectl": [

@@ -6,7 +6,7 @@ a lower and an upper bound, in which null stands for an unknown bound.
 
 from __future__ import annotations
 
-from typing import Annotated, Any, NotRequired, TypedDict
+from typing import Annotated, Any, Literal, NotRequired, TypedDict
 
 import msgspec
 
@@ -55,6 +55,23 @@ class NotExercised(TypedDict):
     unobserved: NotRequired[bool]
 
 
+class WriteRate(TypedDict):
+    """The requested and the achieved writes per second of a drill, excluding outages.
+
+    ``before`` and ``after`` are the rates before and after the first outage, if there was one.
+    ``generated`` counts the acknowledged writes of the load generator. ``bottleneck`` is null unless
+    the rate fell short by more than 10%, and ``reason`` is the evidence for it.
+    """
+
+    requested: float
+    achieved: float | None
+    before: float | None
+    after: float | None
+    generated: int
+    bottleneck: Literal["cluster", "controller", "throttled", "unknown"] | None
+    reason: str
+
+
 class Drill(TypedDict):
     """The result of one drill.
 
@@ -77,6 +94,7 @@ class Drill(TypedDict):
     needed: dict[str, int]
     lost: NotRequired[dict[str, int]]
     lost_as_configured: NotRequired[int]
+    write_rate: NotRequired[WriteRate | None]
     upgrades: NotRequired[list[Upgrade]]
     mixed_versions_seconds: NotRequired[float | None]
     kubectl: NotRequired[list[Kubectl]]

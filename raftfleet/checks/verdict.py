@@ -23,6 +23,7 @@ from raftfleet.analysis.rejoins import Rejoin, rejoin_times
 from raftfleet.analysis.run import Run
 from raftfleet.analysis.spans import longest_of
 from raftfleet.analysis.upgrades import Upgrades
+from raftfleet.analysis.write_rate import WriteRate, write_rate
 from raftfleet.errors import ExitCode
 from raftfleet.journal.events import ClusterDescribed
 from raftfleet.record import Record
@@ -151,6 +152,7 @@ class DrillJudgement(Record, frozen=True):
     started: bool = True
     """False if the drill ended before it changed any node. Its only finding then states why."""
     recommendations: tuple[Recommendation, ...] = ()
+    write_rate: WriteRate | None = None
 
     def of(self, severity: Severity) -> tuple[Finding, ...]:
         """Return the findings of one severity."""
@@ -299,6 +301,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         started=not refusal,
         recommendations=() if refusal else from_drill(window, findings),
         damaged=bool(window.holes),
+        write_rate=write_rate(window, window.outages),
         lost_contact=window.observation_gaps.lost_contact,
     )
 

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import os
+from contextlib import closing
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.clock import Deadline
+from raftfleet.cluster.api.direct_address import direct_address
 from raftfleet.cluster.concurrently import on_each
 from raftfleet.cluster.selection import view_of
 from raftfleet.errors import TaskError
@@ -57,15 +60,17 @@ class DrillWrites:
         """
         self._drills += 1
         cluster = self._cluster
+        accesses = {name: cluster.access(name) for name in cluster.names}
         self.traffic = Traffic(
             cluster.system,
-            {name: cluster.access(name) for name in cluster.names},
+            accesses,
             cluster.recorder,
             cluster.clock,
             prefix=f"raftfleet-{self._token}-{self._drills}-",
             rates=rates,
             stop=self._stop,
             verification=verification,
+            locate=partial(direct_address, cluster.system, accesses),
         )
         self.traffic.start()
         self._waits.first_statuses()  # the next wait ignores nodes whose status is outdated
@@ -167,8 +172,10 @@ class DrillWrites:
         """Discard the finished workload, and delete its keys unless ``keep_data`` is set."""
         self._on_endpoints(lambda each: each.close(keep_data=keep_data))
         traffic, self.traffic, self._through = self.traffic, None, {}
-        if traffic is not None and not keep_data:
-            traffic.remove()
+        if traffic is not None:
+            with closing(traffic):
+                if not keep_data:
+                    traffic.remove()
 
     def recovery(self, node: str, timeout: float | None) -> str | None:
         """Wait until a node acknowledges new writes and has caught up with the leader.

@@ -15,7 +15,7 @@ from raftfleet.inventory import mark_of
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.playbook import has_template
 from raftfleet.record import Record
-from raftfleet.workload.traffic import Rates
+from raftfleet.workload.rates import Rates, key_count_of, value_size_of
 from raftfleet.workload.verification import Verification
 
 from .suite import BREAK_QUORUM, LEVELS, OPT_INS, REQUIREMENTS, Suite
@@ -246,8 +246,8 @@ def resolved(
     `evidence:` states how many events, such as failovers or acknowledged writes, a pass requires.
     These numbers are evaluated with ``template``, and 0 removes the requirement.
 
-    The write workload is configured from the variables ``write_rate``,
-    ``create_rate``, ``write_budget`` and ``keep_data``.
+    The write workload is configured from the variables ``write_rate``, ``create_rate``,
+    ``write_value_size``, ``write_key_count``, ``write_budget`` and ``keep_data``.
 
     Raises `SourceError` for an invalid count and `UsageError` for an invalid variable.
     """
@@ -274,6 +274,8 @@ def resolved(
         total=_number(variables, "write_rate", Rates().total),
         creates=_number(variables, "create_rate", Rates().creates),
         entries=_entries(variables),
+        value_size=value_size_of(variables),
+        key_count=key_count_of(variables),
     )
     return replace(
         declaration,

@@ -37,7 +37,9 @@ _COMMON: Final = (
     "create_rate",
     "keep_data",
     "write_budget",
+    "write_key_count",
     "write_rate",
+    "write_value_size",
     *LIMITS.values(),
     *verification.VARIABLES,
 )

@@ -44,6 +44,8 @@ def with_sufficient_write_rate(
     rates, kinds = drill.rates, system.writes.kinds
     needed = PERIODS_SEEN * min(nodes, REFERENCE_NODES) / limit
     most = max(rates.of(kind, kinds) for kind in kinds)
+    if rates.generated and rates.recorded < needed:
+        return replace(drill, rates=replace(rates, recorded=math.ceil(needed)))
     if most >= needed:
         return drill
     total = math.ceil(rates.total + needed - most)

@@ -230,7 +230,9 @@ class DryRunCluster:
         self.undoes_faults = drill.leaves == "running"
         self.note("all", "query the nodes, and wait until they agree", self.wait_timeout)
         if drill.writes and self.system.writes:
-            entries = drill.rates.entries or (self.system.writes.log_keeps or 0) // 2
+            generated = self.system.fast_writes and drill.rates.generated
+            default = 0 if generated else (self.system.writes.log_keeps or 0) // 2
+            entries = drill.rates.entries or default
             self.traffic.budget.room = entries or None
             limit = f", at most {entries} entries while a node is down" if entries else ""
             does = f"write {drill.rates.total:g} times a second through every node{limit}"

@@ -14,6 +14,7 @@ from raftfleet.errors import ExitCode
 from .endpoint_lines import endpoint_text, scope_text
 from .latency_text import latency_line
 from .text import duration_range, one_line, seconds
+from .verdict_load import describe_write_rate
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -93,6 +94,7 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
         ResultRow("outage", *_outage(whole)),
         *_latency(whole),
         *_kubectl(whole.applied_changes),
+        *_load(summary),
         ResultRow("lost", *_lost(whole)),
         *_endpoints(whole),
         *_hashes(summary),
@@ -319,6 +321,12 @@ def _kubectl(servers: Sequence[AppliedChanges]) -> Iterator[ResultRow]:
     text += f"; the slowest took {slowest:.1f} s" if slowest >= 1 else ""
     verdict = Verdict.PASS if all(server.recovered for server in servers) else Verdict.INCONCLUSIVE
     yield ResultRow("kubectl", text, verdict)
+
+
+def _load(summary: VerdictSummary) -> Iterator[ResultRow]:
+    if rate := summary.write_rate:
+        colour = Verdict.INCONCLUSIVE if rate.bottleneck else Verdict.PASS
+        yield ResultRow("load", describe_write_rate(rate), colour)
 
 
 def _lost(drill: DrillSummary) -> tuple[str, Verdict]:

@@ -14,6 +14,7 @@ from raftfleet.journal.events import ClusterDescribed, DrillStarted, RunEnded, R
 from raftfleet.record import Record
 
 from .endpoint_lines import combined_endpoints
+from .verdict_load import lowest_write_rate
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
     from raftfleet.analysis.endpoints import EndpointResult
     from raftfleet.analysis.latency import PathLatency
     from raftfleet.analysis.operations import Operation
+    from raftfleet.analysis.write_rate import WriteRate
     from raftfleet.checks import AppliedChanges, DrillJudgement, Exit, Failover, Judgement, Outage
     from raftfleet.checks.recommendations import Recommendation
     from raftfleet.journal import Journal
@@ -132,6 +134,8 @@ class VerdictSummary(Record, frozen=True):
     """The nodes that ran a simulator instead of the real product."""
     digests_skipped: str = ""
     """Why a drill did not compare the nodes' complete data by hash, if one did not."""
+    write_rate: WriteRate | None = None
+    """The lowest write rate of a drill, relative to the requested rate, if it is worth reporting."""
     forwards_reads: bool = False
     """Whether followers forward reads to the leader, so that only the leader's data was read."""
     recommendations: tuple[Recommendation, ...] = ()
@@ -155,6 +159,7 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
         cluster=product_of_run(journal),
         nodes=tuple(node.name for node in clusters[-1].nodes) if clusters else (),
         simulated=judgement.simulated,
+        write_rate=lowest_write_rate(drill.write_rate for drill in judgement.drills),
         recommendations=judgement.recommendations,
         forwards_reads=any(cluster.forwards_reads for cluster in clusters),
         digests_skipped=next(
@@ -195,7 +200,8 @@ def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSumma
         outage_limit=_limit(drill, declared, "outage", "progress"),
         latency=drill.latency,
         latency_limit=_limit(drill, declared, "latency", "latency"),
-        acknowledged=drill.evidence["acknowledged_writes"],
+        acknowledged=drill.evidence["acknowledged_writes"]
+        + (drill.write_rate.generated if drill.write_rate else 0),
         lost=drill.stores.lost,
         lost_as_configured=drill.stores.lost_as_configured,
         oldest_lost=max((failover.oldest for failover in drill.stores.failovers), default=0.0),

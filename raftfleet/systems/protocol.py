@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.values import GroupStatus, Interval, MayLose, NodeIdentity, Port, Timing
     from raftfleet.transport.protocol import Command
 
-    from .queries import Query, Response
+    from .queries import Query, Request, Response
     from .watches import ResponseStream, Subscription
 
 __all__ = [
@@ -47,11 +47,13 @@ __all__ = [
     "Answer",
     "Artifact",
     "CasMismatch",
+    "Codec",
     "CompactedError",
     "Deploy",
     "Digests",
     "Discovery",
     "ExitTimes",
+    "FastWrites",
     "Leadership",
     "Listing",
     "Locks",
@@ -375,6 +377,7 @@ class System(Protocol):
     reads: Reads | None = None
     swaps: Swaps | None = None
     locks: Locks | None = None
+    fast_writes: FastWrites | None = None
     watches: Watches | None = None
     leadership: Leadership | None = None
     store: Store | None = None
@@ -684,6 +687,66 @@ class Writes(Protocol):
         products forward reads to the leader unless a local read is requested (``serializable`` in
         etcd). On failure, raise `AccessError`, because an empty result would be reported as lost
         writes.
+        """
+        ...
+
+
+class Codec(Protocol):
+    """Builds the load generator's requests to one node and interprets the responses, without I/O.
+
+    A codec is pickled and sent to the load generator's process. Keys and values contain only
+    letters, digits, "-" and "_". A response is passed as its HTTP status (0 for TCP) and its body.
+    """
+
+    @property
+    def batch(self) -> int:
+        """The maximum number of keys in one request to read or delete keys."""
+        ...
+
+    def write(self, key: str, value: str) -> Request:
+        """Return the request that stores a value under a key."""
+        ...
+
+    def write_outcome(self, status: int, body: bytes) -> WriteOutcome:
+        """Return whether a response acknowledges a write, refuses it, or leaves its outcome unknown."""
+        ...
+
+    def read(self, keys: Sequence[str]) -> Request:
+        """Return the request that reads keys from the node's local data."""
+        ...
+
+    def values(self, keys: Sequence[str], status: int, body: bytes) -> Mapping[str, str]:
+        """Return the value of each key that a read found. Raise `AccessError` if the read failed."""
+        ...
+
+    def remove(self, keys: Sequence[str]) -> Request:
+        """Return the request that deletes keys. It must also succeed for keys that do not exist."""
+        ...
+
+    def remove_outcome(self, status: int, body: bytes) -> WriteOutcome:
+        """Return `Ack` if a response confirms that keys were deleted."""
+        ...
+
+
+class FastWrites(Protocol):
+    """An optional adapter component for write rates that one thread per write cannot reach.
+
+    The load generator is a separate process with an event loop, so it cannot call an adapter's
+    blocking methods. This component supplies a `Codec` instead.
+    """
+
+    def codec(self, at: Access) -> Codec | None:
+        """Return the load generator's codec for a node, or None if it cannot write to that node.
+
+        This is called several times per second and must not send a request. A codec that differs
+        from the previous result replaces it, for example after an authentication token was renewed.
+        """
+        ...
+
+    def quota(self, at: Access, *, timeout: float) -> int | None:
+        """Return the `System.data_size` in bytes at which a node starts to reject writes.
+
+        Returns None if the product has no storage quota. Raises `AccessError`.
         """
         ...
 

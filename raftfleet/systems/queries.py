@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, TypeAlias
 if TYPE_CHECKING:
     from raftfleet.journal.values import Interval
 
-__all__ = ["MARK", "HttpQuery", "ProgramQuery", "Query", "Response", "TcpQuery"]
+__all__ = ["MARK", "HttpQuery", "ProgramQuery", "Query", "Request", "Response", "TcpQuery"]
 
 MARK = "@raftfleet-mark@"
 """A placeholder that is replaced by a unique string to mark the end of a program's response."""
@@ -74,6 +74,8 @@ class ProgramQuery:
 
 
 Query: TypeAlias = HttpQuery | TcpQuery | ProgramQuery
+Request: TypeAlias = HttpQuery | TcpQuery
+"""A request of the load generator. All requests to one node use the same port and protocol."""
 
 
 @dataclass(frozen=True, slots=True)

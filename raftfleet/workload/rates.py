@@ -16,9 +16,6 @@ __all__ = ["Rates", "key_count_of", "value_size_of"]
 
 _HIGHEST_RECORDED: Final = 100
 """Up to this many writes per second, every write is recorded individually."""
-_RECORDED_PER_NODE: Final = 10
-"""The recorded overwrites per second and node at higher rates. They detect an outage of 0.25 s."""
-_LOWEST_GENERATED: Final = 20
 _MAX_VALUE_SIZE: Final = 1024 * 1024
 _MAX_KEY_COUNT: Final = 100_000
 
@@ -34,6 +31,9 @@ class Rates(Record, frozen=True):
 
     ``value_size`` is the number of bytes to which values are padded, and ``key_count`` is how many
     keys are overwritten in turn through each node. For both, 0 selects the default.
+
+    ``recorded`` is how many overwrites per second are still recorded individually if the load
+    generator is used. They measure outages, and compete with observation for the controller's CPU.
     """
 
     total: float = 10.0
@@ -41,6 +41,7 @@ class Rates(Record, frozen=True):
     entries: int | None = None
     value_size: int = 0
     key_count: int = 0
+    recorded: int = 8
 
     def of(self, kind: str, kinds: Sequence[str]) -> float:
         """Return the writes per second for one kind of write.
@@ -53,10 +54,11 @@ class Rates(Record, frozen=True):
             return self.total
         return creates if kind == "create" else self.total - creates
 
-    def generated(self, nodes: int) -> float:
-        """Return the writes per second that the load generator should send to ``nodes`` nodes."""
-        rest = self.total - self.creates - max(self.creates, _RECORDED_PER_NODE * nodes)
-        return rest if self.total > _HIGHEST_RECORDED and rest >= _LOWEST_GENERATED else 0.0
+    @property
+    def generated(self) -> float:
+        """The writes per second that the load generator should send. It is 0 at low rates."""
+        rest = self.total - self.creates - max(self.creates, self.recorded)
+        return max(0.0, rest) if self.total > _HIGHEST_RECORDED else 0.0
 
 
 def value_size_of(variables: Mapping[str, object]) -> int:

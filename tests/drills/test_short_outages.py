@@ -27,6 +27,12 @@ def test_a_short_limit_takes_more_writes(seconds: float, total: float, nodes: in
     assert (rates.total, rates.creates) == (total, 2)
 
 
+def test_with_the_load_generator_a_short_limit_takes_more_recorded_writes() -> None:
+    drill = limited(0.25, total=1000.0)
+    rates = with_sufficient_write_rate(drill, SYSTEM, 3, {"write_rate": 1000}).rates
+    assert (rates.total, rates.total - rates.generated) == (1000, 26)
+
+
 def test_without_a_limit_nothing_changes() -> None:
     drill = Declaration("own", ())
     assert with_sufficient_write_rate(drill, SYSTEM, 3, {}) is drill

@@ -24,6 +24,7 @@ from .description import ClientSection, WritesSection
 from .digests import DescribedDigests
 from .discovery import DescribedDiscovery
 from .latest_leader import LatestLeader
+from .load import DescribedFastWrites
 from .logs import DescribedLogs
 from .members import Members
 from .membership import DescribedMembership
@@ -124,6 +125,7 @@ class Described(System):
         elif description.writes:
             self.writes = DescribedWrites(description.writes, self._client, self._leader_for)
             self.swaps = self.writes if description.writes.create else None
+            self.fast_writes = DescribedFastWrites(description, description.writes, self._client)
             self.forwards_reads = description.writes.read.forwarded
 
     def node_id(self, name: str, variables: Mapping[str, object]) -> str:

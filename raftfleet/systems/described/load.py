@@ -20,8 +20,8 @@ from .settings import settings_of
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from raftfleet.systems.load import Request
     from raftfleet.systems.protocol import Access, WriteOutcome
+    from raftfleet.systems.queries import Request
 
     from .client import NodeClient
     from .description import Description, QueryTemplate, WriteSection, WritesSection

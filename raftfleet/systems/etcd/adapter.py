@@ -17,6 +17,7 @@ from raftfleet.transport.protocol import Command
 
 from .digest import read_digest, read_revision, read_size
 from .discovery import Discovery
+from .load import EtcdFastWrites
 from .locks import Locks
 from .logs import Logs, redact
 from .membership import Membership
@@ -74,6 +75,7 @@ class Etcd(System):
         self.reads = _Reads()
         self.swaps = _Swaps()
         self.locks = Locks()
+        self.fast_writes = EtcdFastWrites()
         self.watches = Watches()
         self.leadership = Leadership()
         self.store = _Store()

@@ -1,6 +1,6 @@
 """The load generator's persistent HTTP and TCP connections to a node.
 
-Responses are passed to callbacks, because a task and a timer per write would double the CPU time.
+Responses are passed to callbacks, because a task and a timer per write would cost more CPU time.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from raftfleet.systems.queries import TcpQuery
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from raftfleet.systems.load import Request
+    from raftfleet.systems.queries import Request
 
     from .plan import Address
 

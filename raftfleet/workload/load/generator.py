@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
 
     from raftfleet.journal.load_events import LoadRead
-    from raftfleet.systems.load import Codec
+    from raftfleet.systems.protocol import Codec
 
     from .connections import Result
     from .ledger import Key
@@ -33,7 +33,7 @@ __all__ = ["MAX_IN_FLIGHT", "Generator"]
 
 MAX_IN_FLIGHT = 128
 """The maximum number of concurrent writes through one node. Each takes a connection."""
-_TICK = 0.005
+_TICK = 0.01
 """Writes are scheduled in groups at this interval, because each wake-up costs CPU time."""
 _SAMPLE = 0.25
 _MAX_DELAY = 1.0

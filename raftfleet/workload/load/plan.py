@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     import ssl
     from collections.abc import Callable, Mapping
 
-    from raftfleet.systems.load import Codec
+    from raftfleet.systems.protocol import Codec
 
 __all__ = ["Address", "Locate", "Plan"]
 

@@ -139,10 +139,7 @@ def start_generator(
     """
     addresses, codecs = {}, {}
     for name, access in accesses.items():
-        if (
-            getattr(system, "fast_writes", None) is None
-            or (codec := system.fast_writes.codec(access)) is None
-        ):
+        if system.fast_writes is None or (codec := system.fast_writes.codec(access)) is None:
             raise GeneratorError(f"the load generator does not support {system.name}")
         if (address := locate(name, codec.write(UNUSED_KEY, "").port)) is None:
             raise GeneratorError(f"{name} is reached only through SSH")

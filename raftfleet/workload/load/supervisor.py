@@ -23,8 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from raftfleet.journal import Recorder
-    from raftfleet.systems.load import Codec
-    from raftfleet.systems.protocol import Access, System
+    from raftfleet.systems.protocol import Access, Codec, System
     from raftfleet.workload.rates import Rates
 
     from .plan import Locate
@@ -89,7 +88,7 @@ class LoadSupervisor:
 
     def start(self) -> None:
         """Start the load generator if the rate calls for it. It writes once `set_pace` is called."""
-        wanted, unavailable = self._rates.generated(len(self._accesses)), ""
+        wanted, unavailable = self._rates.generated, ""
         if wanted:
             try:
                 self._process = start_generator(
@@ -226,7 +225,7 @@ class LoadSupervisor:
     def _check_quota(self) -> None:
         """Stop the load generator and the padding of values if a node is near its storage quota."""
         assert self._system.fast_writes is not None  # noqa: S101 - checked by `start`
-        ahead = _QUOTA_AHEAD * self._rates.total * (self._rates.value_size + _OVERHEAD)
+        growth = int(self._rates.total * (self._rates.value_size + _OVERHEAD))
         for name in self._live():
             access = self._accesses[name]
             with suppress(AccessError):
@@ -237,11 +236,12 @@ class LoadSupervisor:
                 if (quota := self._quotas[name]) is None:
                     continue
                 size = self._system.data_size(access, timeout=_QUOTA_INTERVAL) or 0
-                if size + ahead > _QUOTA_SHARE * quota:
+                if size + _QUOTA_AHEAD * growth > _QUOTA_SHARE * quota:
                     self._padding.enabled = False
                     self._halt(
-                        f"raftfleet stopped the load to stay below the storage quota of {name} "
-                        f"({format_size(size)} of {format_size(quota)} used)"
+                        f"raftfleet reduced the load to stay below the storage quota of {name} "
+                        f"({format_size(size)} of {format_size(quota)} used, growing by about "
+                        f"{format_size(growth)} per second)"
                     )
                     return
 
