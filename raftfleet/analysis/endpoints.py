@@ -40,7 +40,7 @@ IN_A_ROW: Final = 10
 
 A single success proves little, because a load balancer may still use a bad server for some requests.
 """
-_SHORTEST: Final = 0.5
+_SHORTEST: Final = 0.3
 """A shorter gap between acknowledged writes counts as an outage only if a write failed in it."""
 _LATE: Final = 0.1
 """A write that begins this many seconds behind schedule shows that the controller was stalled."""

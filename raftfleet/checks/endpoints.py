@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.outages import longest_bounds
+from raftfleet.journal.endpoint_events import EndpointKeysRemoved
 
 from .finding import Check, Finding, Severity
 
@@ -46,6 +47,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield from _recovery(window, endpoint)
         yield from _outage(window, endpoint)
         yield from _losses(window, endpoint)
+        yield from _residue(window, endpoint)
         if endpoint.stale_reads:
             text = (
                 f"returned {endpoint.stale_reads} stale reads, which missed the client's last write"
@@ -69,10 +71,11 @@ def _recovery(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]
             text = f"{_not_recovered(failure)}: no operation failed, but too few completed"
             yield _finding(endpoint, Severity.GAP, text, "raise the endpoint's `recovery_timeout`")
         else:
-            which = " and ".join(CONNECTION_WORDS[name] for name in failure.connections)
+            first, *others = failure.connections
+            which = "" if others else f" on {CONNECTION_WORDS[first]}"
             text = (
                 f"{_not_recovered(failure)}; last error: {failure.error} "
-                f"({failure.failed} of {failure.sent} operations on {which} failed)"
+                f"({failure.failed} of {failure.sent} operations{which} failed)"
             )
             hint = _HINT_POOL if failure.connections == ("pooled",) else _HINT_PROXY
             yield _finding(endpoint, Severity.VIOLATION, text, hint)
@@ -145,6 +148,14 @@ def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
         else:
             severity = Severity.VIOLATION if "writes-survive" in drill.forbids else Severity.WARNING
             yield _finding(endpoint, severity, f"{text}, as the configuration allows", hint)
+
+
+def _residue(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
+    for event in window.afterwards:
+        if isinstance(event, EndpointKeysRemoved) and event.endpoint == endpoint.name and event.reason:
+            text = f"could not delete the keys with the prefix {event.prefix}: {event.reason}"
+            hint = "run `raftfleet heal` when the endpoint works again"
+            yield _finding(endpoint, Severity.WARNING, text, hint)
 
 
 ENDPOINTS = Check(_NAME, _judge, hint=_HINT_PROXY)

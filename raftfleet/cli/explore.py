@@ -217,6 +217,7 @@ def _explore(
     from raftfleet.explore.exploration import Exploration
     from raftfleet.explore.trials import OutOfTime, Runs, Trials, read_plan
     from raftfleet.session.ctrl_c import signals_as_ctrl_c
+    from raftfleet.report.endpoint_lines import scope_of
     from raftfleet.session.exports import write_series_junit
     from raftfleet.session.messages import warn
     from raftfleet.session.shipped_drills import Step
@@ -257,7 +258,7 @@ def _explore(
     finally:
         if output.junit is not None:
             write_series_junit(runs.series, output.junit)
-        _show_result(exploration, folder, output, drill_args)
+        _show_result(exploration, folder, output, drill_args, scope_of(runs.series.judgement()))
     return code or exploration.exit_code
 
 
@@ -290,7 +291,7 @@ class _Progress:
 
 
 def _show_result(
-    exploration: Exploration, folder: Path, output: OutputOptions, drill_args: str
+    exploration: Exploration, folder: Path, output: OutputOptions, drill_args: str, scope: str
 ) -> None:
     """Print the failing fault sequences, each with the command that reproduces the failure."""
     from raftfleet.explore.sequences import describe
@@ -326,5 +327,6 @@ def _show_result(
         if failure.persistent:
             terminal.line(f"  {_PERSISTENT}. Reproduce it on a cluster with fresh data.")
         terminal.line(f"  reproduce: raftfleet drill {failure.file} {drill_args}")
+    terminal.line(f"measured  {scope}")
     terminal.line(f"runs      {folder}")
     terminal.line("resume    run the same command with --continue")

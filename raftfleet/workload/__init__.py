@@ -1,6 +1,6 @@
 """The client workload of a drill: writes, reads, locks, read-back and clean-up.
 
-The names exported here are the interface for a user's own workload.
+The names exported here are the interface for a user's own workload (see docs/endpoints.md).
 """
 
 from __future__ import annotations

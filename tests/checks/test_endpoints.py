@@ -172,3 +172,12 @@ def test_an_endpoint_that_ignores_an_outage_of_the_nodes_gets_a_warning(ask: Ask
     (finding,) = ask("endpoints", drill.wait().end())
     assert finding.severity is Severity.WARNING
     assert "leads to this cluster" in finding.hint
+
+
+def test_keys_that_could_not_be_deleted_are_reported(ask: Ask) -> None:
+    drill = started().wait().record(ev.EndpointReadBack)
+    drill.story.end()
+    drill.record(ev.EndpointKeysRemoved, prefix="p-", reason="timed out")
+    (finding,) = ask("endpoints", drill.story.journal())
+    assert finding.severity is Severity.WARNING
+    assert finding.message == "app could not delete the keys with the prefix p-: timed out"
