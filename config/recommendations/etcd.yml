@@ -23,3 +23,13 @@ recommendations:
     how: >-
       restart one member at a time with the option and a `--heartbeat-interval` of at most 100. If the inventory sets
       `etcd_election_timeout`, change it too
+
+  fsync:
+    setting: --unsafe-no-fsync
+    current: unsafe_no_fsync in ['true', 't', '1']
+    when: unsafe_no_fsync in ['true', 't', '1']
+    proposed: "false"
+    symptom: {check: writes-survive, after: [power-off]}
+    risk: etcd acknowledges writes that are not on disk, so a power failure loses them
+    trade_off: every write waits for an fsync, so the disk's latency limits the throughput
+    how: restart one member at a time without the option

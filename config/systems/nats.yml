@@ -237,3 +237,16 @@ stop: {signal: INT, within: nats_lame_duck_grace_period + nats_connections + 5, 
 # sends a message at least every 2 s. If the candidate's log is behind, another follower has to try after a further
 # timeout.
 failover: {from: 2, to: 9, again: 9, hands_over: true}
+
+# Recommended changes of settings. docs/recommendations.md documents the keys.
+recommendations:
+  sync-interval:
+    setting: sync_interval
+    current: "'always' if nats_sync_always else nats_sync_interval | default(120) | int ~ 's'"
+    when: not nats_sync_always
+    proposed: always
+    symptom: {figure: data_loss, over: 0, after: [power-off-all]}
+    trade_off: every message waits for an fsync, which lowers the throughput
+    how: >-
+      {{ 'upgrade to NATS 2.10 or later, ' if version | default('') is match('2[.][0-9][.]') else '' }}set it in the
+      `jetstream` block, and restart one server at a time

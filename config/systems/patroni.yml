@@ -317,3 +317,22 @@ recommendations:
     symptom: {figure: outage, over: 0, after: [lose-store]}
     trade_off: the primary survives a DCS outage only while it reaches the REST API of every other member
     how: run `patronictl edit-config -s failsafe_mode=true`
+  ttl:
+    setting: ttl
+    current: patroni_ttl
+    when: patroni_ttl > 20    # Patroni 4 accepts no lower value
+    proposed: "20"
+    symptom: {figure: failover, over: 27}
+    trade_off: >-
+      `loop_wait` + 2 * `retry_timeout` must fit into `ttl`, so a shorter DCS or network stall demotes the primary
+    how: >-
+      run `patronictl edit-config -s ttl=20{{ ' -s loop_wait=4 -s retry_timeout=8'
+      if patroni_loop_wait | default(10) + 2 * patroni_retry_timeout | default(10) > 20 else '' }}`
+  synchronous-mode:
+    setting: synchronous_mode
+    current: patroni_mode != 'asynchronous'
+    when: patroni_mode == 'asynchronous'
+    proposed: "true"
+    symptom: {figure: data_loss, over: 0}
+    trade_off: every commit waits for a replica, and only that replica can be promoted
+    how: run `patronictl edit-config -s synchronous_mode=true`

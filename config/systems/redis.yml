@@ -276,3 +276,19 @@ recommendations:
     symptom: {figure: data_loss, over: 5, after: [partition, partition-in, partition-out]}
     trade_off: the master refuses writes whenever all replicas stall for more than 3 s
     how: run `CONFIG SET min-replicas-max-lag 3` and `CONFIG REWRITE` on every server
+  appendonly:
+    setting: appendonly
+    current: "'no' if redis_appendfsync == 'never' else 'yes'"
+    when: redis_appendfsync == 'never'
+    proposed: "yes"
+    symptom: {figure: data_loss, over: 0, after: [power-off-all]}
+    trade_off: every write also goes to the disk, and restarts take longer
+    how: run `CONFIG SET appendonly yes` and `CONFIG REWRITE` on every server
+  appendfsync:
+    setting: appendfsync
+    current: redis_appendfsync
+    when: redis_appendfsync in ['everysec', 'no']
+    proposed: always
+    symptom: {figure: data_loss, over: 0, after: [power-off-all]}
+    trade_off: every write waits for an fsync, which lowers the throughput
+    how: run `CONFIG SET appendfsync always` and `CONFIG REWRITE` on every server

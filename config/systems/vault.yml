@@ -182,3 +182,14 @@ failover:
     to: 5 * vault_performance_multiplier + 3 + vault_client_timeout
   stall: vault_client_timeout + 3
   hands_over: true
+
+# Recommended changes of settings. docs/recommendations.md documents the keys.
+recommendations:
+  performance-multiplier:
+    setting: performance_multiplier
+    current: vault_performance_multiplier
+    when: vault_performance_multiplier > 1
+    proposed: "1"
+    symptom: {figure: failover, over: 5}
+    trade_off: a CPU, disk or network stall of about 1 s then causes an election
+    how: set it in the `storage "raft"` stanza, and restart one node at a time

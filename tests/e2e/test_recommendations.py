@@ -5,6 +5,8 @@ Each product's proofs share one cluster.
 
 from __future__ import annotations
 
+import re
+import shutil
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -12,12 +14,14 @@ import requests
 import yaml
 
 from raftfleet import sandbox
+from tests.published.releases import go_installed
 from tests.requirements import need
 
-from .conftest import SOAK, only_in_soak, shipped_fleet
+from .conftest import REPOSITORY, SOAK, only_in_soak, shipped_fleet
 from .daemon import until
 from .test_existing_cluster import on
 from .test_patroni import patroni_fleet
+from .vault import vault_hosts
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -33,8 +37,10 @@ NODES = ("n1", "n2", "n3")
 class Drill:
     """Runs a drill, and gives access to its output and its summary."""
 
-    def __init__(self, fleet: Fleet, command: str) -> None:
-        self.output = fleet.run("drill", *command.split(), "-i", fleet.inventory, timeout=300)
+    def __init__(self, fleet: Fleet, command: str, *, once: bool = False) -> None:
+        # `once` is for long drills: with `--runs`, the fleet does not repeat an inconclusive drill.
+        options = ("-i", fleet.inventory, *(("--runs", fleet.runs) if once else ()))
+        self.output = fleet.run("drill", *command.split(), *options, timeout=300)
         print(self.output.text[self.output.text.rfind("verdict:") :])  # noqa: T201 - shown on failure
         assert self.output.code != 2, self.output.text
         self.summary = fleet.summary()
@@ -64,6 +70,12 @@ class Drill:
         drill = self.summary["drills"][0]
         assert drill["lost"], "no node's data was verified"
         return int(drill["lost_as_configured"] + max(drill["lost"].values()))
+
+    @property
+    def seconds_lost(self) -> float:
+        """The period whose writes were lost, according to the evidence of the recommendation."""
+        (recommendation,) = self.summary["recommendations"]
+        return float(re.findall(r"([\d.]+) s of data", recommendation["evidence"])[0])
 
 
 def set_variables(fleet: Fleet, **variables: Any) -> None:
@@ -123,6 +135,19 @@ def test_etcd_election_timeout(etcd: Fleet) -> None:
     assert after.recommended == {}
 
 
+@only_in_soak
+def test_etcd_fsync(tmp_path: Path) -> None:
+    unsafe = {"pre-vote": True, "unsafe-no-fsync": True}
+    with shipped_fleet(tmp_path, "etcd", systemd=False, etcd_config=unsafe) as etcd:
+        on_all(etcd, "sync")  # keeps the cluster's membership
+        before = Drill(etcd, "power-loss-all")
+        assert before.recommended == {"--unsafe-no-fsync": ("true", "false")}
+        assert before.lost
+        restart_with(etcd, etcd_config={"pre-vote": True})
+        after = Drill(etcd, "power-loss-all")
+        assert (after.lost, after.recommended) == (0, {})
+
+
 @pytest.fixture(scope="module")
 def redis(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     """A cluster whose inventory has no settings, so that drills read them from the servers."""
@@ -158,6 +183,31 @@ def test_redis_partition(redis: Fleet) -> None:
     assert tuned.recommended == {}
 
 
+@only_in_soak
+def test_redis_power_loss(redis: Fleet) -> None:
+    def power_loss_with(settings: str) -> Drill:
+        # A failover would lose further writes, so the Sentinels have to wait for the master.
+        configure_redis(redis, settings, down_after=120000)
+        on_all(
+            redis, "while redis-cli info | grep -q 'aof_rewrite_in_progress:1'; do sleep 0.1; done"
+        )
+        return Drill(redis, str(playbook), once=True)
+
+    (play,) = yaml.safe_load((REPOSITORY / "playbooks/power-loss-all.yml").read_text())
+    play["drill"]["watch"] = 1  # the default is as long as the Sentinels wait
+    playbook = redis.write("power-loss-all.yml", yaml.safe_dump([play], sort_keys=False))
+    snapshots = power_loss_with("appendonly no appendfsync everysec")
+    assert snapshots.recommended == {"appendonly": ("no", "yes")}
+    for _ in range(8):  # about every second power failure loses no write that is read back
+        every_second = power_loss_with("appendonly yes")
+        if every_second.lost:
+            break
+    assert every_second.seconds_lost < snapshots.seconds_lost
+    assert every_second.recommended == {"appendfsync": ("everysec", "always")}
+    always = power_loss_with("appendfsync always")
+    assert (always.lost, always.recommended) == (0, {})
+
+
 @pytest.fixture(scope="module")
 def patroni(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     """A cluster whose inventory does not set `ttl`, so that drills read it from the nodes."""
@@ -189,6 +239,32 @@ def test_patroni_dcs_outage(patroni: Fleet) -> None:
 
 
 @only_in_soak
+def test_patroni_partition(patroni: Fleet) -> None:
+    configure_patroni(patroni, ttl=30, synchronous_mode=False, failsafe_mode=False)
+    before = Drill(patroni, "isolate-leader", once=True)
+    assert before.recommended == {"ttl": ("30", "20"), "synchronous_mode": ("false", "true")}
+    configure_patroni(patroni, ttl=20, synchronous_mode=True)
+    after = Drill(patroni, "isolate-leader", once=True)
+    assert after.failover[1] < before.failover[0]
+    assert (after.lost, after.recommended) == (0, {})
+
+
+@only_in_soak
+def test_nats(tmp_path: Path) -> None:
+    need("nats-server")
+    if shutil.which("go") is None:
+        pytest.skip("install Go: Debian's NATS 2.9 has no `sync_interval`, so a newer one is built")
+    server = go_installed("github.com/nats-io/nats-server/v2", "v2.10.29")
+    with shipped_fleet(tmp_path, "nats", server_program=str(server)) as nats:
+        on_all(nats, "sync")  # keeps the definition of the stream
+        before = Drill(nats, "power-loss-all")
+        assert before.recommended == {"sync_interval": ("120s", "always")}
+        restart_with(nats, jetstream_settings={"sync_interval": "always"})
+        after = Drill(nats, "power-loss-all")
+        assert (after.lost, after.recommended) == (0, {})
+
+
+@only_in_soak
 def test_zookeeper(tmp_path: Path) -> None:
     need("/usr/lib/zookeeper/bin/cli_mt")
     with shipped_fleet(tmp_path, "zookeeper", zookeeper_tick_time=2000) as zookeeper:
@@ -214,3 +290,19 @@ def test_galera(tmp_path: Path) -> None:
         fast = crash_with("PT5S")
         assert fast.outage[1] < slow.outage[0]
         assert fast.recommended == {}
+
+
+@only_in_soak
+def test_vault(tmp_path: Path) -> None:
+    with vault_hosts(tmp_path) as (vault, text):
+        vault.inventory.write_text(text)
+        shipped = yaml.safe_load((REPOSITORY / "inventory/vault-sandbox.yml").read_text())
+        variables = shipped["all"]["children"]["raft"]["vars"]
+        set_variables(vault, **variables | {"vault_init_file": str(tmp_path / "init.json")})
+        vault.up()
+        before = Drill(vault, "crash", once=True)
+        assert before.recommended == {"performance_multiplier": ("5", "1")}
+        restart_with(vault, vault_raft_settings={"performance_multiplier": 1})
+        after = Drill(vault, "crash", once=True)
+        assert after.failover[1] < before.failover[0]
+        assert after.recommended == {}

@@ -13,9 +13,11 @@ from raftfleet.inventory import load_yaml
 from raftfleet.systems import system_named
 from raftfleet.systems.described.recommendations import read_rules
 from raftfleet.systems.described.section import Section
+from raftfleet.systems.unread_config import UNREAD_CONFIG
 from tests.systems.described.examples import node
 
 REDIS = {"redis_down_after": 2, "redis_min_replicas": 1, "redis_max_lag": 2}
+PATRONI = {"patroni_ttl": 20, "patroni_mode": "strict", "patroni_failsafe_mode": True}
 
 
 def proposed(system: str, version: str, variables: dict[str, Any]) -> dict[str, tuple[str, str]]:
@@ -32,10 +34,18 @@ def proposed(system: str, version: str, variables: dict[str, Any]) -> dict[str, 
         ("etcd", "3.4.23", {"etcd_environment": {"ETCD_PRE_VOTE": "true"}}),
         ("etcd", "3.5.21", {}),
         ("etcd", "", {}),
+        ("etcd", "3.4.23", {UNREAD_CONFIG: "/etc/default/etcd"}),
+        ("vault", "2.0.0", {UNREAD_CONFIG: "/etc/vault.d/vault.hcl"}),
+        ("zookeeper", "3.8.0", {UNREAD_CONFIG: ""}),
+        ("patroni", "3.0.2", {}),
+        ("nats", "2.10.29", {}),
         ("redis", "7.0.15", REDIS | {"redis_appendfsync": "always"}),
         ("redis", "7.0.15", {}),  # no setting was reported, so the defaults are only a guess
+        ("patroni", "3.0.2 with PostgreSQL 15.18", PATRONI),
+        ("nats", "2.10.29", {"nats_sync_always": True}),
         ("zookeeper", "3.8.0", {"zookeeper_tick_time": 500}),
         ("galera", "10.11", {"galera_suspect_timeout": 5.0}),
+        ("vault", "2.0.0", {"vault_performance_multiplier": 1}),
     ],
 )
 def test_nothing_is_proposed_for_good_or_unknown_settings(
@@ -50,9 +60,25 @@ def test_nothing_is_proposed_for_good_or_unknown_settings(
         ("etcd", "3.4.23", {}, {"--pre-vote": ("false", "true")}),
         ("etcd", "3.6.1", {"etcd_config": {"pre-vote": False}}, {"--pre-vote": ("false", "true")}),
         ("etcd", "", {"etcd_election_timeout": "5000"}, {"--election-timeout": ("5000", "1000")}),
+        (
+            "etcd",
+            "",
+            {UNREAD_CONFIG: "", "etcd_config": {"unsafe-no-fsync": True}},
+            {"--unsafe-no-fsync": ("true", "false")},
+        ),
+        ("redis", "", {"redis_appendfsync": "never"}, {"appendonly": ("no", "yes")}),
+        (
+            "patroni",
+            "3.0.2",
+            PATRONI | {"patroni_mode": "asynchronous"},
+            {"synchronous_mode": ("false", "true")},
+        ),
         ("redis", "", {"redis_down_after": 30.0}, {"down-after-milliseconds": ("30000", "5000")}),
         ("redis", "", {"redis_min_replicas": "0"}, {"min-replicas-to-write": ("0", "1")}),
         ("redis", "", REDIS | {"redis_max_lag": 10}, {"min-replicas-max-lag": ("10", "3")}),
+        ("redis", "", {"redis_appendfsync": "no"}, {"appendfsync": ("no", "always")}),
+        ("patroni", "3.0.2", PATRONI | {"patroni_ttl": 30}, {"ttl": ("30", "20")}),
+        ("nats", "2.9.10", {"nats_sync_always": False}, {"sync_interval": ("120s", "always")}),
         ("zookeeper", "", {}, {"syncLimit": ("5", "2")}),
         (
             "galera",
@@ -60,6 +86,7 @@ def test_nothing_is_proposed_for_good_or_unknown_settings(
             {"galera_suspect_timeout": 12.0},
             {"evs.suspect_timeout": ("PT12S", "PT5S")},
         ),
+        ("vault", "", {}, {"performance_multiplier": ("5", "1")}),
     ],
 )
 def test_a_better_value_is_proposed(
