@@ -17,6 +17,7 @@ from tests.e2e.client_loop import PatroniMember
 from tests.e2e.conftest import REPOSITORY, Fleet, need_hosts, only_in_soak
 from tests.e2e.daemon import until
 from tests.e2e.many_kills import check_many_kills
+from tests.e2e.operations import maintain, switch_over
 from tests.requirements import need
 
 if TYPE_CHECKING:
@@ -129,6 +130,13 @@ def switch(fleet: Fleet, mode: str) -> None:
         lambda: ("sync_standby" in requests.get(f"{api}/cluster", timeout=10).text) == waits,
         f"{mode} replication",
     )
+
+
+@only_in_soak
+def test_switchover_and_maintenance_lose_no_write(patroni: Fleet) -> None:
+    assert maintain(patroni) == ["vacuum", *["checkpoint"] * 3]
+    old_leader = switch_over(patroni)["victim"]
+    assert switch_over(patroni, "-e", f"to={old_leader}")["new_leader"] == old_leader
 
 
 @pytest.fixture(params=["synchronous", "strict"])
