@@ -9,6 +9,7 @@ import pytest
 from tests.requirements import need
 
 from .conftest import Fleet, only_in_soak, shipped_fleet, soak_only
+from .operations import maintain
 from .test_existing_cluster import on
 from .test_planted_defects import ALONE, violated
 
@@ -59,6 +60,12 @@ def test_drills_pass(galera: Fleet, drill: str) -> None:
     galera.up()
     output = galera.run("drill", drill, "-i", galera.inventory, timeout=600)
     assert output.code == 0, output.text
+
+
+@only_in_soak
+def test_maintenance_rebuilds_the_table(galera: Fleet) -> None:
+    galera.up()
+    assert maintain(galera) == ["optimize"]
 
 
 @pytest.mark.parametrize("ends", ["stopped in order", "killed"])
