@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Self
 from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
-from raftfleet.journal.timing_events import GapWritesStarted
+from raftfleet.journal.timing_events import GapWritesStarted, GapWritesStopped
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
@@ -233,6 +233,8 @@ def _written(window: Window, via: str = "") -> list[Writing]:
         elif isinstance(event, ev.WriterStopped) and event.writer in began:
             first = began.pop(event.writer)
             end = min(event.t, window.last_written.get(event.writer, event.t) + first.period)
+            if first.period:  # on a large cluster, one period is longer than a detectable outage
+                end = min([end, *(e.t for e in window.of(GapWritesStopped) if e.t > first.t)])
             spans.append(Writing(first.t, end, first.period))
     spans += [Writing(first.t, window.end, first.period) for first in began.values()]
     if window.holes:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from .events import Event
 from .values import Interval
 
-__all__ = ["ElectionTimed", "GapWritesStarted", "HostClocksCompared"]
+__all__ = ["ElectionTimed", "GapWritesStarted", "GapWritesStopped", "HostClocksCompared"]
 
 
 class ElectionTimed(Event, frozen=True, kw_only=True, tag="status.election_timed"):
@@ -44,3 +44,7 @@ class GapWritesStarted(Event, frozen=True, kw_only=True, tag="write.gap_writes_s
     """
 
     period: float
+
+
+class GapWritesStopped(Event, frozen=True, kw_only=True, tag="write.gap_writes_stopped"):
+    """The test clients of a large cluster stop sending. They only wait for writes in flight."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 import threading
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.journal.timing_events import GapWritesStarted
+from raftfleet.journal.timing_events import GapWritesStarted, GapWritesStopped
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -64,6 +64,7 @@ class GapWrites:
         if self._thread is not None:
             self._thread.join()
             self._thread = None
+            self._recorder.record(GapWritesStopped())
 
     def _run(self, writers: Sequence[NodeWriter], period: float) -> None:
         filled = self._clock.monotonic()

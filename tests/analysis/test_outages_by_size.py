@@ -8,7 +8,7 @@ import pytest
 
 from raftfleet.checks import judge
 from raftfleet.journal import events as ev
-from raftfleet.journal.timing_events import GapWritesStarted
+from raftfleet.journal.timing_events import GapWritesStarted, GapWritesStopped
 from raftfleet.testing.journal import Story
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ def judged(
     gap_writes = gap_writes and nodes > 3
     if gap_writes:
         story.record(GapWritesStarted(period=3 * SLOT))
-    quiet = 0
+    quiet, began = 0, story.now
     for slot in range(80):
         story.let(SLOT)
         quiet += 1
@@ -43,6 +43,11 @@ def judged(
                 )
             )
             quiet = 0 if outcome == "ok" else quiet
+    if gap_writes:
+        story.record(GapWritesStopped())
+    story.let(2)  # the clients wait for a write that hangs, which is no outage
+    hung = ev.WriteEnded(writer="w-n1", via="n1", key="k", value="1", sent=began, outcome="unknown")
+    story.record(hung)
     for name in names:
         story.writer_stops(name)
     return judge(story.end().journal()).drills[0]
