@@ -30,6 +30,7 @@ from .replica_reads import ReadRound, rounds
 from .spans import joined, within
 from .takeovers import Takeover, takeovers
 from .upgrades import Upgrades, upgrades
+from .watches import WatchResult, check_watches
 from .window import Window
 from .write_paths import WritePath, write_paths
 
@@ -105,6 +106,11 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
         """The outage, recovery and lost writes of each client endpoint."""
         gaps, allowed = self.observation_gaps, self.allowed_losses
         return tuple(endpoint_results(self, gaps, allowed, self.excluded_from_limits))
+
+    @cached_property
+    def watches(self) -> WatchResult:
+        """The defects and delays in the changes that the drill's watch clients received."""
+        return check_watches(self)
 
     @cached_property
     def emptied(self) -> tuple[Emptied, ...]:

@@ -1,13 +1,13 @@
 """Check that raftfleet's resolution does not degrade with distance or cluster size.
 
-    python -m tests.bench.bench_resolution [distance|size] [--trials 5] [--nodes 15]
+    python -m tests.bench.bench_resolution [distance|size] [--trials 5] [--nodes 3 15]
 
 Requires root. It runs `raftfleet drill` on etcd in a sandbox, one cluster at a time.
 
 ``distance`` delays the packets between the controller and three hosts. The delay is asymmetric, and
-differs between the hosts. Each failover must be measured to one round trip plus 50 ms. The interval
-must contain the true time: from the kernel's timestamp of the leader's exit to the new leader's own
-log line.
+differs between the hosts. Each failover must be measured to one round trip plus 50 ms. After a crash,
+the interval must contain the true time: from the kernel's timestamp of the leader's exit to the new
+leader's own log line.
 
 ``size`` runs the same drills on a small and on a large cluster. Both must have the same threshold
 for outages, report an outage when the leader crashes, and report none when a follower crashes.
@@ -28,6 +28,7 @@ import sys
 import tempfile
 import threading
 from contextlib import ExitStack, contextmanager
+from itertools import product
 from pathlib import Path
 from time import monotonic
 from typing import TYPE_CHECKING, Any, BinaryIO
@@ -127,21 +128,21 @@ def exit_time(seen: list[kernel.Seen], parent: str) -> float:
     return next(r.t for r in seen if (r.fields.get("sig"), r.fields.get("pid")) == wanted)
 
 
-def distance(folder: Path, round_trip: float, trials: int, drill: str) -> bool:
+def distance(folder: Path, round_trip: float, trials: int, drills: list[str]) -> bool:
     """Measure failovers from afar, and return whether all were precise and correct."""
     met = True
     with ExitStack() as stack:
         cluster = stack.enter_context(etcd(3, folder))
         stack.enter_context(delayed_links(cluster.box, round_trip))
         trace = stack.enter_context(kernel.Kernel())
-        for via in ("direct", "ssh") * trials:
+        for drill, via in product(drills * trials, ("direct", "ssh")):
             parents = {host.name: parent_of_etcd(host) for host in cluster.box.hosts}
             trace.forget()
             with logged_elections(cluster.box) as elections:
                 summary = cluster.drill(drill, "-e", f"api_via={via}")
             failover = summary["failovers"][0]
             lo, hi = failover["seconds_after_exit"]
-            line = f"{via:6} {summary['verdict']:4} {lo:.3f}-{hi:.3f} s, {1e3 * (hi - lo):3.0f} ms wide"
+            line = f"{drill:14} {via:6} {summary['verdict']:4} {lo:.3f}-{hi:.3f} s, {1e3 * (hi - lo):3.0f} ms wide"
             is_right = hi - lo <= round_trip + MARGIN and summary["verdict"] == "pass"
             if failover["counted_from"] == "exit":
                 gone = exit_time(trace.seen(), parents[failover["victim"]])
@@ -178,14 +179,14 @@ def main() -> int:
     parser.add_argument("what", nargs="?", choices=("distance", "size"))
     parser.add_argument("--trials", type=int, default=5)
     parser.add_argument("--round-trip", type=float, default=0.085, help="in seconds")
-    parser.add_argument("--drill", default="crash", help="the drill to run from afar")
+    parser.add_argument("--drills", nargs="+", default=["crash", "isolate-leader"])
     parser.add_argument("--nodes", type=int, nargs="+", default=[3, 15])
     asked = parser.parse_args()
     folder = Path(tempfile.mkdtemp(prefix="resolution-"))
     print(f"load average {os.getloadavg()[0]:.1f}; run directories: {folder}", flush=True)
     met = True
     if asked.what != "size":
-        met = distance(folder / "distance", asked.round_trip, asked.trials, asked.drill)
+        met = distance(folder / "distance", asked.round_trip, asked.trials, asked.drills)
     if asked.what != "distance":
         results = [size(folder / f"size-{nodes}", nodes, asked.trials) for nodes in asked.nodes]
         thresholds = {round(threshold, 2) for _, threshold in results}

@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from raftfleet.inventory import mark_of
-from raftfleet.journal.values import MayLose, Votes
+from raftfleet.journal.values import Interval, MayLose, Votes
 from raftfleet.playbook.engine.secrets import secret_values
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.redaction import HIDDEN
@@ -413,7 +413,9 @@ class Described(System):
             min(response.asked for response in responses),
             max(response.answered for response in responses),
         )
-        return SeenStatus({self.name: view.parse_responses(responses)}, asked, answered)
+        first, last = responses[0].host_time, responses[-1].host_time
+        host_time = Interval(first.lo, last.hi) if first and last else None
+        return SeenStatus({self.name: view.parse_responses(responses)}, asked, answered, host_time)
 
     @property
     def latest_leader(self) -> str:
