@@ -26,6 +26,7 @@ from .no_busy_loop import NO_BUSY_LOOP
 from .node_list_complete import NODE_LIST_COMPLETE
 from .one_leader_per_term import ONE_LEADER_PER_TERM
 from .planned_operations import MAINTENANCE_COMPLETES, SWITCHOVER_COMPLETES
+from .probes import PROBES
 from .progress import PROGRESS
 from .reads_current import READS_CURRENT
 from .rejoins import REJOINS
@@ -65,6 +66,7 @@ CHECKS: Mapping[str, Check] = {
         PROGRESS,
         LATENCY,
         API_SERVERS,
+        PROBES,
         ENDPOINTS,
         REJOINS,
         CONVERGES,

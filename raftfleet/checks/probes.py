@@ -28,9 +28,6 @@ _NAME = "probes"
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     probes = list(probe_results(window))
-    if _NAME in window.drill.expects and not probes:
-        hint = "define `raft_probes` in the inventory, or remove `probes` from `expects:`"
-        yield Finding(_NAME, Severity.GAP, "the cluster has no health probes", hint=hint)
     if probes and why_not_started(window):  # the drill cannot have caused a failure
         return
     for probe in probes:

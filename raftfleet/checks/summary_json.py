@@ -159,6 +159,20 @@ def _drill(drill: DrillJudgement) -> json.Drill:
             for changes in drill.applied_changes
         ],
         "endpoints": [_endpoint(endpoint, drill) for endpoint in drill.endpoints],
+        "probes": [
+            {
+                "name": probe.name,
+                "kind": probe.kind,
+                "limit": probe.limit,
+                "failed": _interval(probe.failed),
+                "longest": _interval(probe.longest),
+                "recovered": probe.recovered,
+                "exceeded_limit": probe.tripped is not None,
+                "unknown_seconds": _number(probe.unknown),
+                "error": probe.error or probe.why_unknown or None,
+            }
+            for probe in drill.probes
+        ],
         "not_exercised": [
             {
                 "victim": f.victim,

@@ -99,6 +99,7 @@ class Drill(TypedDict):
     mixed_versions_seconds: NotRequired[float | None]
     kubectl: NotRequired[list[Kubectl]]
     endpoints: NotRequired[list[Endpoint]]
+    probes: NotRequired[list[Probe]]
     not_exercised: list[NotExercised]
     longest_outage: NotRequired[Seconds | None]
     counted_outage: NotRequired[Seconds | None]
@@ -132,6 +133,24 @@ class Endpoint(TypedDict):
     lost: int | None
     lost_as_configured: int
     last_error: str | None
+
+
+class Probe(TypedDict):
+    """The result of one health probe of `raft_probes` in one drill.
+
+    ``failed`` is the total time in which the probe failed, and ``longest`` is its longest failure.
+    Both are null if it never failed. ``unknown_seconds`` is the time in which it could not run.
+    """
+
+    name: str
+    kind: str
+    limit: float
+    failed: Seconds | None
+    longest: Seconds | None
+    recovered: bool
+    exceeded_limit: bool
+    unknown_seconds: float | None
+    error: str | None
 
 
 class Kubectl(TypedDict):

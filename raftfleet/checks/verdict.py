@@ -19,6 +19,7 @@ from raftfleet.analysis.drill import drills_of
 from raftfleet.analysis.failover_timelines import Timeline, timelines
 from raftfleet.analysis.failovers import Outcome
 from raftfleet.analysis.outages import longest_bounds, shortest_seen
+from raftfleet.analysis.probes import ProbeResult, probe_results
 from raftfleet.analysis.rejoins import Rejoin, rejoin_times
 from raftfleet.analysis.run import Run
 from raftfleet.analysis.spans import longest_of
@@ -46,6 +47,7 @@ from .latency import counted_latency
 from .log_hints import log_hints
 from .missing_evidence import HINT_VERSION
 from .parallel import can_fork, in_parallel
+from .probes import ended_by_probe, without_gaps_of_early_end
 from .progress import longest_outage
 from .recommendations import Recommendation, distinct, from_drill
 from .trigger_timing import trigger_findings
@@ -152,6 +154,9 @@ class DrillJudgement(Record, frozen=True):
     started: bool = True
     """False if the drill ended before it changed any node. Its only finding then states why."""
     recommendations: tuple[Recommendation, ...] = ()
+    probes: tuple[ProbeResult, ...] = ()
+    ended_by_probe: bool = False
+    """Whether a health probe ended the drill early, so that other checks are incomplete."""
     write_rate: WriteRate | None = None
 
     def of(self, severity: Severity) -> tuple[Finding, ...]:
@@ -261,7 +266,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         *checked,
         *log_hints(window, checked),
     )
-    findings = tuple(explained_by_faults(window, findings))
+    findings = tuple(without_gaps_of_early_end(window, explained_by_faults(window, findings)))
     violated = Verdict.of(findings) is Verdict.FAIL
     refusal = () if violated else tuple(why_not_started(window))
     findings = refusal or findings  # everything else that is missing follows from the refusal
@@ -299,6 +304,8 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         latency=window.latency,
         endpoints=window.endpoints,
         started=not refusal,
+        probes=tuple(probe_results(window)),
+        ended_by_probe=ended_by_probe(window),
         recommendations=() if refusal else from_drill(window, findings),
         damaged=bool(window.holes),
         write_rate=write_rate(window, window.outages),

@@ -58,6 +58,7 @@ def drill_samples(
     yield from _exits(drill, labels, offset)
     yield from _rejoins(drill, labels, offset)
     yield from _outages(drill, labels, offset)
+    yield from _probes(drill, labels)
     yield from _writes(journal, span, labels)
     yield from latency_samples(drill, labels)
     yield from endpoint_samples(drill, labels)
@@ -84,6 +85,17 @@ def _outcome(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[S
         yield Sample(name, labels, drill.ended_at)
     if drill.verdict is Verdict.PASS:
         yield Sample("raftfleet_drill_last_success_timestamp_seconds", labels, drill.ended_at)
+
+
+def _probes(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
+    for probe in drill.probes:
+        series, failed = (*labels, probe.name), probe.failed or Interval(0.0, 0.0)
+        yield Sample("raftfleet_health_probe_failed_min_seconds", series, failed.lo)
+        if probe.recovered and probe.succeeded:
+            yield Sample("raftfleet_health_probe_failed_max_seconds", series, failed.hi)
+        yield Sample("raftfleet_health_probe_unknown_seconds", series, probe.unknown)
+        yield Sample("raftfleet_health_probe_limit_seconds", series, probe.limit)
+        yield Sample("raftfleet_health_probe_limit_exceeded", series, probe.tripped is not None)
 
 
 def _findings(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:

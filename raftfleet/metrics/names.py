@@ -109,6 +109,7 @@ LABELS = {
     "result": "of a write: ok, refused, unknown, skipped; of a run: the name of its exit code, or cut_short",
     "verdict": "of a drill: pass, fail, inconclusive; of log lines: benign, note, problem, unknown",
     "check": "the check that reported a finding",
+    "probe": "a health probe, by its name under `raft_probes`",
     "severity": "violation, gap or warning",
     "status": "of a task on a host: ok, changed, failed, skipped, unreachable, ignored, rescued",
     "phase": "of a failover: exit, detection, election, agreement, write; of a drill: steady, broken, healed; of latency: before, during, after, or whole without a fault",
@@ -134,6 +135,7 @@ _CLUSTER = ("cluster",)
 _DRILL = ("cluster", "drill")
 _FAILOVER = (*_DRILL, "group", "cause")
 _PATH = (*_DRILL, "endpoint", "connection")
+_PROBE = (*_DRILL, "probe")
 _EXIT = (*_DRILL, "class")
 _NODE = ("cluster", "node")
 _RAFT = ("cluster", "group", "node")
@@ -275,6 +277,18 @@ TABLE: dict[str, tuple[Metric, ...]] = {
                help="Lower bound of the longest write outage, excluding time in which the drill "
                     "itself had broken the quorum. Compare it with "
                     "raftfleet_outage_budget_seconds."),
+        Metric("raftfleet_health_probe_failed_min_seconds", G, _PROBE,
+               help="Lower bound of the time in which a health probe failed in the drill's latest "
+                    "run."),
+        Metric("raftfleet_health_probe_failed_max_seconds", G, _PROBE,
+               help="Upper bound of the time in which a health probe failed in the drill's latest "
+                    "run. Absent if the probe did not recover."),
+        Metric("raftfleet_health_probe_unknown_seconds", G, _PROBE,
+               help="Time in which a health probe could not run in the drill's latest run."),
+        Metric("raftfleet_health_probe_limit_seconds", G, _PROBE,
+               help="How long a health probe is allowed to go without a success."),
+        Metric("raftfleet_health_probe_limit_exceeded", G, _PROBE,
+               help="1 if a health probe exceeded its limit in the drill's latest run, else 0."),
         Metric("raftfleet_outage_budget_seconds", G, _DRILL,
                help="The drill's limit for the duration of a write outage, if it has one."),
         Metric("raftfleet_data_loss_budget_seconds", G, _DRILL,
@@ -426,8 +440,8 @@ TABLE: dict[str, tuple[Metric, ...]] = {
                     "inconclusive, interrupted or error."),
         Metric("raftfleet_schedule_skips", C, ("schedule", "reason"),
                help="Number of scheduled runs that were skipped, by reason: unsteady (cluster not "
-                    "healthy), locked (by another controller), unreachable (host), late, or "
-                    "overlap (with another schedule)."),
+                    "healthy), locked (by another controller), unreachable (host), late, "
+                    "overlap (with another schedule), or probe (a health probe ended a drill)."),
     ),
 }
 """All metrics, grouped by topic."""

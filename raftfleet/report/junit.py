@@ -22,6 +22,7 @@ from raftfleet.journal import events as ev
 from raftfleet.record import Record
 
 from .endpoint_lines import endpoint_text
+from .probe_lines import describe_probe, probe_verdict
 from .results import outcome, result_lines
 from .text import one_line, plain
 from .verdict_lines import format_verdict
@@ -265,7 +266,7 @@ def _judged_case(name: str, seconds: float, verdict: Verdict, findings: Sequence
 
 
 def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
-    """Return a drill's JUnit test suite, with a test case for each check.
+    """Return a drill's JUnit test suite, with a test case for each check and health probe.
 
     Every check listed under the drill's `expects:` or `forbids:` is included. Any other check is
     included only if it failed or was inconclusive.
@@ -284,6 +285,9 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
             if finding.check == check and finding.severity in kinds
         ]
         where = f"raftfleet.drill.{drill.drill}"
+        if not bad and drill.ended_by_probe:
+            suite.cases.append(Case(check, where, 0.0, "skipped", "a health probe ended the drill"))
+            continue
         if not bad:
             suite.cases.append(Case(check, where, 0.0))
             continue
@@ -291,8 +295,18 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
         kind, verdict = kinds[worst.severity]
         text = "\n".join(finding.message for finding in bad)
         suite.cases.append(Case(check, where, 0.0, kind, worst.message, text, str(verdict)))
-    suite.cases += _endpoint_cases(drill)
+    suite.cases += [*_endpoint_cases(drill), *_probe_cases(drill)]
     return suite
+
+
+def _probe_cases(drill: DrillJudgement) -> Iterator[Case]:
+    """Yield a JUnit test case for each health probe of a drill."""
+    for probe in drill.probes:
+        verdict, text = probe_verdict(probe), describe_probe(probe)
+        kind = _BAD[verdict][0] if verdict in _BAD else ""
+        text += f": {probe.error or probe.why_unknown}" if kind else ""
+        where = f"raftfleet.drill.{drill.drill}"
+        yield Case(f"probe {probe.name}", where, 0.0, kind, text, text, str(verdict))
 
 
 def _endpoint_cases(drill: DrillJudgement) -> Iterator[Case]:
@@ -305,8 +319,8 @@ def _endpoint_cases(drill: DrillJudgement) -> Iterator[Case]:
             continue
         kind, severity = _BAD[verdict]
         messages = [f.message for f in drill.of(severity) if f.endpoint == endpoint.name]
-        if messages or drill.verdict is not Verdict.PASS:
+        if messages or not (drill.verdict is Verdict.PASS or drill.ended_by_probe):
             lines = [*messages, text]
             yield Case(name, where, 0.0, kind, lines[0], "\n".join(lines), str(verdict))
-        else:  # the drill leaves the cluster down, so the endpoint was not expected to recover
+        else:  # the drill ended early or leaves the cluster down, so the endpoint was not expected to recover
             yield Case(name, where, 0.0, "skipped", text)

@@ -12,6 +12,7 @@ from raftfleet.journal.values import Interval
 
 from .endpoint_lines import endpoint_text, scope_of
 from .latency_text import latency_table
+from .probe_lines import describe_probe
 from .summary_footer import show_closing
 from .terminal import Terminal
 from .text import aligned, duration_range, one_line, seconds
@@ -97,6 +98,8 @@ def _show_drill(out: Terminal, drill: DrillJudgement, answers: DrillSummary) -> 
         if not number:
             out.line("  write latency")
         out.line(f"    {line}")
+    for probe in drill.probes:
+        out.line(f"  probe {describe_probe(probe)}")
     _show_findings(out, drill.findings)
     out.line(f"  evidence: {_evidence(drill)}", "dim")
 

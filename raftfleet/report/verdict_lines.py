@@ -13,6 +13,7 @@ from raftfleet.errors import ExitCode
 
 from .endpoint_lines import endpoint_text, scope_text
 from .latency_text import latency_line
+from .probe_lines import describe_probes
 from .text import duration_range, one_line, seconds
 from .verdict_load import describe_write_rate
 
@@ -94,6 +95,7 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
         ResultRow("outage", *_outage(whole)),
         *_latency(whole),
         *_kubectl(whole.applied_changes),
+        *([ResultRow("probes", *describe_probes(whole.probes))] if whole.probes else []),
         *_load(summary),
         ResultRow("lost", *_lost(whole)),
         *_endpoints(whole),

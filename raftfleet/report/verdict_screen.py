@@ -91,6 +91,7 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
                 "failover",
                 "expected",
                 "kubectl",
+                "probes",
                 "hashes",
                 "endpoint",
                 "measured",

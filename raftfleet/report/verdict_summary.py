@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from raftfleet.analysis.endpoints import EndpointResult
     from raftfleet.analysis.latency import PathLatency
     from raftfleet.analysis.operations import Operation
+    from raftfleet.analysis.probes import ProbeResult
     from raftfleet.analysis.write_rate import WriteRate
     from raftfleet.checks import AppliedChanges, DrillJudgement, Exit, Failover, Judgement, Outage
     from raftfleet.checks.recommendations import Recommendation
@@ -48,6 +49,7 @@ _FIRST = (
     "bystanders-alive",
     "upgraded",
     "starts",
+    "probes",
 )
 """The checks whose violations are listed first, because they are severe or cause other findings."""
 
@@ -113,6 +115,8 @@ class DrillSummary(Record, frozen=True):
     """Whether the journal is missing events, so that these results may be incomplete."""
     lost_contact: tuple[str, ...]
     """The nodes that were in an observation gap when the drill ended."""
+    probes: tuple[ProbeResult, ...]
+    """For how long each health probe failed, with one item per probe and drill."""
 
 
 class VerdictSummary(Record, frozen=True):
@@ -218,6 +222,7 @@ def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSumma
             outage for outage in drill.outages if outage.gaps and not outage.via
         ),
         damaged=drill.damaged,
+        probes=drill.probes,
         lost_contact=drill.lost_contact,
     )
 
@@ -275,6 +280,7 @@ def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSumm
             outage for drill in judgement.drills for outage in drill.outages if not outage.via
         ),
         unobserved_outage=_longest(drill.unobserved_outage for drill in drills),
+        probes=tuple(probe for drill in drills for probe in drill.probes),
         damaged=any(drill.damaged for drill in drills),
         lost_contact=tuple(dict.fromkeys(node for drill in drills for node in drill.lost_contact)),
     )

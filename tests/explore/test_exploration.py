@@ -255,3 +255,16 @@ def test_ordinary_steps_in_an_unlucky_order_are_soon_tried(tmp_path: Path, seed:
     found = made.find_failure()
     assert [trial.verdict for trial in made.trials.tried].index(Verdict.FAIL) < 30
     assert len(found.sequence) <= 8
+
+
+def test_a_sequence_that_fails_a_health_probe_is_saved_and_not_repeated(folder: Path) -> None:
+    runs: list[Path] = []
+
+    def run(file: Path) -> tuple[SeriesRun, frozenset[str]]:
+        runs.append(file)
+        return SeriesRun(judged(Severity.VIOLATION, "probes", LOST), None), frozenset()
+
+    made = Exploration(Trials(folder, run, lambda *_: None, lambda: False), lambda _: None)
+    found = made.find_failure()
+    assert (len(runs), found.check, found.file.exists()) == (1, "probes", True)
+    assert made.exit_code is ExitCode.DRILL_FAILED

@@ -17,6 +17,7 @@ from prometheus_client.parser import text_string_to_metric_families as plain
 from raftfleet.checks import judge
 from raftfleet.errors import UsageError
 from raftfleet.journal import events as ev
+from raftfleet.journal.probe_events import ProbeEnded, ProbeStarted
 from raftfleet.journal.values import GroupStatus, NodeIdentity, Role
 from raftfleet.metrics import TABLE, Live, MetricValues, Sample, run_metrics
 from raftfleet.metrics.http_server import MetricsServer
@@ -269,6 +270,8 @@ def test_every_defined_metric_is_exported() -> None:
     cluster = {*live.metric_values().values}
     story.undo("pause", "n3").stop("n1").writes(5, "unknown", via="n2").elect("n2", term=2)
     story.writes(1, via="n2").start("n1").stop("n3", took=20.5).let(1)
+    story.record(ProbeStarted(probe="shop", kind="http", text="", limit=5, interval=1))
+    story.record(ProbeEnded(probe="shop", sent=story.now, outcome="ok"))
     story.record(ev.TaskResult(task=1, host="n1", status="ok", seconds=0.1))
     passing = Story().running().drill("exits-graceful").stop("n3").let(1)
     endpoint = EndpointStory(Story().running().drill()).wait().end()

@@ -374,3 +374,14 @@ def test_a_signal_during_a_run_ends_the_daemon_though_the_run_passed() -> None:
     scene = Scene(runs=99, during=lambda _: scene.daemon.stop())
     assert scene.daemon.run() is ExitCode.PASSED
     assert len(scene.ran) == 1
+
+
+def test_a_probe_that_ended_a_drill_suspends_drills_until_a_reload() -> None:
+    scene = Scene(files={"a": HOUR}, runs=9)
+    scene._ran = lambda *_: DrillResult(ExitCode.DRILL_FAILED, "run", probe_trip="shop failed")
+    for _ in range(3):
+        scene.daemon._run_next("a")
+    assert (len(scene.ran), scene.count("skips", "a", "probe")) == (1, 2)
+    scene.daemon._try_reload(scene.clock.wall())
+    scene.daemon._run_next("a")
+    assert len(scene.ran) == 2

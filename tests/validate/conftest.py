@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from raftfleet.cli import run
 from raftfleet.errors import ExitCode
 from raftfleet.journal.events import ClusterDescribed, RunEnded
+from raftfleet.journal.probe_events import ProbeStarted, ProbeTripped
 from raftfleet.journal.values import Role
 from raftfleet.session import Session
 from raftfleet.testing.journal import Story, journal_bytes, with_changes
@@ -46,7 +47,7 @@ all:
 def journal_of(kind: str, cluster: str, election: float = 4.0) -> Journal:
     """Return the journal of a leader crash whose verdict is ``pass``, ``fail`` or ``gap``.
 
-    With the suffix `` interrupted`` or `` killed``, the run ended in that way.
+    The kind ``probe`` fails because of a health probe. With the suffix `` interrupted`` or `` killed``, the run ended in that way.
     """
     verdict, _, ending = kind.partition(" ")
     story = (
@@ -55,6 +56,9 @@ def journal_of(kind: str, cluster: str, election: float = 4.0) -> Journal:
     story.writer("n1").write("kept", "1").write("last", "2")
     story.stop("n1", "KILL").let(election).elect("n2", term=2)
     story.let(1).start("n1", role=Role.FOLLOWER, term=2, leader="n2").let(1)
+    if verdict == "probe":
+        story.record(ProbeStarted(probe="shop", kind="http", text="", limit=1, interval=1))
+        story.record(ProbeTripped(probe="shop", since=0, reason="HTTP 503"))
     if verdict == "fail":
         del story.stored["n3"]["last"]
     journal = story.read().let(1).end().journal(ended=ending != "killed")

@@ -96,6 +96,18 @@ def test_after_a_cluster_does_not_recover_its_drills_are_not_run(project: Projec
     assert project.workers.started == ["east recovery", "east crash", "east isolate-leader"]
 
 
+@pytest.mark.parametrize(("accepted", "then", "code"), [(False, "not run", 3), (True, "passed", 0)])
+def test_no_drill_follows_one_that_a_health_probe_ended_unless_that_is_accepted(
+    project: Project, accepted: bool, then: str, code: int
+) -> None:
+    entry = '[[clusters.east.accepted_failures]]\ndrill="crash"\nreason="x"\nexpires=2999-01-01'
+    (project.folder / "raftfleet.toml").write_text(entry * accepted)
+    project.workers.runs = {"east crash": ["probe"]}
+    assert project.validate() == code
+    assert project.outcomes("east") == ["passed", "failed", then]
+    assert project.outcomes("west") == PASSED
+
+
 def test_a_cluster_whose_dependency_is_not_healthy_is_not_drilled(project: Project) -> None:
     def west_needs_east(plan: ClusterPlan) -> None:
         plan.depends_on = ("east",) * (plan.name == "west")

@@ -151,11 +151,12 @@ class Monitor:
             threading.Thread(target=self._repeat, args=(progress,), name=name, daemon=True).start()
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
         self.close()
         if self.reason and not self._run.interrupted:
             self._run.halt()
-            raise StoppedByProbe(self.reason)
+            if error is None or isinstance(error, InterruptedRun):
+                raise StoppedByProbe(self.reason)
 
     def close(self) -> None:
         """Stop running the probes. Attempts that are in progress are not recorded."""
