@@ -64,9 +64,11 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     if not measurements and not wrote:  # writes that are all exempt meet the limit
         text = f"the latency limit cannot be checked ({source}), because no write was measured"
         yield Finding(_NAME, Severity.GAP, text, stated=True, hint=_HINT_WRITE)
+    reported: set[str] = set()  # only the worst phase of each endpoint, and of direct writes
     for path, phase, fault, start, writes, p99 in measurements:
-        if p99.hi <= limit:
+        if p99.hi <= limit or path.endpoint in reported:
             continue
+        reported.add(path.endpoint)
         which = f"writes through {path_name(path)}" if path.endpoint else "direct writes"
         if p99.lo > limit:
             severity, hint = Severity.VIOLATION, ""

@@ -57,7 +57,7 @@ def recovery_text(fault: FaultLatency) -> str:
         case Recovery.NOT_RECOVERED:
             return f"not back to baseline {'within the drill' if fault.last else 'before the next fault'}"
         case Recovery.UNKNOWN:
-            return "too few writes were observed to compare with a baseline" if fault.fault else ""
+            return "too few observations to time the recovery" if fault.fault else ""
 
 
 def latency_line(paths: Sequence[PathLatency]) -> tuple[str, str] | None:
@@ -85,6 +85,8 @@ def latency_line(paths: Sequence[PathLatency]) -> tuple[str, str] | None:
         text += f" before/during/after the {shortened(one_line(fault.fault), _LONGEST_FAULT)}"
     if path.endpoint:
         text += f", through {one_line(path_name(path))}"
+    elif any(other.endpoint for other in paths):
+        text += ", for direct writes"
     if len(measured) > 1:
         text += f", the worst of {len(measured)}"
     for outcome in ("failed", "skipped"):

@@ -74,7 +74,7 @@ def main() -> None:
         tab.locator("pre").screenshot(path=IMAGES / "terminal.png")
         for scheme in ("light", "dark"):
             tab = browser.new_page(
-                viewport={"width": 1200, "height": 860},
+                viewport={"width": 1200, "height": 1200},
                 color_scheme=scheme,
                 device_scale_factor=1.5,
             )
