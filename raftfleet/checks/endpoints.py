@@ -152,7 +152,11 @@ def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
 
 def _residue(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
     for event in window.afterwards:
-        if isinstance(event, EndpointKeysRemoved) and event.endpoint == endpoint.name and event.reason:
+        if (
+            isinstance(event, EndpointKeysRemoved)
+            and event.endpoint == endpoint.name
+            and event.reason
+        ):
             text = f"could not delete the keys with the prefix {event.prefix}: {event.reason}"
             hint = "run `raftfleet heal` when the endpoint works again"
             yield _finding(endpoint, Severity.WARNING, text, hint)

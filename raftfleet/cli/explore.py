@@ -216,8 +216,8 @@ def _explore(
     """
     from raftfleet.explore.exploration import Exploration
     from raftfleet.explore.trials import OutOfTime, Runs, Trials, read_plan
-    from raftfleet.session.ctrl_c import signals_as_ctrl_c
     from raftfleet.report.endpoint_lines import scope_of
+    from raftfleet.session.ctrl_c import signals_as_ctrl_c
     from raftfleet.session.exports import write_series_junit
     from raftfleet.session.messages import warn
     from raftfleet.session.shipped_drills import Step

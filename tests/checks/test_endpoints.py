@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 from typing import TYPE_CHECKING
 from xml.etree import ElementTree as ET
 
@@ -15,7 +16,9 @@ from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.values import MayLose
 from raftfleet.metrics.endpoint_samples import endpoint_samples
 from raftfleet.report.junit import junit_xml
+from raftfleet.report.terminal import Terminal
 from raftfleet.report.verdict_lines import result_rows
+from raftfleet.report.verdict_screen import show_verdict_screen
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story, with_changes
 from raftfleet.validate.record import Attempt
@@ -181,3 +184,15 @@ def test_keys_that_could_not_be_deleted_are_reported(ask: Ask) -> None:
     (finding,) = ask("endpoints", drill.story.journal())
     assert finding.severity is Severity.WARNING
     assert finding.message == "app could not delete the keys with the prefix p-: timed out"
+
+
+def test_many_endpoints_fit_the_screen_and_the_failed_one_is_shown() -> None:
+    journal = started(outage=1).wait("pooled").end()
+    summary, screen = summarize_verdict(judge(journal), journal), io.StringIO()
+    (failed,) = summary.whole.endpoints
+    others = [replace(failed, name=f"other{number}", recovered=True) for number in range(20)]
+    whole = replace(summary.whole, endpoints=(*others, failed))
+    show_verdict_screen(Terminal(screen, colour=False), replace(summary, whole=whole), None)
+    assert len(screen.getvalue().splitlines()) <= 23
+    assert "app: did NOT recover" in screen.getvalue()
+    assert "and 19 more" in screen.getvalue()

@@ -16,12 +16,14 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from raftfleet import sandbox
+from raftfleet.errors import ExitCode
 from raftfleet.journal import read_journal
 from raftfleet.journal.probe_events import ProbeEnded
 from raftfleet.testing.running_cluster import free_ports
 from tests.requirements import need
 
 from .conftest import only_in_soak, shipped_fleet
+from .test_drills import new_run, until_event
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -82,6 +84,10 @@ def call(address: str, path: str, timeout: float, **fields: str) -> Any:
         return json.load(reply)
 
 
+def drill_keys(address: str) -> list[object]:
+    return list(call(address, "range", 20, key="raftfleet-", range_end="raftfleet.").get("kvs", ()))
+
+
 def crash(fleet: Fleet, *words: str, **variables: object) -> tuple[int, str]:
     output = fleet.run("drill", "crash", "-i", fleet.inventory, "-e", json.dumps(variables), *words)
     return output.code, output.unwrapped
@@ -104,8 +110,7 @@ def test_a_pinned_proxy_fails_the_drill_and_a_correct_one_passes(proxied: Proxie
     assert {f["check"] for f in summary["findings"] if f["severity"] == "violation"} == {
         "endpoints"
     }
-    left = call(addresses["balanced"], "range", 20, key="raftfleet-", range_end="raftfleet.")
-    assert "kvs" not in left
+    assert not drill_keys(addresses["balanced"])
 
 
 @contextmanager
@@ -162,3 +167,56 @@ def test_a_clean_drill_with_an_endpoint_and_a_probe_gives_no_false_alarm(
     assert read_journal(fleet.runs / "latest").of(ProbeEnded)
     alarms = [f for f in fleet.summary()["findings"] if f["severity"] != "note"]
     assert not [f for f in alarms if f["check"] in {"endpoints", "probes"}], text
+
+
+@only_in_soak
+def test_an_unusable_endpoint_stops_the_drill_and_its_password_is_never_shown(
+    proxied: Proxied,
+) -> None:
+    fleet, _ = proxied
+    fleet.write(
+        "leaky.py",
+        "from raftfleet.workload import Client\n"
+        "class Leaky(Client):\n"
+        "    def write(self, key, value): return {}[self.target.address]\n"
+        "    def read(self, keys): return {}\n",
+    )
+    endpoints = {"app": {"address": "db://:hunter22@127.0.0.1:1", "client": "leaky.py:Leaky"}}
+    _, plan = crash(fleet, "--plan", raft_endpoints=endpoints)
+    assert "endpoint app: writes and reads at db://127.0.0.1:1 (Leaky)" in plan
+    code, text = crash(fleet, raft_endpoints=endpoints)
+    assert code == ExitCode.INCONCLUSIVE, text
+    assert "endpoint app does not work before any fault: the client Leaky has a bug" in text
+    assert "leaky.py:3" in text.replace(" ", "")
+    assert not fleet.summary()["exits"]
+    files = [file.read_bytes() for file in fleet.runs.rglob("*") if file.is_file()]
+    assert not any(b"hunter22" in content for content in [*files, (plan + text).encode()])
+
+
+@only_in_soak
+def test_validate_and_explore_use_the_endpoints(proxied: Proxied) -> None:
+    fleet, addresses = proxied
+    variables = {"raft_endpoints": {"app": {"address": addresses["balanced"]}}}
+    common = ("-i", fleet.inventory, "-e", json.dumps(variables))
+    for words in (
+        ("validate", "--drill", "freeze-leader", "--max-outage", "30s"),
+        ("explore", "--kinds", "kill", "--seed", "1", "--for", "1s"),
+    ):
+        output = fleet.run(*words, *common)
+        assert output.code == 0, output.text
+        assert "on the nodes and through the endpoint app" in output.unwrapped
+
+
+@only_in_soak
+def test_heal_removes_the_keys_of_a_killed_run(proxied: Proxied) -> None:
+    fleet, addresses = proxied
+    variables = {"raft_endpoints": {"app": {"address": addresses["balanced"]}}}
+    common = ("-i", fleet.inventory, "-e", json.dumps(variables))
+    before = {run.name for run in fleet.runs.glob("*")}
+    with fleet.start("drill", "crash", *common) as process:
+        until_event(new_run(fleet, before), "node.exited", process)
+        process.kill()
+    output = fleet.run("heal", *common)
+    assert output.code == 0, output.text
+    assert "had written through endpoint app" in output.unwrapped
+    assert not drill_keys(addresses["balanced"])
