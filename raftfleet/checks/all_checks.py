@@ -35,6 +35,7 @@ from .split_brain import SPLIT_BRAIN
 from .split_votes import SPLIT_VOTES
 from .starts import STARTS
 from .upgraded import UPGRADED
+from .watches_complete import WATCHES_COMPLETE
 from .writes_survive import WRITES_SURVIVE
 
 if TYPE_CHECKING:
@@ -76,6 +77,7 @@ CHECKS: Mapping[str, Check] = {
         READS_CURRENT,
         READS_AND_WRITES_IN_ORDER,
         LOCKS_HOLD,
+        WATCHES_COMPLETE,
         CACHE_AGREES,
         NODE_LIST_COMPLETE,
         BYSTANDERS_ALIVE,

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from raftfleet.analysis.outages import Outage
     from raftfleet.analysis.rejoins import Rejoin
     from raftfleet.analysis.upgrades import Upgrade
+    from raftfleet.analysis.watches import WatchSummary
     from raftfleet.journal.values import Interval
 
     from . import summary_types as json
@@ -137,6 +138,17 @@ def _write_rate(drill: DrillJudgement) -> json.WriteRate | None:
     }
 
 
+def _watches(watches: WatchSummary) -> json.Watches:
+    return {
+        "clients": watches.clients,
+        "events": watches.received,
+        "resumed": watches.resumed,
+        "restarted": watches.restarted,
+        "longest_stall": _number(watches.longest_stall),
+        "stalled_on": watches.stalled_on,
+    }
+
+
 def _drill(drill: DrillJudgement) -> json.Drill:
     return {
         "drill": drill.drill,
@@ -173,6 +185,7 @@ def _drill(drill: DrillJudgement) -> json.Drill:
             }
             for probe in drill.probes
         ],
+        "watches": _watches(drill.watches) if drill.watches else None,
         "not_exercised": [
             {
                 "victim": f.victim,

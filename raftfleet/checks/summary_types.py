@@ -33,6 +33,7 @@ __all__ = [
     "Terms",
     "Timeline",
     "Upgrade",
+    "Watches",
     "summary_schema",
 ]
 
@@ -98,6 +99,7 @@ class Drill(TypedDict):
     upgrades: NotRequired[list[Upgrade]]
     mixed_versions_seconds: NotRequired[float | None]
     kubectl: NotRequired[list[Kubectl]]
+    watches: NotRequired[Watches | None]
     endpoints: NotRequired[list[Endpoint]]
     probes: NotRequired[list[Probe]]
     not_exercised: list[NotExercised]
@@ -151,6 +153,23 @@ class Probe(TypedDict):
     exceeded_limit: bool
     unknown_seconds: float | None
     error: str | None
+
+
+class Watches(TypedDict):
+    """The measurements of a drill's watch clients, which subscribe to the changes of its keys.
+
+    ``events`` counts the changes that all clients together received. ``resumed`` counts reconnects
+    that continued from the last revision, and ``restarted`` those that could not, as after a
+    compaction. ``longest_stall`` is the longest time in seconds from the acknowledgement of a write
+    to its delivery, and ``stalled_on`` is the node that delivered it.
+    """
+
+    clients: int
+    events: int
+    resumed: int
+    restarted: int
+    longest_stall: float | None
+    stalled_on: str
 
 
 class Kubectl(TypedDict):

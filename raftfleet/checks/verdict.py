@@ -65,6 +65,7 @@ if TYPE_CHECKING:
     from raftfleet.analysis.lost_writes import StoresChecked
     from raftfleet.analysis.operations import Operation
     from raftfleet.analysis.outages import Outage
+    from raftfleet.analysis.watches import WatchSummary
     from raftfleet.journal.events import DrillStarted
     from raftfleet.journal.reader import Journal
     from raftfleet.journal.values import Interval
@@ -146,6 +147,7 @@ class DrillJudgement(Record, frozen=True):
     operations: tuple[Operation, ...] = ()
     applied_changes: tuple[AppliedChanges, ...] = ()
     latency: tuple[PathLatency, ...] = ()
+    watches: WatchSummary | None = None
     endpoints: tuple[EndpointResult, ...] = ()
     damaged: bool = False
     """The journal is missing events on which the measurements of this drill may depend."""
@@ -302,6 +304,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         operations=window.operations,
         applied_changes=window.applied_changes,
         latency=window.latency,
+        watches=window.watches.summary,
         endpoints=window.endpoints,
         started=not refusal,
         probes=tuple(probe_results(window)),

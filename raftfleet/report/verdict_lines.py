@@ -16,6 +16,7 @@ from .latency_text import latency_line
 from .probe_lines import describe_probes
 from .text import duration_range, one_line, seconds
 from .verdict_load import describe_write_rate
+from .watch_text import watch_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -100,6 +101,7 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
         ResultRow("lost", *_lost(whole)),
         *_endpoints(whole),
         *_hashes(summary),
+        *([ResultRow("watches", watch_line(whole.watches))] if whole.watches else []),
         ResultRow("exits", *_exits(whole)),
     ]
     scope = ResultRow("measured", scope_text([endpoint.name for endpoint in whole.endpoints]))

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from raftfleet.analysis.latency import PathLatency
     from raftfleet.analysis.operations import Operation
     from raftfleet.analysis.probes import ProbeResult
+    from raftfleet.analysis.watches import WatchSummary
     from raftfleet.analysis.write_rate import WriteRate
     from raftfleet.checks import AppliedChanges, DrillJudgement, Exit, Failover, Judgement, Outage
     from raftfleet.checks.recommendations import Recommendation
@@ -89,6 +90,7 @@ class DrillSummary(Record, frozen=True):
     latency: tuple[PathLatency, ...]
     """The latency and throughput around each fault, of direct writes and of each client endpoint."""
     latency_limit: Limit | None
+    watches: tuple[WatchSummary, ...]
     acknowledged: int
     lost: Mapping[str, int]
     """The number of acknowledged writes missing from each node read, except ``lost_as_configured``."""
@@ -203,6 +205,7 @@ def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSumma
         outage_of_one=_longest(outage for outage in drill.outages if outage.via),
         outage_limit=_limit(drill, declared, "outage", "progress"),
         latency=drill.latency,
+        watches=(drill.watches,) if drill.watches else (),
         latency_limit=_limit(drill, declared, "latency", "latency"),
         acknowledged=drill.evidence["acknowledged_writes"]
         + (drill.write_rate.generated if drill.write_rate else 0),
@@ -259,6 +262,7 @@ def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSumm
         outage_of_one=_longest(drill.outage_of_one for drill in drills),
         outage_limit=_worst_limit(drill.outage_limit for drill in drills),
         latency=tuple(path for drill in drills for path in drill.latency),
+        watches=tuple(watches for drill in drills for watches in drill.watches),
         latency_limit=_worst_limit(drill.latency_limit for drill in drills),
         acknowledged=sum(drill.acknowledged for drill in drills),
         lost=lost,

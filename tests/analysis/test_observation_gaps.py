@@ -53,7 +53,7 @@ def begun() -> Drilled:
     cluster = Drilled()
     cluster.running()
     cluster.everybody_listed()
-    cluster.drill(*CHECKS, watch=7.0).share("n1")
+    cluster.drill(*(name for name in CHECKS if name != "watches-complete"), watch=7.0).share("n1")
     for via in NODES:
         cluster.writer(via, period=1.0)
     return cluster.go(5)

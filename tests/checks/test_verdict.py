@@ -16,7 +16,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.values import Role
 from raftfleet.testing.journal import Story, with_changes
 
-ALL = tuple(CHECKS)
+ALL = tuple(name for name in CHECKS if name != "watches-complete")  # these journals have no watches
 
 
 def good() -> Story:

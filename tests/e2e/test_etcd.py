@@ -60,6 +60,9 @@ def test_drills_pass(etcd: Fleet) -> None:
     stopped, killed, _ = etcd.summary()["failovers"]
     assert (stopped["cause"], killed["cause"]) == ("stop", "kill")
     assert stopped["seconds_after_exit"][0] == 0, "it hands over before it exits"
+    for drill in etcd.summary()["drills"]:
+        assert drill["watches"]["events"], drill
+        assert drill["watches"]["resumed"], drill
 
 
 def test_a_switchover_moves_the_leadership(etcd: Fleet) -> None:

@@ -117,10 +117,17 @@ def test_a_restricted_etcd_user_can_run_drills(secured: Fleet) -> None:
     output = secured.run(*drills, *AS_USER, "--debug")
     assert output.code == 0, output.text
     assert [failover["cause"] for failover in secured.summary()["failovers"]] == ["stop", "kill"]
+    assert all(drill["watches"]["resumed"] for drill in secured.summary()["drills"])
     written = [path for path in secured.runs.rglob("*") if path.is_file()]
     assert "debug.log" in {path.name for path in written}
     assert PASSWORD not in output.text
     assert [path for path in written if PASSWORD.encode() in path.read_bytes()] == []
+
+    on_host = {"api_cert_file": "", "api_key_file": "", "api_host_cert_file": "/etc/cert.pem"}
+    on_host["api_host_key_file"] = "/etc/key.pem"
+    output = secured.run("drill", "crash", *drills[3:], *AS_USER, "-e", json.dumps(on_host))
+    assert output.code == 0, output.text
+    assert secured.summary()["drills"][0]["watches"]["resumed"], "the hosts relay the watches"
 
     output = secured.run(*drills, "-e", "etcd_user=drills", "-e", "etcd_password=wrong")
     assert "etcd rejected the password of user 'drills'" in output.text
