@@ -135,9 +135,33 @@ def _recovery(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
         text = f"{process.node} was stopped before it logged whether it recovered its data"
         yield Finding(_NAME, Severity.NOTE, text, process.node, t=process.began)
         return
+    if missing is None and (reason := _why_nothing_to_recover(window, process)):
+        text = f"{process.node} loaded no local data after it lost power, as the configuration allows: {reason}"
+        yield Finding(_NAME, Severity.NOTE, text, process.node, t=process.began)
+        return
     why = missing.text if missing else f"the log of {process.node} shows neither"
     text = f"it is unknown whether {process.node} recovered its data or joined as a new node: {why}"
     yield Finding(_NAME, Severity.GAP, text, process.node, hint=missing.hint if missing else "")
+
+
+def _why_nothing_to_recover(window: DrillFacts, process: NodeProcess) -> str:
+    """Return why a node is allowed to start without any data, or "" if it is not.
+
+    This applies to its first start after it lost power, if the configuration sets no limit on the
+    age of the writes that a power failure can lose.
+    """
+    may_forget = window.cluster.may_forget if window.cluster else None
+    if may_forget is None or may_forget.seconds is not None:
+        return ""
+    earlier = [
+        other.began for other in window.processes[process.node] if other.index < process.index
+    ]
+    lost_power = any(
+        process.node in cut.old.split(", ")
+        and max(earlier, default=window.start) <= cut.lost.lo <= process.began
+        for cut in window.allowed_losses.power_cuts
+    )
+    return may_forget.why if lost_power else ""
 
 
 def _cut_short(window: DrillFacts, process: NodeProcess, following: list[NodeProcess]) -> bool:

@@ -112,6 +112,31 @@ def test_a_full_copy_replaces_recovery_only_if_the_product_is_allowed_to_forget(
     assert finding.severity is severity
 
 
+@pytest.mark.parametrize("restarted", [False, True])
+@pytest.mark.parametrize(
+    ("seconds", "without_power", "severity"),
+    [
+        (None, "n3", Severity.NOTE),
+        (None, "n2", Severity.GAP),
+        (2, "n3", Severity.GAP),
+    ],
+)
+def test_a_node_without_persistence_has_nothing_to_recover_after_a_power_failure(
+    ask: Ask, seconds: float | None, without_power: str, severity: Severity, *, restarted: bool
+) -> None:
+    def changed(event: ev.Event) -> ev.Event:
+        described = isinstance(event, ev.ClusterDescribed)
+        return replace(event, may_forget=MayLose("no log", seconds)) if described else event
+
+    cluster = story("rejoins").fault("power-off", without_power).stop("n3", "KILL").let(1)
+    cluster.undo("power-off", without_power).start("n3", lines=[]).let(1)
+    if restarted:  # the power failure does not explain a later start
+        cluster.stop("n3").let(1).start("n3", lines=[]).let(1)
+    found = ask("rejoins", with_changes(cluster.end().journal(), changed))
+    expected = {severity, Severity.GAP} if restarted else {severity}
+    assert {finding.severity for finding in found} == expected
+
+
 def cut_short(*, empty: bool | None = False) -> Story:
     """n3 is started with its data, and stopped before it logs what it found."""
     begun = story("rejoins").stop("n3").spawn("n3", lines=[], empty=empty).let(0.1)
