@@ -3,12 +3,16 @@
 Reading the data back reveals a lost write only if its key was not overwritten later. The other
 losses are inferred from the order of writes: once one write is missing from the new leader's log,
 all later writes of the old leader are missing too. Writes that the old leader acknowledged after it
-was replaced also count as lost.
+was replaced also count as lost. The same inference applies to the end of a log that was lost in a
+power failure.
 """
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
 from raftfleet.record import Record
@@ -21,7 +25,12 @@ if TYPE_CHECKING:
     from .window import Window
     from .write_history import WriteHistory
 
-__all__ = ["FailoverLoss", "discarded_and_overwritten", "failover_losses"]
+__all__ = [
+    "FailoverLoss",
+    "discarded_and_overwritten",
+    "failover_losses",
+    "overwritten_after_allowance",
+]
 
 
 class FailoverLoss(Record, frozen=True):
@@ -83,6 +92,14 @@ def failover_losses(
                 cut = losses.lost_with(write)
                 is_cut = cut is not None and not cut.new and takeover.new in cut.old.split(", ")
                 lost[cut if cut and is_cut else takeover].append(write.t)
+    for cut in losses.power_cuts:
+        # A missing write that no surviving write follows proves that the end of the log was lost.
+        last_kept = max((write.t for write in kept if write.t <= cut.t), default=window.start)
+        since = min((t for t in lost[cut] if t > last_kept), default=math.inf)
+        for write in _overwritten(replace(cut, rejoined=cut.t), history, recovered):
+            if write.sent >= since and _identity(write) not in counted:
+                counted.add(_identity(write))
+                lost[cut].append(write.t)
     for cause, times in lost.items():
         if times:
             oldest = max(0.0, cause.lost.lo - min(times))
@@ -120,6 +137,38 @@ def discarded_and_overwritten(
         write
         for write in _overwritten(takeover, history, recovered)
         if write.sent >= since and by_old_leader(write)
+    ]
+
+
+def overwritten_after_allowance(
+    history: WriteHistory,
+    losses: AllowedLosses,
+    takeover: Takeover,
+    gone: Collection[ev.WriteEnded],
+    recovered: Collection[ev.WriteEnded],
+) -> list[ev.WriteEnded]:
+    """Return the overwritten writes that a deposed leader acknowledged later than it is allowed to.
+
+    The loss of an overwritten write is only inferred, which is not enough to fail a drill. The
+    result is therefore empty unless another late write of that leader is missing from every node
+    (it is in ``gone``).
+    """
+
+    def is_late(write: ev.WriteEnded) -> bool:
+        return (
+            _acknowledged_by(write) == takeover.old
+            and losses.until(takeover) < write.t <= takeover.rejoined
+            and losses.lost_with(write) is None
+        )
+
+    proofs = [write.t for write in gone if is_late(write)]
+    if not proofs:
+        return []
+    since = min(takeover.ahead, takeover.t, *proofs)
+    return [
+        write
+        for write in _overwritten(takeover, history, recovered)
+        if write.sent >= since and is_late(write)
     ]
 
 

@@ -8,7 +8,12 @@ from msgspec import field
 
 from raftfleet.record import Record
 
-from .failover_losses import FailoverLoss, discarded_and_overwritten, failover_losses
+from .failover_losses import (
+    FailoverLoss,
+    discarded_and_overwritten,
+    failover_losses,
+    overwritten_after_allowance,
+)
 from .replica_reads import last_values, nodes_not_read
 from .takeovers import takeovers
 
@@ -137,15 +142,19 @@ def check_stores(
     recovered = history.recovered(last_values(read)) if gone or losses.takeovers else []
     counted = {identity for identities in lost.values() for identity in identities}
     allowed = [write for identity, write in gone.items() if identity not in counted]
+    hidden = 0
+    for takeover in takeovers(window, changes) if counted else ():
+        writes = (
+            overwritten_after_allowance(history, losses, takeover, gone.values(), recovered)
+            if losses.why
+            else discarded_and_overwritten(window, history, takeover, gone.values(), recovered)
+        )
+        if more := {(write.key, write.value) for write in writes} - counted:
+            counted |= more
+            hidden += len(more)
+            checked.defects.append(_overwritten_defect(takeover, len(more)))
     checked.failovers = list(failover_losses(window, history, losses, allowed, recovered, counted))
-    hidden = sum(loss.count for loss in checked.beyond_limit)
-    if counted and not losses.why:
-        for takeover in takeovers(window, changes):
-            writes = discarded_and_overwritten(window, history, takeover, gone.values(), recovered)
-            if more := {(write.key, write.value) for write in writes} - counted:
-                counted |= more
-                hidden += len(more)
-                checked.defects.append(_overwritten_defect(takeover, len(more)))
+    hidden += sum(loss.count for loss in checked.beyond_limit)
     if hidden:
         checked.lost = {name: checked.lost.get(name, 0) + hidden for name in lost}
     checked.not_read = nodes_not_read(

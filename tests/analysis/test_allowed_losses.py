@@ -351,3 +351,32 @@ def test_an_incomplete_read_proves_a_loss_unless_the_configuration_allows_it(
     judgement = judge(with_changes(configured(failover("a", "b"), may_lose), incomplete))
     assert judgement.verdict is verdict
     assert judgement.drills[0].stores.not_read.keys() == {"n1", "n2", "n3"}
+
+
+def deposed(*, proof: bool) -> Journal:
+    """A replaced leader acknowledges one write within its allowance of 5 s, and two after it.
+
+    The new leader overwrites all three. With ``proof``, the old leader also creates a key after its
+    allowance, and that key is missing from every node.
+    """
+    story = Story().running().drill("writes-survive").writer("n1").write("kept", "1")
+    story.fault("pause", "n1").let(10).say("n2", role=Role.LEADER, leader="n2", term=2)
+    story.say("n3", leader="n2", term=2).let(1).undo("pause", "n1").let(1)
+    story.write("a", "1", via="n1").let(6).write("a", "2", via="n1")
+    if proof:
+        story.write("created", "1", via="n1")
+        for store in story.stored.values():
+            del store["created"]
+    story.write("a", "3", via="n1").let(1).say("n1", role=Role.FOLLOWER, leader="n2", term=2)
+    return configured(story.let(1).write("a", "4", via="n2").let(1))
+
+
+def test_overwritten_writes_after_a_deposed_leaders_allowance_are_not_allowed() -> None:
+    stores = judge(deposed(proof=True)).drills[0].stores
+    assert (stores.lost_as_configured, stores.lost) == (1, {"n1": 3, "n2": 3, "n3": 3})
+    assert stores.defects[-1].text.startswith("2 more acknowledged writes were discarded when n2")
+
+
+def test_an_inferred_loss_alone_is_not_a_violation(ask: Ask) -> None:
+    found = ask("writes-survive", deposed(proof=False))
+    assert [finding.severity for finding in found] == [Severity.WARNING]

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.checks import Severity
+from raftfleet.checks import Severity, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import MayLose
 from raftfleet.testing.journal import Story, with_changes
@@ -59,3 +59,41 @@ def test_losing_writes_that_had_to_be_synced_is_a_violation(
     (finding,) = ask("writes-survive", blackout(may_forget, before=before))[:1]
     assert finding.severity is Severity.VIOLATION
     assert "n1 is missing" in finding.message
+
+
+@pytest.mark.parametrize("targets", [NODES, ("n1",)])
+@pytest.mark.parametrize(
+    ("keys", "count"),
+    [
+        ("register lost register register", 3),
+        ("lost register kept register", 1),
+        ("lost register kept lost register", 3),
+        ("kept register register", 0),
+    ],
+)
+def test_overwritten_writes_count_if_the_end_of_the_log_was_lost(
+    keys: str, count: int, targets: tuple[str, ...]
+) -> None:
+    """Only the key `register` is written again after the power failure, which causes no failover."""
+    story = Story().running().drill("writes-survive").writer("n1")
+    lost = []
+    for number, key in enumerate(keys.split()):
+        name = key if key == "register" else f"{key}{number}"
+        story.write(name, str(number)).let(0.2)
+        lost += [name] if key == "lost" else []
+    story.fault("power-off", "n1", targets=targets).let(2).undo("power-off", "n1").let(1)
+    for store in story.stored.values():
+        for name in lost:
+            del store[name]
+    story.write("register", "8").write("register", "9")
+
+    def change(event: ev.Event) -> ev.Event:
+        if isinstance(event, ev.ClusterDescribed):
+            return replace(event, may_forget=MayLose("it syncs every 5 s", 5))
+        if isinstance(event, ev.StoreRead):
+            return replace(event, values=event.values | dict.fromkeys(lost))
+        return event
+
+    journal = with_changes(story.let(1).read().let(1).end().journal(), change)
+    stores = judge(journal).drills[0].stores
+    assert (stores.lost_as_configured, stores.defects) == (count, [])
