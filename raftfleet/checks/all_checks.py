@@ -65,7 +65,6 @@ CHECKS: Mapping[str, Check] = {
         SPLIT_VOTES,
         SPLIT_BRAIN,
         PROGRESS,
-        LATENCY,
         API_SERVERS,
         PROBES,
         ENDPOINTS,
@@ -82,6 +81,7 @@ CHECKS: Mapping[str, Check] = {
         NODE_LIST_COMPLETE,
         BYSTANDERS_ALIVE,
         NO_ALARMS,
+        LATENCY,
         NO_BUSY_LOOP,
         LOGS_CLEAN,
     )
