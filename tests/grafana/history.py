@@ -30,7 +30,7 @@ MIDNIGHT = 20_000 * DAY
 LAST_NIGHT = 24
 NOW = MIDNIGHT + LAST_NIGHT * DAY + 2 * HOUR + 1800
 """The time of the queries: 20 minutes after the last run started, and within the same hour."""
-LIMITS = {"failover": 6.0, "outage": 20.0}
+LIMITS = {"failover": 6.0, "outage": 20.0, "latency": 30.0}
 _UNUSED = re.compile(
     r"^#|build_info|_pushed_|evidence|log_lines|task_results|findings_total|agreed|drill_duration"
     r'|_sum\b|_count\b|cause="(?!stop)|le="[2-9]\d\.'

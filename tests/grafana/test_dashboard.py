@@ -208,9 +208,10 @@ def shown(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shown]:
     metric_values = MetricsState(state_path(folder, "raft")).record_run(judge(recent), recent)
     write_shared(metric_values, folder / "textfile", "raft")
     node, port = (base := free_ports(2)), base + 1
+    # A scrape that times out marks every series as stale, which hides it from some queries.
     config = f"""
 scrape_configs:
-  - {{job_name: node, scrape_interval: 500ms, scrape_timeout: 400ms,
+  - {{job_name: node, scrape_interval: 5s, scrape_timeout: 5s,
       static_configs: [{{targets: ["127.0.0.1:{node}"]}}]}}
 """
     words = [

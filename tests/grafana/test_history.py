@@ -136,6 +136,13 @@ def expected_latest(history: History) -> dict[str, Values]:
         for run in map(night, history.nights)
         if str(run.drill.verdict) == "pass" and run.number >= max(history.restarts, default=0)
     ]
+    ((around_stop,),) = (path.faults for path in drill.latency)
+    latencies = {
+        f"direct {phase.name} {statistic}": getattr(phase, statistic) or 0
+        for phase in around_stop.phases
+        for statistic in ("p50", "p99", "max")
+    }
+    assert any(latencies.values())
     objective = "Environment: Failover time against the objective"
     return {
         "Environment: Real or simulated nodes: A": {"": 1},
@@ -165,6 +172,14 @@ def expected_latest(history: History) -> dict[str, Values]:
         "Writes: Outage through client endpoints: A": {},  # these runs have no endpoint
         "Writes: Outages: A": {"": outage},
         "Writes: Outages: C": {"": LIMITS["outage"]},
+        "Writes: Write latency: A": latencies,
+        "Writes: Write latency: B": {"": LIMITS["latency"]},
+        "Writes: Write throughput: A": {
+            f"direct {phase.name}": phase.throughput or 0 for phase in around_stop.phases
+        },
+        "Writes: Time until latency is back to baseline: A": {
+            "direct": around_stop.recovered_after or 0
+        },
         "Nodes: Exit latency by class: A": {"graceful": totals.exits[0]},
         "Nodes: Exit latency by class: D": {"": last.exit_bound},
         "Nodes: Rejoin: A": {"": totals.rejoins[0]},
