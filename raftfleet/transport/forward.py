@@ -41,7 +41,7 @@ class Forwarder:
         self._lock = threading.Lock()
         self._threads: set[threading.Thread] = set()
         self._sockets: set[socket.socket] = set()
-        self._channels: dict[paramiko.Channel, SshConnection] = {}
+        self._channels: dict[paramiko.Channel, tuple[SshConnection, threading.Event]] = {}
         self._reserved: list[tuple[SshConnection, paramiko.Channel]] = []
         self._closed = False
         self._listener = socket.create_server(("127.0.0.1", 0), backlog=64)
@@ -70,8 +70,8 @@ class Forwarder:
 
         thread = threading.Thread(target=work, name=f"forward {self._name}", daemon=True)
         with self._lock:
+            thread.start()  # under the lock, because `close` cannot join a thread before its start
             self._threads.add(thread)
-        thread.start()
         return thread
 
     def _accept(self) -> None:
@@ -101,15 +101,16 @@ class Forwarder:
                 client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             self._close_client(client)
             return
+        finished = threading.Event()
         with self._lock:
-            self._channels[channel] = link
+            self._channels[channel] = link, finished
             closed = self._closed
         try:
             with contextlib.suppress(OSError):
                 client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            downstream = self._spawn(_downstream, channel, client)
+            downstream = self._spawn(_downstream, channel, client, finished)
             if _upstream(client, channel) and not closed:
-                downstream.join()
+                finished.wait()
         finally:
             with self._lock:
                 del self._channels[channel]
@@ -127,18 +128,23 @@ class Forwarder:
         with self._lock:
             self._closed = True
             sockets, threads = list(self._sockets), list(self._threads)
-            channels = [*self._channels.items(), *((ch, link) for link, ch in self._reserved)]
-            self._reserved = []
+            unused, self._reserved = self._reserved, []
+            for _, finished in self._channels.values():
+                finished.set()
         # Only shutdown wakes a thread that is blocked in recv, or in accept on Linux.
         for sock in [self._listener, *sockets]:
             with contextlib.suppress(OSError):
                 sock.shutdown(socket.SHUT_RDWR)
         self._listener.close()
-        for channel, link in channels:
-            link.shut(channel)
         for thread in threads:
             if thread is not threading.current_thread():
                 thread.join(2.0)
+        # Each relay thread closes its own channel, unless it is stuck in a send. If it sent EOF
+        # after another thread had closed the channel, sshd would drop the whole connection.
+        with self._lock:
+            stuck = [(link, channel) for channel, (link, _) in self._channels.items()]
+        for link, channel in (*unused, *stuck):
+            link.shut(channel)
         self._forget(self)
 
 
@@ -157,8 +163,9 @@ def _upstream(client: socket.socket, channel: paramiko.Channel) -> bool:
     return True
 
 
-def _downstream(channel: paramiko.Channel, client: socket.socket) -> None:
+def _downstream(channel: paramiko.Channel, client: socket.socket, finished: threading.Event) -> None:
     with contextlib.suppress(OSError, EOFError):
         while data := channel.recv(_BLOCK):
             client.sendall(data)
         client.shutdown(socket.SHUT_WR)
+    finished.set()

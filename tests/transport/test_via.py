@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import socket
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from typing import TYPE_CHECKING
 
@@ -44,10 +45,31 @@ def test_a_lost_ssh_connection_is_reported_even_after_another_client_reconnected
         assert str(via.failure()) == "the SSH connection to h1 was lost"
 
 
+def test_closing_many_tunnels_concurrently_keeps_the_ssh_connection(ssh: MakeTransport) -> None:
+    transport = ssh()
+
+    def connect_and_close(_: int) -> Via:
+        with (
+            socket.create_server(("127.0.0.1", 0)) as server,
+            closing(Via(transport, TIMEOUT)) as via,
+            socket.create_connection(via.route(*server.getsockname()), TIMEOUT) as client,
+            server.accept()[0] as far,
+        ):
+            far.sendall(b"x")
+            assert client.recv(1) == b"x"
+            via.close()
+        return via
+
+    with ThreadPoolExecutor(8) as pool:
+        first, *_ = pool.map(connect_and_close, range(60))
+    assert first.failure() is None
+
+
 def test_an_unreachable_ssh_host_is_not_a_refused_connection(
-    sshd: Sshd, ssh: MakeTransport
+    sshd: Sshd, ssh: MakeTransport, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    with closing(Via(ssh(), 1.0)) as via:
+    monkeypatch.setattr("raftfleet.transport.via._SSH_TIMEOUT", 0.5)
+    with closing(Via(ssh(), TIMEOUT)) as via:
         sshd.freeze()
         with pytest.raises(ConnectionAbortedError, match="h1"):
             via.route("127.0.0.1", free_port())
