@@ -149,6 +149,20 @@ class Connections:
         """Return a host's transport (connection object), without opening the connection."""
         return self._get(host)[0]
 
+    def for_tunnels(self, host: Host) -> Transport:
+        """Return a second, unopened connection to a host, for the tunnels of workload clients.
+
+        A client that overloads or breaks it cannot interrupt observation or fault injection.
+        """
+        transport, options = self._get(host)
+        if isinstance(options, LocalOptions):
+            return transport
+        key = f"tunnels through {host.name}", options
+        with self._lock:
+            if key not in self._open:
+                self._open[key] = make_transport(host.name, options)
+            return self._open[key]
+
     def jump_hosts(self, host: Host) -> tuple[str, ...]:
         """Return the jump hosts through which a host is reached, nearest to the controller first."""
         options = self._get(host)[1]

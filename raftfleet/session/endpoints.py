@@ -67,4 +67,4 @@ def _with_transport(endpoint: Endpoint, fleet: Fleet, connections: Connections) 
     """Return the endpoint with the SSH connection to its `via` host, without opening it."""
     host = fleet.hosts.get(endpoint.via) or fleet.inventory.hosts[endpoint.via]
     evaluated = replace(host, variables=fleet.variables(host))
-    return replace(endpoint, transport=connections.unconnected(evaluated))
+    return replace(endpoint, transport=connections.for_tunnels(evaluated))

@@ -16,6 +16,9 @@ if TYPE_CHECKING:
 
 __all__ = ["Via"]
 
+_SSH_TIMEOUT = 15.0
+"""The time limit for opening the SSH connection, which can take longer than a client's timeout."""
+
 
 class Via:
     """The forwarded ports through which one client reaches its servers from an SSH host.
@@ -45,6 +48,7 @@ class Via:
         self._failure = UnreachableError(f"{self._transport.host} does not respond to SSH")
         try:
             try:
+                self._transport.connect(timeout=_SSH_TIMEOUT)
                 endpoint = self._forwarded(host, port)
                 self._is_connected = endpoint.watch()
             except TimeoutError:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 from abc import abstractmethod
 from concurrent.futures import Future, wait
+from contextlib import suppress
 from typing import TYPE_CHECKING, Generic, TypeVar
 
 from raftfleet.systems.client import Client
@@ -29,11 +30,10 @@ _BATCH = 500
 
 
 class LibraryClient(Client, Generic[Connection]):
-    """A client that calls a library in a background thread, so that every operation can time out.
+    """A client that wraps a library's connection. ``servers`` are tried in order when connecting."""
 
-    The libraries' own timeouts apply to single steps, and miss some, such as name resolution. They
-    only make sure that an abandoned thread ends. ``servers`` are tried in order when connecting.
-    """
+    has_timeouts = True
+    """Whether the library times out by itself. If not, it is called in a background thread."""
 
     def __init__(self, target: Target, servers: Sequence[Server]) -> None:
         super().__init__(target)
@@ -73,7 +73,10 @@ class LibraryClient(Client, Generic[Connection]):
         self._connection = self._abandoned = None
         if connection is None:
             return
-        if abandoned:
+        if self.has_timeouts:
+            with suppress(Exception):  # a broken connection often cannot be closed
+                self.disconnect(connection)
+        elif abandoned:
             self.interrupt(connection)
             abandoned.add_done_callback(
                 lambda _: in_background(lambda: self.disconnect(connection))
@@ -107,6 +110,8 @@ class LibraryClient(Client, Generic[Connection]):
     def call(self, operation: Callable[[Connection], T]) -> T:
         """Run ``operation`` with the connection, and raise `TimeoutError` if it takes too long."""
         connection = self._open() if self._connection is None else self._connection
+        if self.has_timeouts:
+            return operation(connection)
         running = in_background(lambda: operation(connection))
         if wait([running], self.target.timeout).done:
             return running.result()
@@ -127,6 +132,8 @@ class LibraryClient(Client, Generic[Connection]):
         raise UnsentError(f"cannot connect to {'; '.join(problems)}")
 
     def _connect_within(self, server: Server, timeout: float) -> Connection:
+        if self.has_timeouts:
+            return self.connect(server, timeout)
         connecting = in_background(lambda: self.connect(server, timeout))
         if wait([connecting], timeout).done:
             return connecting.result()

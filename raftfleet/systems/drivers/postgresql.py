@@ -52,6 +52,8 @@ _FORMS: Final = (
 class PostgresqlClient(LibraryClient[_Connection]):
     """Writes rows to a PostgreSQL table, with one transaction for each write."""
 
+    has_timeouts = False
+
     def __init__(self, target: Target) -> None:
         options = {name: str(value) for name, value in target.options.items() if value is not None}
         self._parameters = _libpq_parameters(target, options)

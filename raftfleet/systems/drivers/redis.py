@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import redis
@@ -34,6 +35,14 @@ _SCHEMES: Final = {
     for scheme in ("redis", "rediss")
 }
 _OPTIONS: Final = ("db", "master", "sentinel_user", "sentinel_password")
+
+
+_ANONYMOUS: Final[Mapping[str, None]] = (
+    {"driver_info": None}
+    if find_spec("redis.driver_info")
+    else {"lib_name": None, "lib_version": None}
+)
+"""Turns `CLIENT SETINFO` off. Looking up the library's version triples the cost of a connection."""
 
 
 class _Connection(NamedTuple):
@@ -87,6 +96,7 @@ class RedisClient(LibraryClient[_Connection]):
             "retry": Retry(NoBackoff(), 0),
             "decode_responses": True,
             "protocol": 2,
+            **_ANONYMOUS,
         }
         login: Any = {"username": settings.user or None, "password": settings.password or None}
         plain = self._routed(redis.Connection, timeout)

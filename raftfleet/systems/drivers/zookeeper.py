@@ -34,6 +34,8 @@ silence("kazoo")
 class ZookeeperClient(LibraryClient[Any]):
     """Writes znodes below a parent znode that it creates. Each connection has its own session."""
 
+    has_timeouts = False
+
     def __init__(self, target: Target) -> None:
         self._settings = settings = Settings(target, {"zookeeper": False, "zk": False}, 2181)
         super().__init__(target, random.sample(settings.servers, len(settings.servers)))
