@@ -163,7 +163,9 @@ def _upstream(client: socket.socket, channel: paramiko.Channel) -> bool:
     return True
 
 
-def _downstream(channel: paramiko.Channel, client: socket.socket, finished: threading.Event) -> None:
+def _downstream(
+    channel: paramiko.Channel, client: socket.socket, finished: threading.Event
+) -> None:
     with contextlib.suppress(OSError, EOFError):
         while data := channel.recv(_BLOCK):
             client.sendall(data)
