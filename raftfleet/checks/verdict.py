@@ -46,6 +46,7 @@ from .finding import Finding, Severity
 from .latency import counted_latency
 from .log_hints import log_hints
 from .missing_evidence import HINT_VERSION
+from .nothing_to_check import nothing_to_check
 from .parallel import can_fork, in_parallel
 from .probes import ended_by_probe, without_gaps_of_early_end
 from .progress import longest_outage
@@ -260,6 +261,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
     checked = tuple(discounted_for_damage(window, _checked(window)))
     findings = (
         *evidence_gaps(window, counts),
+        *nothing_to_check(window),
         *coverage_gaps(window),
         *emptied_notes(window),
         *trigger_findings(window),

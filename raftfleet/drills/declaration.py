@@ -48,6 +48,7 @@ _CHECKS_OF_WRITES = frozenset(
     {
         "acknowledged-by-majority",
         "cache-agrees",
+        "endpoints",
         "progress",
         "reads-current",
         "stores-equal",

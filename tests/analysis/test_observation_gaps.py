@@ -10,11 +10,12 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from raftfleet.checks import CHECKS, Severity, Verdict, judge
+from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import GroupStatus, Incarnation, Role
 from raftfleet.testing.journal import TIMING, Story, with_changes
 from raftfleet.testing.lost_link import Cut, with_cut
+from tests.checks.general_checks import GENERAL_CHECKS
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -53,7 +54,7 @@ def begun() -> Drilled:
     cluster = Drilled()
     cluster.running()
     cluster.everybody_listed()
-    cluster.drill(*(name for name in CHECKS if name != "watches-complete"), watch=7.0).share("n1")
+    cluster.drill(*GENERAL_CHECKS, watch=7.0).share("n1")
     for via in NODES:
         cluster.writer(via, period=1.0)
     return cluster.go(5)

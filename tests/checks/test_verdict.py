@@ -9,20 +9,19 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.checks import CHECKS, EVIDENCE, Severity, Verdict, judge, judgement_json
+from raftfleet.checks import EVIDENCE, Severity, Verdict, judge, judgement_json
 from raftfleet.errors import ExitCode
 from raftfleet.journal import Journal
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Role
 from raftfleet.testing.journal import Story, with_changes
-
-ALL = tuple(name for name in CHECKS if name != "watches-complete")  # these journals have no watches
+from tests.checks.general_checks import GENERAL_CHECKS
 
 
 def good() -> Story:
     """Stop the leader, let another take over, bring the old one back: everything in order."""
     cluster = Story().running().everybody_listed()
-    cluster.drill(*ALL, evidence={"stops": 1, "leader_stops": 1, "starts": 1})
+    cluster.drill(*GENERAL_CHECKS, evidence={"stops": 1, "leader_stops": 1, "starts": 1})
     cluster.share("n2").writer("n2").writes(1, via="n2").stop("n1").writes(5, "unknown", via="n2")
     cluster.elect("n2", term=2).writes(1, via="n2")
     cluster.start("n1", role=Role.FOLLOWER, leader="n2", term=2).writes(9, via="n2")

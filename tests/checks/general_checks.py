@@ -1,0 +1,15 @@
+"""The checks that a synthetic drill can pass without optional clients, limits or operations."""
+
+from __future__ import annotations
+
+from raftfleet.checks import CHECKS
+
+_OPTIONAL = {
+    "endpoints",
+    "latency",
+    "maintenance-completes",
+    "probes",
+    "switchover-completes",
+    "watches-complete",
+}
+GENERAL_CHECKS = tuple(name for name in CHECKS if name not in _OPTIONAL)
