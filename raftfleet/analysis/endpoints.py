@@ -8,10 +8,11 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from raftfleet.journal import endpoint_events as ev
-from raftfleet.journal.events import ClusterGeneration
+from raftfleet.journal.events import ClusterGeneration, FaultAcrossClusters
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
+from .fault_periods import fault_periods
 from .spans import TimeSpan, joined, longest_of, total, within, without
 
 if TYPE_CHECKING:
@@ -30,6 +31,7 @@ __all__ = [
     "EndpointResult",
     "FailedRecovery",
     "endpoint_results",
+    "via_host_down",
     "works_since",
 ]
 
@@ -44,6 +46,8 @@ _SHORTEST: Final = 0.3
 """A shorter gap between acknowledged writes counts as an outage only if a write failed in it."""
 _LATE: Final = 0.1
 """A write that begins this many seconds behind schedule shows that the controller was stalled."""
+_HOST_FAULTS: Final = ("power-off", "partition")
+"""The prefixes of the fault kinds that take a host down. A reset is recorded as a power-off."""
 
 
 class EndpointOutage(Record, frozen=True):
@@ -75,7 +79,8 @@ class FailedRecovery(Record, frozen=True):
         connections: The writers that kept failing: "pooled", "new" or both.
         failed: The number of their writes and reads that failed during the wait.
         sent: The number of writes that they sent during the wait.
-        observed: False if the controller was stalled or disconnected for much of the wait.
+        observed: False if, for much of the wait, the controller was stalled or disconnected, or the
+            drill had taken the endpoint's `via` host down.
     """
 
     t: float
@@ -102,6 +107,7 @@ class EndpointResult(Record, frozen=True):
         lost_seconds: The longest period whose acknowledged writes were lost as configured.
         read_back_error: Why the keys could not be read back, or "".
         bug: A description of a bug in the client class, which invalidates all measurements.
+        via_down: Whether the drill reset, powered off or partitioned the endpoint's `via` host.
     """
 
     name: str
@@ -122,6 +128,7 @@ class EndpointResult(Record, frozen=True):
     lost_seconds: float = 0.0
     read_back_error: str = ""
     bug: str = ""
+    via_down: bool = False
 
     @property
     def outage(self) -> Interval | None:
@@ -144,6 +151,30 @@ def works_since(reads: Iterable[ev.EndpointRead], since: float) -> bool:
         last - first == IN_A_ROW - 1
         for first, last in zip(numbers, numbers[IN_A_ROW - 1 :], strict=False)
     )
+
+
+def via_host_down(window: Window, endpoint: str) -> list[TimeSpan]:
+    """Return the periods in which a drill had taken down the `via` host of a client endpoint.
+
+    The endpoint's clients connect from that host, so their failures in these periods are no
+    evidence about the endpoint.
+    """
+    hosts = {e.via for e in window.of(ev.EndpointDescribed) if e.endpoint == endpoint and e.via}
+    if not hosts:
+        return []
+    nodes = window.cluster.nodes if window.cluster else ()
+    machines = {node.machine for node in nodes if node.name in hosts and node.machine}
+    hosts |= {node.name for node in nodes if node.machine in machines}
+    periods = [
+        (fault.intended, min(fault.hi, window.end))
+        for fault in window.faults
+        if fault.kind.startswith(_HOST_FAULTS) and not fault.failed and hosts & {*fault.targets}
+    ]
+    for loss in window.of(FaultAcrossClusters):
+        if any(hosts.intersection(names) for names in loss.nodes.values()):
+            ends = (period.end for period in fault_periods(window) if period.end > loss.t)
+            periods.append((loss.t, next(ends, window.end)))
+    return joined(periods)
 
 
 def endpoint_results(
@@ -190,7 +221,8 @@ class _Endpoint:
             (event.since - _SHORTEST, event.t + _SHORTEST)  # covers the time between operations
             for event in self._of(ev.EndpointTunnelFailed)
         ]
-        self._unobserved = joined([*late, *no_tunnel, *unsent])
+        self._via_down = via_host_down(window, described.endpoint)
+        self._unobserved = joined([*late, *no_tunnel, *unsent, *self._via_down])
 
     def _of(self, kind: type[E], connection: str = "") -> list[E]:
         return [
@@ -238,6 +270,7 @@ class _Endpoint:
             lost_as_configured=excused,
             lost_seconds=seconds,
             read_back_error=read_back.reason if read_back else "",
+            via_down=bool(self._via_down),
         )
 
     def _gaps(self, connection: str) -> Iterator[EndpointOutage]:

@@ -15,6 +15,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.load_events import LoadSampled, bucket_limit
 from raftfleet.record import Record
 
+from .endpoints import via_host_down
 from .outages import SHORTEST_SEEN, writing
 from .spans import joined, without
 
@@ -180,7 +181,8 @@ def _endpoints(window: Window, blind: list[TimeSpan]) -> Iterator[WritePath]:
         for event in window.of(endpoint_events.EndpointWritesSkipped):
             if (event.endpoint, event.connection) == (endpoint, connection):
                 samples += _skipped(event, sent)
-        seen, unseen = partition_by_overlap(sorted(samples), blind)
+        unobserved = [*blind, *via_host_down(window, endpoint)]
+        seen, unseen = partition_by_overlap(sorted(samples), unobserved)
         yield WritePath(endpoint, connection, seen, (), unseen, spans)
 
 

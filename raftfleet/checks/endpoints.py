@@ -66,7 +66,7 @@ def _recovery(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]
     for failure in endpoint.failed_recoveries:
         if not failure.observed:
             text = f"{_not_recovered(failure)}, but much of that time was not observed"
-            yield _finding(endpoint, Severity.GAP, text, _HINT_AGAIN)
+            yield _finding(endpoint, Severity.GAP, text, _hint_via(endpoint) or _HINT_AGAIN)
         elif not failure.failed:
             text = f"{_not_recovered(failure)}: no operation failed, but too few completed"
             yield _finding(endpoint, Severity.GAP, text, "raise the endpoint's `recovery_timeout`")
@@ -82,6 +82,16 @@ def _recovery(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]
     if endpoint.recovered is None and not (endpoint.failed_recoveries or _is_cut_off(window)):
         text = "was not tested after the faults, because the cluster did not accept writes"
         yield _finding(endpoint, Severity.GAP, text, "run `raftfleet status` to check the cluster")
+
+
+def _hint_via(endpoint: EndpointResult) -> str:
+    """Return advice for an endpoint whose `via` host was a target of the drill's faults, or ""."""
+    if not endpoint.via_down:
+        return ""
+    return (
+        f"the clients connect through {endpoint.via}, which the drill took down: "
+        "set the endpoint's `via` to a host that the drill does not target"
+    )
 
 
 def _is_cut_off(window: DrillFacts) -> bool:
@@ -114,7 +124,8 @@ def _outage(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
                 f"acknowledged no write for {counted.lo:.2f} s or longer ({source}); "
                 "it is unknown whether the outage exceeded the limit"
             )
-            yield _finding(endpoint, Severity.GAP, text, "run the drill again")
+            hint = _hint_via(endpoint) or "run the drill again"
+            yield _finding(endpoint, Severity.GAP, text, hint)
     direct = longest_bounds(outage for outage in window.outages if not outage.via)
     if direct and direct.lo >= _CLEAR_OUTAGE and endpoint.outage.hi < direct.lo / 2:
         text = f"kept acknowledging writes while the nodes acknowledged none for {direct.lo:.1f} s"
