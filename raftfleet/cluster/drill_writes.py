@@ -121,7 +121,8 @@ class DrillWrites:
         before = self.traffic.acknowledged() if self.traffic else {}
         self._waits.sleep_for(seconds, "delayed effects of the faults")
         if self.traffic and self.traffic.under_way:
-            self.traffic.await_acknowledged(_BASELINE, _LAST_WRITES, before)
+            if self._cluster.recorder.cluster_state.live():  # a drill can leave every node down
+                self.traffic.await_acknowledged(_BASELINE, _LAST_WRITES, before)
             if self._through and self._has_quorum():
                 self._await_endpoints()
         self._waits.raise_if_interrupted()

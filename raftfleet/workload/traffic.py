@@ -291,7 +291,9 @@ class Traffic:
 
     def _nodes_below(self, each: int, before: Mapping[str, int], node: str | None) -> list[str]:
         counts = self.acknowledged()
-        names = self._recorder.cluster_state.live() if node is None else [node]
+        live = [name for name in self._recorder.cluster_state.live() if name in counts]
+        # Without a live node, every node counts. Otherwise the wait would succeed with no write.
+        names = (live or self.vias) if node is None else [node]
         return [
             name for name in names if name in counts and counts[name] - before.get(name, 0) < each
         ]

@@ -278,6 +278,14 @@ def test_a_node_without_acknowledged_writes_is_named_with_its_last_response(
     assert scene.traffic.await_acknowledged(2, SECONDS, node="n1") is None
 
 
+def test_the_wait_for_writes_fails_if_no_node_is_live(scene: Scene) -> None:
+    for name in NAMES:
+        scene.recorder.record(ev.NodeFound(node=name, incarnation=None))
+    assert scene.recorder.cluster_state.live() == ()
+    missing = scene.traffic.await_acknowledged(2, 0.0)
+    assert missing == "n1, n2, n3: fewer than 2 writes acknowledged"
+
+
 def test_earlier_writes_do_not_count_when_new_ones_are_awaited(scene: Scene) -> None:
     scene.traffic.start()
     assert scene.traffic.await_acknowledged(2, SECONDS) is None
