@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from raftfleet.analysis.spans import longest_of
 from raftfleet.checks.endpoints import CONNECTION_WORDS
 
-from .text import duration_range
+from .text import duration_range, one_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -49,7 +49,10 @@ def endpoint_text(endpoint: EndpointResult, limit: float | None = None) -> str:
         parts.append(
             f"your limit of {limit:g} s {'is EXCEEDED' if endpoint.counted.lo > limit else how}"
         )
-    return f"{endpoint.name}: {'; '.join([*parts, _lost(endpoint)])}"
+    parts.append(_lost(endpoint))
+    if endpoint.recovered is False and endpoint.last_error:
+        parts.append(f"last error: {one_line(endpoint.last_error)}")
+    return f"{endpoint.name}: {'; '.join(parts)}"
 
 
 def _outage(endpoint: EndpointResult) -> str:
@@ -99,5 +102,6 @@ def _combined(first: EndpointResult, second: EndpointResult) -> EndpointResult:
         recovered=False if False in recovered else None if None in recovered else True,
         lost=sum(filter(None, lost)) or (None if None in lost else 0),
         lost_as_configured=first.lost_as_configured + second.lost_as_configured,
+        last_error=(first if first.recovered is False else second).last_error,
         bug=first.bug or second.bug,
     )

@@ -88,7 +88,7 @@ def latency_line(paths: Sequence[PathLatency]) -> tuple[str, str] | None:
     elif any(other.endpoint for other in paths):
         text += ", for direct writes"
     if len(measured) > 1:
-        text += f", the worst of {len(measured)}"
+        text += f" (the worst of {len(measured)} measurements)"
     for outcome in ("failed", "skipped"):
         if count := sum(getattr(phase, outcome) for phase in phases[bool(fault.fault) :]):
             text += f"; {_writes(count)} {outcome}"

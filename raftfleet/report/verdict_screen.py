@@ -42,8 +42,8 @@ _LOOK_AT = 4
 """The number of lines that are reserved for findings."""
 _FINDINGS = 3
 _ENDPOINTS = 2
-_ANSWER = (4, 3, 2, 1)
-"""The maximum number of lines per label: the first of these values with which the screen fits."""
+_LINES_PER_RESULT = ((4, 4), (3, 4), (2, 4), (1, 4), (1, 3), (1, 2), (1, 1))
+"""The maximum lines of (a passed result, any other result). The first pair that fits is used."""
 
 
 def show_end(
@@ -101,8 +101,12 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
     below += _again(summary.argv)
     room = _HEIGHT - 2 - sum(math.ceil((_LABEL + cells(line.text)) / _WIDTH) for line in below)
     room -= bool(summary.recommendations)
-    for most in _ANSWER:
-        above = [line for answer in answers for line in _lines(answer, most=most)]
+    for passed, other in _LINES_PER_RESULT:
+        above = [
+            line
+            for answer in answers
+            for line in _lines(answer, most=passed if answer.verdict is Verdict.PASS else other)
+        ]
         if len(above) <= room - _LOOK_AT:
             break
     room -= len(above)

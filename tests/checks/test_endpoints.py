@@ -70,6 +70,7 @@ def test_a_stuck_long_lived_connection_fails_the_drill_in_every_output(ask: Ask)
     judgement = judge(journal)
     assert judgement.verdict == "fail"
     assert "did NOT recover; outage > 2.9 s on long-lived connections" in rows(journal)["endpoint"]
+    assert rows(journal)["endpoint"].endswith(f"last error: {ERROR}")
     report = ET.fromstring(junit_xml(journal))
     (failure,) = report.findall(".//testcase[@name='endpoint app']/failure")
     assert failure.get("message") == finding.message
@@ -196,3 +197,4 @@ def test_many_endpoints_fit_the_screen_and_the_failed_one_is_shown() -> None:
     assert len(screen.getvalue().splitlines()) <= 23
     assert "app: did NOT recover" in screen.getvalue()
     assert "and 19 more" in screen.getvalue()
+    assert f"last error: {ERROR}" in " ".join(screen.getvalue().partition("look at")[0].split())

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import threading
 import time
@@ -101,9 +102,11 @@ def test_a_pinned_proxy_fails_the_drill_and_a_correct_one_passes(proxied: Proxie
     }
     code, text = crash(fleet, victim="n1", raft_endpoints=endpoints)
     assert code == 3, text
-    assert "pinned did not recover within 6 s while n1 was unavailable; last error:" in text
+    assert re.search(r"verdict: FAIL .* pinned: did NOT recover; .* last error: \S", text), text
     assert "on the nodes and through the endpoints good, pinned" in text
     summary = fleet.summary()
+    messages = " ".join(finding["message"] for finding in summary["findings"])
+    assert "pinned did not recover within 6 s while n1 was unavailable" in messages
     good, pinned = summary["drills"][0]["endpoints"]
     assert (good["verdict"], good["recovered"], good["lost"]) == ("pass", True, 0), text
     assert (pinned["verdict"], pinned["recovered"]) == ("fail", False)

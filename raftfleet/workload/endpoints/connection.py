@@ -17,7 +17,7 @@ import raftfleet
 from raftfleet.errors import RaftfleetError
 from raftfleet.redaction import mask_concealed
 from raftfleet.systems.client import Client
-from raftfleet.systems.protocol import Ack, Refused, Unknown
+from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
 from raftfleet.transport.via import Via
 
 from .credentials import without_login
@@ -78,9 +78,10 @@ def _frames(error: BaseException, client: type[Client]) -> list[tuple[str, bool]
 
 def describe_error(error: BaseException, client: type[Client], target: Target) -> str:
     """Describe a client's exception without credentials, with the line in the user's class, if any."""
-    text = (
-        error.message if isinstance(error, RaftfleetError) else f"{type(error).__name__}: {error}"
-    )
+    if isinstance(error, RaftfleetError):
+        text = error.message
+    else:
+        text = str(error) if isinstance(error, AccessError) else f"{type(error).__name__}: {error}"
     places = [place for place, in_client in _frames(error, client) if in_client]
     return _cleaned(text, target) + (f" ({places[-1]})" if places else "")
 

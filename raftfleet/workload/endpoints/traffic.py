@@ -174,7 +174,10 @@ class EndpointTraffic:
             if writer.defect is not None:
                 raise writer.defect
             if not works_since(writer.reads[:], since):
-                return writer.last_error or f"fewer than {IN_A_ROW} operations in a row completed"
+                return writer.last_error or (
+                    f"no operation failed, but fewer than {IN_A_ROW} in a row completed; "
+                    "the endpoint is very slow, or the controller is overloaded"
+                )
         return None
 
     def _until(
