@@ -267,7 +267,8 @@ def resolved(
             raise SourceError(
                 f"`{key}` must be a count, not {given!r}",
                 mark_of(raw),
-                hint="a template under `evidence:` must evaluate to a whole number, 0 or more",
+                hint=f"the drill computes this `evidence:` entry from {raw}; "
+                "set its variables so that the result is a whole number, 0 or more",
             )
         if count:
             counts[key] = count

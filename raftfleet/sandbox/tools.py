@@ -37,6 +37,9 @@ _PROGRAMS = (
 )  # fmt: skip
 _NAMESPACES = ("cgroup", "ipc", "mnt", "net", "pid", "time", "uts")
 _CAPABILITIES = {"CAP_NET_ADMIN": 12, "CAP_SYS_ADMIN": 21, "CAP_SYS_TIME": 25, "CAP_MKNOD": 27}
+_HINT_DENIED = (
+    "a sandbox needs the privileges to create namespaces and network devices; see docs/sandbox.md"
+)
 _TIMEOUT = 20.0
 _SYSTEMD = "/lib/systemd/systemd"
 _SYSTEMD_APT = "apt-get install systemd"
@@ -135,8 +138,10 @@ def _finish(process: subprocess.Popen[str], stdin: str) -> str:
     except subprocess.TimeoutExpired:
         raise SandboxError(f"the command {name!s} did not exit within {_TIMEOUT:g} s") from None
     if process.returncode != 0:
+        denied = "Operation not permitted" in err
         raise SandboxError(
-            f"the command {name!s} failed: {err.strip() or f'exit status {process.returncode}'}"
+            f"the command {name!s} failed: {err.strip() or f'exit status {process.returncode}'}",
+            hint=_HINT_DENIED if denied else None,
         )
     return out
 

@@ -234,6 +234,7 @@ def _folders(value: object, folder: Path, path: Path, text: str) -> tuple[Path, 
             raise SourceError(
                 f"there is no directory {part} to load modules from",
                 _mark(path, text, "modules", str(part)),
+                hint=f"create it, or correct `modules` in {path.name}; paths are relative to that file",
             )
         directories.append(named)
     return tuple(directories)

@@ -112,9 +112,10 @@ def problems_of(
     """
     facts = _read(output)
     if not facts.all("end"):
+        ending = f"; its last output: {output[-200:].strip()!r}" if output.strip() else ""
         return [
             Problem(
-                f"{needs.node}: the host check was interrupted: {output[-200:].strip()!r}",
+                f"{needs.node}: the script that checks the host's prerequisites ended early{ending}",
                 "check with `raftfleet status` that the host is reachable, then try again",
             )
         ]

@@ -1,7 +1,7 @@
 """Watch clients, which subscribe to the changes of a drill's keys and record what they receive.
 
 There is one client per node. While its node is unavailable, a client continues on another node from
-the last revision that it received, and afterwards it returns.
+the last revision that it received. It switches back once its own node is available again.
 """
 
 from __future__ import annotations

@@ -51,7 +51,7 @@ def test_inventory_and_runs_are_defaults_for_the_options(
             "modules must be a list of directories",
             'modules = ["modules/"]',
         ),
-        ('modules = [\n  "gone",\n]\n', 2, 4, "there is no directory gone", None),
+        ('modules = [\n  "gone",\n]\n', 2, 4, "there is no directory gone", "create it"),
         ("modules = [\n", 1, 12, "invalid TOML", None),
         (
             f"modules = {'[' * 5000}{']' * 5000}\n",
@@ -60,7 +60,7 @@ def test_inventory_and_runs_are_defaults_for_the_options(
             "arrays or tables are nested too deeply to parse",
             None,
         ),
-        (f"modules = ['{'x' * 300}']\n", 1, 13, "there is no directory xxx", None),
+        (f"modules = ['{'x' * 300}']\n", 1, 13, "there is no directory xxx", "create it"),
         ("a = 1\nb == 2\n", 2, 4, "invalid TOML", None),
         (
             "\nmax_outage = 'soon'\n",

@@ -1,4 +1,4 @@
-"""Pads the values of individually recorded writes, without storing the padding in the journal."""
+"""Pads written values to the size in `write_value_size`, and keeps the padding out of the journal."""
 
 from __future__ import annotations
 

@@ -149,7 +149,7 @@ def test_check_refuses_what_cannot_work(
 def test_a_host_is_judged_without_a_program_when_none_is_named(
     system: System, make_node: MakeNode
 ) -> None:
-    assert "was interrupted" in system.deploy.judge_host(make_node(), "")[0].message
+    assert "ended early" in system.deploy.judge_host(make_node(), "")[0].message
     with pytest.raises(UsageError, match="does not exist"):
         system.deploy.judge_host(make_node(robustmq_binary="/nowhere/b"), "")
 

@@ -142,7 +142,7 @@ def test_without_a_program_only_what_a_start_needs_is_judged(settings: Settings)
 @pytest.mark.parametrize("output", ["", "machine x86_64\n", "sh: 1: not found\n"])
 def test_an_interrupted_check_is_a_problem(settings: Settings, output: str) -> None:
     (problem,) = problems_of(settings, output, None, running=False)
-    assert "was interrupted" in problem.message
+    assert "ended early" in problem.message
 
 
 def test_ports_in_the_ephemeral_range_are_named_with_the_way_out(make_node: MakeNode) -> None:
