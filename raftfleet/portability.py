@@ -31,6 +31,7 @@ __all__ = [
     "fork_is_safe",
     "is_linux",
     "limit_retransmission",
+    "lower_priority",
     "pid_namespace",
     "pin_thread_to_one_cpu",
     "process_start",
@@ -194,6 +195,13 @@ def pin_thread_to_one_cpu() -> None:
     with suppress(AttributeError, OSError):
         allowed = sorted(os.sched_getaffinity(0))
         os.sched_setaffinity(0, {allowed[os.getpid() % len(allowed)]})
+
+
+def lower_priority(niceness: int) -> None:
+    """Lower this process's CPU priority. Only a process in a session of its own should call this."""
+    with suppress(OSError):
+        os.nice(niceness)
+        Path("/proc/self/autogroup").write_text(str(niceness))  # Linux schedules by session
 
 
 def fork_is_safe() -> bool:

@@ -19,8 +19,9 @@ import sys
 import threading
 import time
 import traceback
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
+
+from raftfleet.portability import lower_priority
 
 from .generator import MAX_IN_FLIGHT, Generator
 
@@ -68,9 +69,7 @@ def main() -> NoReturn:
         while True:
             loop.call_soon_threadsafe(start, _receive())
 
-    with contextlib.suppress(OSError):
-        os.nice(_NICENESS)
-        Path("/proc/self/autogroup").write_text(str(_NICENESS))  # Linux schedules by session
+    lower_priority(_NICENESS)
     gc.freeze()
     threading.Thread(target=listen, daemon=True).start()
     loop.run_forever()
