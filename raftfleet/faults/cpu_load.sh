@@ -37,14 +37,27 @@ fault_inject() {
   within 500 each true
 }
 
-# Succeeds once the process has run for 0.5 s and has used at least 80% of its share. Times are in hundredths of a
-# second.
-has_used_its_share() {
-  now
-  set -- ${stat##*) }
-  [ $((now - start)) -ge 50 ] && [ $(((${12} + ${13} + ${14} + ${15}) * 125)) -ge $(((now - start) * percent)) ]
+# Sets $stolen to the time per core that a hypervisor has withheld from this host since it booted.
+read_steal_time() {
+  read -r _ _ _ _ _ _ _ _ stolen _ </proc/stat
+  stolen=$((${stolen:-0} / all_cores))
 }
 
-fault_holds() { within 300 each has_used_its_share; }
+# Succeeds once the process has run for 0.5 s and has used at least 80% of its share of the time that the host had.
+# Times are in hundredths of a second.
+has_used_its_share() {
+  now
+  read_steal_time
+  available=$((now - start - (stolen - stolen_before)))
+  set -- ${stat##*) }
+  [ "$available" -ge 50 ] && [ $(((${12} + ${13} + ${14} + ${15}) * 125)) -ge $((available * percent)) ]
+}
+
+fault_holds() {
+  all_cores=$(grep -c '^cpu[0-9]' /proc/stat)
+  read_steal_time
+  stolen_before=$stolen
+  within 300 each has_used_its_share
+}
 
 fault_undo() { end_all; }
