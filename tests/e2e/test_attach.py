@@ -198,7 +198,7 @@ EVERY_FAULT = """
     - raft_slow_link: {node: follower, delay: 0.02, seconds: 0.1}
     - raft_disk: {node: follower, effect: delay, delay: 0.01, seconds: 0.1}
     - raft_fill_disk: {node: follower, free_mb: 5, seconds: 0.1}
-    - raft_cpu_load: {node: follower, percent: 10, cores: 1, seconds: 0.1}
+    - raft_cpu_load: {node: follower, percent: 30, cores: 1, seconds: 0.1}
 """
 
 
