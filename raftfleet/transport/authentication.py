@@ -289,7 +289,8 @@ class Keyring:
             raise self._failure(
                 tried, f"the server disconnected: {disconnect_reason}", count=len(tried)
             ) from error
-        if not transport.is_active() or "timeout" in str(error).lower():
+        broken = isinstance(error, EOFError) or not transport.is_active()
+        if broken or "timeout" in str(error).lower():
             # paramiko raises the same exception class for a broken or stalled connection.
             raise paramiko.SSHException(f"while logging in: {error}") from error
 

@@ -15,6 +15,7 @@ import pytest
 
 from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.transport import Command, Exited, Lost, TimedOut
+from raftfleet.transport.paramiko_fixes import FixedTransport
 from raftfleet.transport.resumable_command import ResumableRunner
 from tests.transport.lab import concurrently
 from tests.transport.proxy import Proxy
@@ -406,3 +407,18 @@ def test_a_patient_command_outlasts_a_long_outage(monkeypatch: pytest.MonkeyPatc
     sent.clear()
     with pytest.raises(UnreachableError):
         ResumableRunner(run).run(Command("upgrade", resumable=True), timeout=TIMEOUT)
+
+
+def test_a_connection_that_breaks_while_a_key_is_sent_is_not_a_rejected_login(
+    ssh: MakeTransport, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The sender can see the reset before paramiko's reader thread marks the transport inactive."""
+
+    def break_once(*_: object) -> None:
+        monkeypatch.delattr(FixedTransport, "auth_publickey")
+        raise EOFError
+
+    monkeypatch.setattr(FixedTransport, "auth_publickey", break_once, raising=False)
+    outcome = ssh().run(Command("true"), timeout=TIMEOUT)
+    assert isinstance(outcome, Exited), outcome
+    assert "auth_publickey" not in vars(FixedTransport)
