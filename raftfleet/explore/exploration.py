@@ -68,7 +68,7 @@ class Exploration:
     def find_failure(self) -> Counterexample:
         """Run random fault sequences until one fails, and return it reduced to its essential steps.
 
-        A sequence that makes a health probe fail is returned at once, because reducing it would
+        A sequence that makes a health probe fail is not shrunk, because that would
         disrupt the application again. Raises `OutOfTime` if the time limit is reached first.
         """
         trials, plan = self.trials, self.trials.plan

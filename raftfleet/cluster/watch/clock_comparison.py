@@ -44,7 +44,7 @@ class ClockComparison:
 
     @property
     def is_starting(self) -> bool:
-        """Whether a host has just opened its port, so that the next round should follow at once."""
+        """Whether a host has just opened its port, so that the next exchange must not wait."""
         return self._rounds_left > 0
 
     def exchange(self) -> list[HostClocksCompared]:
