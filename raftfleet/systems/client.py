@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from .protocol import WriteOutcome
 
-__all__ = ["Client", "Target"]
+__all__ = ["BaseClient", "Client", "Target"]
 
 
 def _direct(host: str, port: int) -> tuple[str, int]:
@@ -44,8 +44,8 @@ class Target:
     route: Callable[[str, int], tuple[str, int]] = _direct
 
 
-class Client(ABC):
-    """One connection through which a drill writes and reads keys.
+class BaseClient(ABC):  # noqa: B024 - its subclasses have the abstract methods
+    """One connection of a workload. `Client` adds keys to it, and `MessagingClient` adds messages.
 
     raftfleet creates one instance per connection and never calls it from two threads at a time.
     The constructor only validates the target, and `open` connects.
@@ -61,7 +61,11 @@ class Client(ABC):
         """Close the connection. This is also called after `open` or an operation has failed."""
 
     def set_up(self) -> None:  # noqa: B027 - optional
-        """Create the objects that hold the keys, such as a table. Called once per drill."""
+        """Create the objects that hold the drill's data, such as a table. Called once per drill."""
+
+
+class Client(BaseClient):
+    """One connection through which a drill writes and reads keys."""
 
     @abstractmethod
     def write(self, key: str, value: str) -> WriteOutcome:
@@ -79,7 +83,7 @@ class Client(ABC):
     def read(self, keys: Sequence[str]) -> Mapping[str, str]:
         """Return the value of each of these keys that exists. Raise an exception if that fails."""
 
-    def delete(self, keys: Sequence[str]) -> None:  # noqa: B027 - optional
+    def delete(self, keys: Sequence[str]) -> None:
         """Delete those of these keys that exist. Raise an exception if that fails."""
 
     def clean_up(self, keys: Sequence[str]) -> None:
