@@ -12,7 +12,15 @@ from typing import Any, Union
 
 import msgspec
 
-from . import endpoint_events, events, load_events, probe_events, timing_events, watch_events
+from . import (
+    endpoint_events,
+    events,
+    load_events,
+    messaging_events,
+    probe_events,
+    timing_events,
+    watch_events,
+)
 from .events import Event, UnknownEvent
 
 __all__ = ["TRAFFIC", "Stamps", "decode", "decode_lines", "encode", "skim"]
@@ -23,10 +31,21 @@ TRAFFIC: tuple[type[Event], ...] = (
     events.ReadEnded,
     endpoint_events.EndpointWrite,
     endpoint_events.EndpointRead,
+    messaging_events.MessageSent,
+    messaging_events.MessageReceived,
+    messaging_events.MessagesAcknowledged,
 )
-"""The high-volume events that make up most of a journal: status polls, writes and reads."""
+"""The high-volume events that make up most of a journal: status polls, writes, reads and messages."""
 
-_MODULES = (events, endpoint_events, load_events, probe_events, timing_events, watch_events)
+_MODULES = (
+    events,
+    endpoint_events,
+    load_events,
+    messaging_events,
+    probe_events,
+    timing_events,
+    watch_events,
+)
 _KINDS: dict[str, type[Event]] = {
     str(kind.__struct_config__.tag): kind
     for module in _MODULES
