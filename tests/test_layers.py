@@ -61,7 +61,6 @@ PRODUCTS = (
     "robustmq",
     "openraft",
     "mqtt",
-    "broker",
     "tenant",
     "etcd",
     "raftindex",

@@ -1,8 +1,8 @@
 """The journal events of messaging workloads: the producers and consumers that run during a drill.
 
-A drill runs one workload per messaging client. The field ``workload`` holds the client's name, such
-as ``mqtt``. Within a workload, ``producer`` and ``number`` together identify a message. A workload
-sends each message once, so only a client library or a broker can duplicate it.
+A drill runs one workload per messaging client. The field ``workload`` holds the client's name.
+Within a workload, ``producer`` and ``number`` together identify a message. A workload sends each
+message once, so only a client library or a broker can duplicate it.
 """
 
 from __future__ import annotations
