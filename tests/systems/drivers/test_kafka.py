@@ -1,0 +1,139 @@
+"""The Kafka messaging client, against the mock cluster that is built into librdkafka."""
+
+from __future__ import annotations
+
+import socket
+import time
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+import pytest
+from confluent_kafka import Producer
+
+from raftfleet.errors import UsageError
+from raftfleet.systems.client import Target
+from raftfleet.systems.drivers.kafka import KafkaClient
+from raftfleet.systems.messaging import Confirmed
+from raftfleet.systems.protocol import Refused, Unknown, UnsentError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+THREE = "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3"
+
+
+def client(options: dict[str, object], address: str = THREE, timeout: float = 60) -> KafkaClient:
+    return KafkaClient(
+        Target(name="kafka", address=address, options=options, prefix="rf-1-", timeout=timeout)
+    )
+
+
+class MockCluster:
+    def __init__(self) -> None:
+        self.owner: Producer | None = Producer({"test.mock.num.brokers": 3, "log_level": 0})
+        brokers = self.owner.list_topics("rf-1-messages", 60).brokers.values()
+        self.address = ",".join(f"{broker.host}:{broker.port}" for broker in brokers)
+
+    def stop(self) -> None:
+        self.owner = None
+
+
+@pytest.fixture
+def cluster() -> Iterator[MockCluster]:
+    mock = MockCluster()
+    yield mock
+    mock.stop()
+
+
+@pytest.mark.parametrize(
+    ("options", "address", "no_loss", "no_duplicates", "ordered"),
+    [
+        ({}, THREE, True, True, True),
+        ({"acks": -1, "idempotence": False}, THREE, True, False, True),
+        ({"acks": 1}, THREE, False, False, True),
+        ({"acks": 0}, THREE, False, False, False),
+        ({"min_insync_replicas": 1}, THREE, False, True, True),
+        ({"min_insync_replicas": "cluster"}, THREE, False, True, True),
+        ({"replicas": "cluster"}, THREE, True, True, True),
+        ({"replicas": 1}, THREE, False, True, True),
+        ({}, "127.0.0.1:1", False, True, True),
+    ],
+)
+def test_the_guarantees_follow_from_the_options(
+    options: dict[str, object], address: str, no_loss: bool, no_duplicates: bool, ordered: bool
+) -> None:
+    given = client(options, address).guarantees()
+    assert (given.no_loss, given.no_duplicates, given.ordered) == (no_loss, no_duplicates, ordered)
+
+
+def test_the_defaults_are_safe() -> None:
+    settings = client({}).guarantees().settings
+    assert settings == "acks=all, idempotence=true, replicas=3, min_insync_replicas=2"
+    assert client({}).partitions() == [f"rf-1-messages-{number}" for number in range(3)]
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ({"acks": 2}, "`acks` is '2'"),
+        ({"acks": 1, "idempotence": True}, "cannot use `acks: 1`"),
+        ({"partitions": 0}, "`partitions` is 0"),
+        ({"replicas": "many"}, "`replicas` is 'many'"),
+        ({"replicas": 2, "min_insync_replicas": 3}, "only 2 `replicas`"),
+        ({"ack": 1}, "no option `ack`"),
+        ({"topic": "orders"}, "`topic` is not a mapping"),
+        ({"topic": {"min.insync.replicas": 1}}, "cannot be set directly"),
+        ({"request.required.acks": 1}, "cannot be set directly"),
+        ({"sasl.mechanizm": "PLAIN"}, "sasl.mechanizm"),
+        ({"security.protocol": "tls"}, "security.protocol"),
+        ({"server_name": "kafka"}, "`server_name`"),
+    ],
+)
+def test_a_bad_option_is_refused(options: dict[str, object], message: str) -> None:
+    with pytest.raises(UsageError, match=message):
+        client(options)
+
+
+def test_a_login_selects_sasl_and_library_settings_take_precedence() -> None:
+    options = {"user": "u", "password": "secret-1", "tls": True, "sasl.mechanism": "SCRAM-SHA-512"}
+    assert client(options)._library == {
+        "security.protocol": "SASL_SSL",
+        "sasl.mechanism": "SCRAM-SHA-512",
+        "sasl.username": "u",
+        "sasl.password": "secret-1",
+    }
+
+
+def test_each_partition_numbers_its_messages(cluster: MockCluster) -> None:
+    with closing(client({"idempotence": False}, cluster.address)) as producer:
+        producer.open()
+        first, second, _ = producer.partitions()
+        outcomes = [producer.send(partition, b"x") for partition in (first, second, first)]
+        assert outcomes == [Confirmed(0), Confirmed(0), Confirmed(1)]
+        assert isinstance(producer.send(first, bytes(2_000_000)), Refused)
+
+
+def test_a_send_lasts_until_the_library_gives_up(cluster: MockCluster) -> None:
+    options = {"acks": 1, "delivery.timeout.ms": 300}
+    with closing(client(options, cluster.address)) as producer:
+        producer.open()
+        producer.target = Target(name="kafka", address=cluster.address, timeout=0.001)
+        cluster.stop()
+        began = time.monotonic()
+        outcome = producer.send(producer.partitions()[0], b"x")
+        assert outcome == Unknown("Local: Message timed out")
+        assert time.monotonic() - began >= 0.3
+
+
+def test_open_reports_why_no_broker_responds() -> None:
+    with socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        producer = client({}, f"127.0.0.1:{unused.getsockname()[1]}", timeout=0.1)
+        with closing(producer), pytest.raises(UnsentError, match=r"refused|transport|[Tt]imed out"):
+            producer.open()
+
+
+def test_a_tunnel_is_refused() -> None:
+    target = Target(name="kafka", address=THREE, route=lambda host, port: (host, port + 1))
+    with pytest.raises(UnsentError, match="cannot use an SSH tunnel"):
+        KafkaClient(target).open()
