@@ -117,6 +117,7 @@ def describe_cluster(
         settings=settings,
         discards_late=system.discards_late,
         forwards_reads=system.forwards_reads,
+        dynamic_groups=system.dynamic_groups,
     )
 
 

@@ -382,6 +382,8 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
     """Whether followers forward reads to the leader, so that only the leader's data can be read."""
     settings: tuple[Setting, ...] = ()
     """The product's settings that recommendations refer to, with the values that they propose."""
+    dynamic_groups: bool = False
+    """Whether Raft groups other than ``groups`` come and go, with replicas on only some nodes."""
 
     @property
     def product(self) -> str:

@@ -77,6 +77,9 @@ def same_but_for_indices(first: GroupStatus, other: GroupStatus) -> bool:
         and first.cannot_lead == other.cannot_lead
         and first.witness == other.witness
         and first.not_ready == other.not_ready
+        and first.in_sync == other.in_sync
+        and first.min_in_sync == other.min_in_sync
+        and first.preferred == other.preferred
     )
 
 

@@ -215,6 +215,12 @@ class GroupStatus(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """Whether the node votes but stores no data."""
     not_ready: str | None = None
     """The reason why this running node takes no part in the cluster, such as being sealed."""
+    in_sync: tuple[str, ...] | None = None
+    """The in-sync replicas, if a controller chooses the leader from them instead of a majority."""
+    min_in_sync: int | None = None
+    """How many replicas must be in sync for a write to be accepted. None means one."""
+    preferred: str | None = None
+    """The replica to which leadership is allowed to move without any fault."""
 
 
 class Incarnation(msgspec.Struct, frozen=True):

@@ -312,6 +312,12 @@ class System(Protocol):
 
     `status` returns the Raft groups that a running node really has.
     """
+    dynamic_groups: bool = False
+    """Whether `status` also returns Raft groups that come and go, such as one per partition or queue.
+
+    Every node reports the Raft groups in `groups`. It reports any other Raft group only while it
+    holds a replica, with all replicas as ``voters``. See docs/adding-a-system.md.
+    """
     vote_order: VoteOrder = VoteOrder.TERM
     """How the Raft library compares votes. Some libraries allow several leaders in one term."""
     answers_alone: bool = True

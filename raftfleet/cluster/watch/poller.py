@@ -50,6 +50,8 @@ def with_node_names(status: GroupStatus, names: Mapping[str, str]) -> GroupStatu
         voters=None if status.voters is None else tuple(map(sorted_names, status.voters)),
         learners=None if status.learners is None else sorted_names(status.learners),
         sees=None if status.sees is None else sorted_names(status.sees),
+        in_sync=None if status.in_sync is None else sorted_names(status.in_sync),
+        preferred=None if status.preferred is None else name(status.preferred),
     )
 
 

@@ -23,6 +23,7 @@ from .client_writes import ClientWrites
 from .description import ClientSection, WritesSection
 from .digests import DescribedDigests
 from .discovery import DescribedDiscovery
+from .groups import GroupLeaders
 from .latest_leader import LatestLeader
 from .load import DescribedFastWrites
 from .logs import DescribedLogs
@@ -52,8 +53,8 @@ __all__ = ["Described"]
 class Described(System):
     """An adapter for a product that is defined in a YAML system description instead of in Python.
 
-    The cluster has a single replication group, named after the system. Node ids default to the
-    inventory names.
+    The cluster has one replication group, named after the system, and any others that
+    `status.groups` defines. Node ids default to the inventory names.
     """
 
     logs_when_idle = False
@@ -67,7 +68,8 @@ class Described(System):
 
     def __init__(self, description: Description) -> None:
         self.name = description.name
-        self.groups = (description.name,)
+        self.groups = (description.status.name or description.name,)
+        self.dynamic_groups = description.status.groups is not None
         self.description = description
         self.driver = description.driver
         self.inapplicable = ("listing", "peers", *_unreported(description.status))
@@ -88,6 +90,7 @@ class Described(System):
         self._secrets: tuple[str, ...] = ()
         self._members = Members()
         self._latest = LatestLeader()
+        self._leaders = GroupLeaders()
         self._lock = threading.Lock()
         self._clients: dict[Access, NodeClient] = {}
         self._views: dict[Access, StatusView] = {}
@@ -400,7 +403,7 @@ class Described(System):
                 responses.append(at.ask(query, timeout=max(0.001, until - time.monotonic())))
             except AccessError as error:
                 responses.append(Response("", 0, responses[0].asked, time.monotonic(), str(error)))
-        return {self.name: view.parse_responses(responses)}
+        return view.parse_responses(responses)
 
     def latest_status(self, at: Access, *, timeout: float) -> SeenStatus | None:
         """Wait for the node's next status report, and return it.
@@ -415,7 +418,7 @@ class Described(System):
         )
         first, last = responses[0].host_time, responses[-1].host_time
         host_time = Interval(first.lo, last.hi) if first and last else None
-        return SeenStatus({self.name: view.parse_responses(responses)}, asked, answered, host_time)
+        return SeenStatus(view.parse_responses(responses), asked, answered, host_time)
 
     @property
     def latest_leader(self) -> str:
@@ -433,7 +436,9 @@ class Described(System):
         client = self._client(at)
         with self._lock:
             if at not in self._views:
-                self._views[at] = StatusView(self.description, client, self._members, self._latest)
+                self._views[at] = StatusView(
+                    self.description, client, self._members, self._latest, self._leaders
+                )
             return self._views[at]
 
     def _leader_for(self, named: str) -> str:

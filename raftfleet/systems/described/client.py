@@ -38,6 +38,7 @@ __all__ = [
 ]
 
 _LSN: Final = re.compile(r"([0-9A-Fa-f]{1,8})/([0-9A-Fa-f]{1,8})")
+_FLOAT: Final = re.compile(r"-?\d+(\.\d+([eE][-+]?\d+)?|[eE][-+]\d+)")
 _RETURN: Final = "carriage_return"
 _DENIED: Final = (401, 403)
 _HEADERS: Final = "add the node's authentication headers to the query's `headers`"
@@ -115,7 +116,8 @@ class Expressions:
 def number_of(value: Any) -> int | None:
     """Convert a Raft term or a log position to an integer. None and "" become None.
 
-    A string can be decimal, hexadecimal (0x1f), or a PostgreSQL LSN (0/3000148).
+    A string can be decimal, hexadecimal (0x1f), or a PostgreSQL LSN (0/3000148). A whole
+    number can also be written as a float (1.0e3).
     """
     if value is None or value == "":
         return None
@@ -124,6 +126,8 @@ def number_of(value: Any) -> int | None:
     text = str(value).strip()
     if lsn := _LSN.fullmatch(text):
         return (int(lsn[1], 16) << 32) + int(lsn[2], 16)
+    if _FLOAT.fullmatch(text) and float(text).is_integer():
+        return int(float(text))
     try:
         return int(text, 16 if text.lower().startswith("0x") else 10)
     except ValueError:

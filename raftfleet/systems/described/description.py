@@ -32,6 +32,7 @@ __all__ = [
     "DigestSection",
     "DiscoverySection",
     "FirstStartSection",
+    "GroupsSection",
     "LogsSection",
     "MaintenanceSection",
     "MayLoseSection",
@@ -122,6 +123,29 @@ class SettingsSection(Record, frozen=True):
     variables: Mapping[str, str]
 
 
+class GroupsSection(Record, frozen=True):
+    """How to read Raft groups that come and go, such as queues: `status.groups` in a description.
+
+    ``each`` holds Jinja expressions for lists with one item per Raft group. ``values`` names the
+    entries of `status.values`. The other fields hold expressions over these and one ``item``.
+    """
+
+    each: tuple[str, ...]
+    values: tuple[str, ...]
+    name: str
+    when: str
+    leader: str
+    follows: str
+    term: str
+    position: str
+    log_end: str
+    voters: str
+    learner: str
+    in_sync: str
+    min_in_sync: str
+    preferred: str
+
+
 class StatusSection(Record, frozen=True):
     """How to read a node's role, term and log position: the `status` section of a YAML description.
 
@@ -165,6 +189,10 @@ class StatusSection(Record, frozen=True):
     """The list of voters, in a product in which only the leader reports it."""
     discards: bool = False
     """Whether a follower can roll back its uncommitted entries after it reports a new term."""
+    name: str = ""
+    """The name of the Raft group that the other fields describe, if it is not the system's name."""
+    groups: GroupsSection | None = None
+    """The additional Raft groups, such as one per queue."""
 
 
 class WriteSection(Record, frozen=True):

@@ -55,6 +55,11 @@ class Members:
             for name in names:
                 self._ids_by_name.setdefault(name, set()).add(node)
 
+    @property
+    def aliases(self) -> int:
+        """The number of names and addresses that are registered for all nodes together."""
+        return len(self._ids_by_name)
+
     def learn_own_name(self, node: str, name: str) -> None:
         """Record the product's own name for a node, which can differ from its id ``node``."""
         self._called[node] = name

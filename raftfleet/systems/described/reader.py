@@ -40,6 +40,7 @@ from .description import (
     prefix_of,
 )
 from .discovery import read_discovery
+from .groups_reader import read_groups
 from .logs_and_times import STOP_KEYS, read_logs, read_seconds, read_timing
 from .quotes import QUOTES
 from .recommendations import read_rules
@@ -120,7 +121,7 @@ _STATUS_KEYS: Final = (
     "not_ready",
     "members",
 )
-_LEADER_KEYS: Final = ("leader", "term", "follows", "cannot_lead", "members", "discards")
+_LEADER_KEYS: Final = ("leader", "term", "follows", "cannot_lead", "members", "discards", "groups")
 _WRITES: Final = (
     "prepare",
     "write",
@@ -364,7 +365,9 @@ class _Reader:
 
     def _status(self) -> StatusSection:
         self._top.need("status")
-        section = self._top.section("status", ("ask", "also", "values", "discards", *_STATUS_KEYS))
+        section = self._top.section(
+            "status", ("ask", "also", "values", "discards", "name", "groups", *_STATUS_KEYS)
+        )
         if "takes_writes" not in section:
             section.need("leader")
         for key in _LEADER_KEYS if "takes_writes" in section else ():
@@ -373,12 +376,18 @@ class _Reader:
                     key, "cannot be used with takes_writes, because there is no leader"
                 )
         also, given = self._also(section), section.names("values")
-        names = (*self._known, *ANSWER, *also, *given, "node_id", "node_ids")
+        names = (*self._known, *ANSWER, *also, *given, "node_id", "node_ids", "prometheus")
         values = {name: given.expression(name, names) for name in given}
         expressions = {key: section.expression(key, names) for key in _STATUS_KEYS}
         discards = section.switch("discards")
         return StatusSection(
-            self._ask(section), also, values=values, discards=discards, **expressions
+            self._ask(section),
+            also,
+            values=values,
+            discards=discards,
+            name=str(section.text("name")),
+            groups=read_groups(section, names, self._known),
+            **expressions,
         )
 
     def _votes(self) -> VotesSection:

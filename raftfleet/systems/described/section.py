@@ -156,6 +156,13 @@ class Section:
         text = self.given.get(key)
         if text is None:
             return ""
+        return self._wrapped(key, text, names)
+
+    def expressions(self, key: str, names: Collection[str]) -> tuple[str, ...]:
+        """Return the Jinja expression or list of expressions under a key, each wrapped in `{{ }}`."""
+        return tuple(self._wrapped(key, text, names) for text in self.texts(key))
+
+    def _wrapped(self, key: str, text: Any, names: Collection[str]) -> str:
         if isinstance(text, list | dict):
             raise self.error(key, f"must be an expression, not {_kind(text)}")
         if not isinstance(text, MarkedStr):

@@ -8,7 +8,9 @@ from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.systems.protocol import AccessError
 
 from .client import response_variables
+from .groups import GroupLeaders, GroupsView
 from .host_names import HostNames
+from .prometheus import prometheus
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -27,8 +29,14 @@ class StatusView:
     """Parses one node's responses to the status queries into its role, term and log position."""
 
     def __init__(
-        self, description: Description, client: NodeClient, members: Members, latest: LatestLeader
+        self,
+        description: Description,
+        client: NodeClient,
+        members: Members,
+        latest: LatestLeader,
+        leaders: GroupLeaders,
     ) -> None:
+        self._name = description.status.name or description.name
         self._part = description.status
         self._client = client
         self._members = members
@@ -36,23 +44,45 @@ class StatusView:
         self._host_names = HostNames(client.at)
         self._asks = (self._part.ask, *self._part.also.values())
         self.queries: Sequence[Query] = tuple(client.query(ask) for ask in self._asks)
+        node = client.at.node.identity.id
+        self._lookup = {"node_id": node, "node_ids": self._find_all, "prometheus": prometheus}
+        self._groups = None
+        if part := self._part.groups:
+            constants = (self._lookup, client.variables)
+            self._groups = GroupsView(
+                part, node, constants, find=self._find, members=members, leaders=leaders
+            )
 
-    def parse_responses(self, responses: Sequence[Response]) -> GroupStatus:
-        """Return the node's role, term and log position from its responses to the status queries.
+    def parse_responses(self, responses: Sequence[Response]) -> dict[str, GroupStatus]:
+        """Return the node's role, term and log position in each Raft group, from its responses.
 
         Raises `AccessError` if the responses are invalid.
         """
-        part, node = self._part, self._client.at.node.identity
+        result = self._evaluator(responses)
+        main = self._main_status(result)
+        if self._groups is None or main.not_ready:
+            return {self._name: main}
+        for name, response in zip(self._part.also, responses[1:], strict=True):
+            # A missing response must not look as if the Raft groups had been deleted.
+            if response.error and self._groups.needs(name):
+                raise AccessError(response.error)
+        return {**self._groups.parse(result), self._name: main}
+
+    def _evaluator(self, responses: Sequence[Response]) -> Expressions:
+        part = self._part
         if responses[0].error:
             raise AccessError(responses[0].error)
         more = {
             name: {} if response.error else response_variables(ask, response)
             for (name, ask), response in zip(part.also.items(), responses[1:], strict=True)
         }
-        lookup = {"node_id": node.id, "node_ids": self._find_all}
-        result = self._client.evaluator(part.ask, responses[0], {**lookup, **more})
+        result = self._client.evaluator(part.ask, responses[0], {**self._lookup, **more})
         for name, expression in part.values.items():
             result = result.with_variable(name, expression)
+        return result
+
+    def _main_status(self, result: Expressions) -> GroupStatus:
+        part, node = self._part, self._client.at.node.identity
         if called := result.text(part.called):
             self._members.learn_own_name(node.id, called)
         if not_ready := result.text(part.not_ready):

@@ -69,15 +69,17 @@ def try_status(system: Described, accesses: Mapping[str, Access]) -> Iterator[Tr
     part, names = system.description.status, _names(accesses)
     expression = part.takes_writes or part.leader
     leaders, unresponsive = [], []
+    groups: dict[str, dict[str, GroupStatus]] = {}
     for name, at in accesses.items():
         try:
-            (status,) = system.status(at, timeout=_TIMEOUT).values()
+            groups[name] = dict(system.status(at, timeout=_TIMEOUT))
         except AccessError as error:
             unresponsive.append(name)
             yield _failed(
                 "status", part.ask.text, f"{name}: {error}", error, _response_hint(system, at)
             )
             continue
+        status = groups[name].pop(system.groups[0])
         if status.role in {Role.LEADER, Role.PEER}:
             leaders.append(name)
         leader = names.get(status.leader or "", status.leader)
@@ -93,6 +95,7 @@ def try_status(system: Described, accesses: Mapping[str, Access]) -> Iterator[Tr
             text = f"{name} follows {leader!r}, which is not a node of the inventory"
             hint = "`follows` must evaluate to a node's name, its address, or address:port"
             yield _problem("status", part.follows, text, hint)
+    yield from _try_groups(part.groups.leader, groups) if part.groups and not unresponsive else ()
     if part.takes_writes and leaders:
         return
     if part.takes_writes and not unresponsive:
@@ -103,6 +106,27 @@ def try_status(system: Described, accesses: Mapping[str, Access]) -> Iterator[Tr
         yield _problem(
             "status", part.leader, f"expected exactly one leader, but found {claimants}", hint
         )
+
+
+def _try_groups(
+    expression: str, by_node: Mapping[str, Mapping[str, GroupStatus]]
+) -> Iterator[TrialResult]:
+    """Yield each node's share of the Raft groups in `status.groups`, and check their leaders."""
+    leaders: dict[str, list[str]] = {group: [] for groups in by_node.values() for group in groups}
+    for node, groups in by_node.items():
+        led = [group for group, status in groups.items() if status.role is Role.LEADER]
+        for group in led:
+            leaders[group].append(node)
+        yield TrialResult(
+            "status", f"{node}: leader of {len(led)} of its {len(groups)} other Raft groups"
+        )
+    for group, nodes in leaders.items():
+        if len(nodes) != 1:
+            text = (
+                f"expected exactly one leader of {group}, but found {' and '.join(nodes) or 'none'}"
+            )
+            yield _problem("status", expression, text, "")
+            break
 
 
 def _names(accesses: Mapping[str, Access]) -> dict[str, str]:

@@ -1,0 +1,167 @@
+"""Extracts any number of Raft groups, such as one per queue, from a node's status responses."""
+
+from __future__ import annotations
+
+import threading
+from typing import TYPE_CHECKING, Any
+
+from raftfleet.journal.values import GroupStatus, Role
+from raftfleet.playbook.templating.check_syntax import names_in
+from raftfleet.systems.protocol import AccessError
+
+from .item_expressions import ItemExpressions
+from .latest_leader import LatestLeader
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterable, Mapping
+
+    from .client import Expressions
+    from .description import GroupsSection
+    from .members import Members
+
+__all__ = ["GroupLeaders", "GroupsView"]
+
+
+class GroupLeaders:
+    """A thread-safe record of the latest leader of each Raft group that some node still reports."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._leaders: dict[str, LatestLeader] = {}
+        self._reported: dict[str, frozenset[str]] = {}
+
+    def of(self, node: str, groups: Collection[str]) -> Mapping[str, LatestLeader]:
+        """Record which Raft groups a node reports, and return the latest leader of each."""
+        with self._lock:
+            before, self._reported[node] = self._reported.get(node, frozenset()), frozenset(groups)
+            for group in before.difference(*self._reported.values()):
+                del self._leaders[group]  # a new Raft group with this name starts at a low term
+            for group in self._reported[node] - self._leaders.keys():
+                self._leaders[group] = LatestLeader()
+            return {group: self._leaders[group] for group in groups}
+
+
+class GroupsView:
+    """Evaluates `status.groups` of a YAML system description on the responses of one node.
+
+    ``constants`` holds the variables that are the same for every response. ``find`` converts a
+    node's name or address to its id.
+    """
+
+    def __init__(
+        self,
+        part: GroupsSection,
+        node: str,
+        constants: Iterable[Mapping[str, Any]],
+        *,
+        find: Callable[[str], str],
+        members: Members,
+        leaders: GroupLeaders,
+    ) -> None:
+        self._part = part
+        self._node = node
+        self._members = members
+        self._leaders = leaders
+        self._find = find
+        self._lock = threading.Lock()
+        self._expressions = ItemExpressions(("item", *part.values), *constants)
+        self._aliases = 0
+        self._ids: dict[str, str] = {}
+
+    def needs(self, query: str) -> bool:
+        """Return whether the list of Raft groups is read from this query under `status.also`."""
+        return any(query in names_in(each) for each in self._part.each)
+
+    def parse(self, result: Expressions) -> dict[str, GroupStatus]:
+        """Return the status of each Raft group that a node's responses list, by name.
+
+        Raises `AccessError` if the responses are invalid.
+        """
+        values = {name: result.value(f"{{{{ {name} }}}}") for name in self._part.values}
+        with self._lock:
+            if self._aliases != self._members.aliases:  # a name may now resolve to a node
+                self._aliases = self._members.aliases
+                self._expressions.forget()
+                self._ids.clear()
+            items = self._items(result, values)
+            statuses = {}
+            for name, latest in self._leaders.of(self._node, items).items():
+                self._expressions.variables = {**values, "item": items[name]}
+                statuses[name] = self._status(latest)
+            return statuses
+
+    def _items(self, result: Expressions, values: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
+        """Return the fields of each Raft group by name, merged from all expressions under `each`."""
+        part, expressions = self._part, self._expressions
+        items: dict[str, dict[str, Any]] = {}
+        for position, each in enumerate(part.each):
+            for item in _listed(result.value(each)):
+                expressions.variables = {**values, "item": item}
+                name = expressions.text(part.name)
+                if position and name in items:
+                    items[name] = {**item, **items[name]}
+                elif not position and name and (not part.when or expressions.holds(part.when)):
+                    if name in items:
+                        raise AccessError(
+                            f"several Raft groups have the name {name!r}: make `status.groups.name` "
+                            "unique in the YAML system description"
+                        )
+                    items[name] = item
+        return items
+
+    def _status(self, latest: LatestLeader) -> GroupStatus:
+        part, item, node = self._part, self._expressions, self._node
+        is_leader, term = item.holds(part.leader), item.number(part.term)
+        role = None if is_leader is None else Role.LEADER if is_leader else Role.FOLLOWER
+        if is_leader:
+            leader, term = node, latest.leads(node, term)
+        else:
+            leader = "" if latest.leader == node else latest.leader
+            if part.follows:
+                leader = self._id(item.text(part.follows))
+            leaders_term = latest.follows(node, leader)
+            if not part.term:
+                term = leaders_term
+            elif not part.follows and leaders_term != term:
+                leader = ""  # no node has been observed as leader in this node's term
+        learns = bool(item.holds(part.learner))
+        voters = self._nodes("voters", part.voters)
+        return GroupStatus(
+            term=term,
+            role=Role.LEARNER if learns else role,
+            leader=leader or None,
+            last_log=item.number(part.log_end),
+            last_applied=item.number(part.position),
+            voters=(voters,) if voters else None,
+            learners=(node,) if learns else None,
+            in_sync=self._nodes("in_sync", part.in_sync),
+            min_in_sync=item.number(part.min_in_sync),
+            preferred=self._id(item.text(part.preferred)) or None,
+        )
+
+    def _id(self, reference: str) -> str:
+        if reference and reference not in self._ids:
+            self._ids[reference] = self._find(reference)
+        return self._ids.get(reference, "")
+
+    def _nodes(self, key: str, expression: str) -> tuple[str, ...] | None:
+        listed = self._expressions.value(expression)
+        if listed is None:
+            return None
+        if not isinstance(listed, list):
+            raise AccessError(
+                f"`status.groups.{key}` evaluates to {listed!r}, not a list of nodes: "
+                "correct that expression in the YAML system description"
+            )
+        return tuple(sorted({self._id(str(reference)) for reference in listed}))
+
+
+def _listed(value: object) -> list[dict[str, Any]]:
+    if value is None:
+        return []
+    if not isinstance(value, list) or not all(isinstance(item, dict) for item in value):
+        raise AccessError(
+            f"`status.groups.each` evaluates to {str(value)[:60]}, not a list of mappings: correct "
+            "that expression in the YAML system description (`dict2items` converts a mapping)"
+        )
+    return value

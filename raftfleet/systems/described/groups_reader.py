@@ -1,0 +1,35 @@
+"""Parses and validates `status.groups` of a YAML system description."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from .description import GroupsSection
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from .section import Section
+
+__all__ = ["read_groups"]
+
+_OF_ITEM: Final = tuple(
+    key for key in GroupsSection.__struct_fields__ if key not in {"each", "values"}
+)
+
+
+def read_groups(
+    status: Section, names: Collection[str], variables: Collection[str]
+) -> GroupsSection | None:
+    """Return the `groups` key of a description's `status` section, or None if it is absent.
+
+    ``names`` lists everything that `each` can use, including the responses. The expressions for one
+    Raft group can use only ``variables``, the named `values` and their ``item``.
+    """
+    if "groups" not in status:
+        return None
+    section, values = status.section("groups", ("each", *_OF_ITEM)), tuple(status.names("values"))
+    section.need("each", "name", "leader")
+    known = (*variables, *values, "item", "node_id", "node_ids")
+    expressions = {key: section.expression(key, known) for key in _OF_ITEM}
+    return GroupsSection(section.expressions("each", names), values, **expressions)
