@@ -12,13 +12,14 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar
 
 from .client import BaseClient
+from .listener import Listener
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from .protocol import Refused, Unknown
 
-__all__ = ["Confirmed", "Guarantees", "Message", "MessagingClient"]
+__all__ = ["Confirmed", "Guarantees", "Listener", "Message", "MessagingClient"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.values import GroupStatus, Interval, MayLose, NodeIdentity, Port, Timing
     from raftfleet.transport.protocol import Command
 
+    from .listener import Listener
     from .queries import Query, Request, Response
     from .watches import ResponseStream, Subscription
 
@@ -376,6 +377,8 @@ class System(Protocol):
     """Whether a learner accepts or redirects writes. If not, the workload sends it none."""
     driver: str = ""
     """The name of the built-in driver that client endpoints use by default, such as ``redis``."""
+    messaging: Mapping[str, Listener[Node]] = MappingProxyType({})
+    """The messaging clients with which drills can produce and consume messages, by name."""
     watchers_in: str = ""
     """The inventory variable that lists the addresses of external voters, such as Sentinels."""
 

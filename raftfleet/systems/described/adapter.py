@@ -29,6 +29,7 @@ from .load import DescribedFastWrites
 from .logs import DescribedLogs
 from .members import Members
 from .membership import DescribedMembership
+from .messaging import listeners_of
 from .operations import DescribedMaintenance, DescribedSwitchover
 from .recommendations import evaluate_rules
 from .settings import hosts_in, ports_of, settings_of
@@ -72,6 +73,7 @@ class Described(System):
         self.dynamic_groups = description.status.groups is not None
         self.description = description
         self.driver = description.driver
+        self.messaging = listeners_of(description)
         self.inapplicable = ("listing", "peers", *_unreported(description.status))
         self.processes = description.processes
         self.uses_watchdog = bool(description.watchdog)

@@ -37,6 +37,7 @@ __all__ = [
     "MaintenanceSection",
     "MayLoseSection",
     "MembershipSection",
+    "MessagingSection",
     "OperationSection",
     "QueryTemplate",
     "ReadSection",
@@ -318,6 +319,15 @@ class ClientSection(Record, frozen=True):
     may_forget: MayLoseSection | None = None
 
 
+class MessagingSection(Record, frozen=True):
+    """One messaging client in a YAML system description. Its port and options can be templates."""
+
+    port: str
+    options: Mapping[str, Any]
+    default: bool
+    client: str
+
+
 class MayLoseSection(Record, frozen=True):
     """Which acknowledged writes a product is allowed to lose in a failover or power failure.
 
@@ -531,6 +541,7 @@ class Description(Record, frozen=True):
     unreachable: str = ""
     """A hint for the user on what to check if a running node does not respond."""
     writes: WritesSection | ClientSection | None = None
+    messaging: Mapping[str, MessagingSection] = field(default_factory=dict)
     driver: str = ""
     """The name of the built-in driver that client endpoints use by default."""
     digest: DigestSection | None = None

@@ -42,9 +42,10 @@ from .description import (
 from .discovery import read_discovery
 from .groups_reader import read_groups
 from .logs_and_times import STOP_KEYS, read_logs, read_seconds, read_timing
+from .messaging import read_messaging
 from .quotes import QUOTES
 from .recommendations import read_rules
-from .section import Section, check_pattern, checked_template
+from .section import Section, check_pattern, check_templates_in
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -69,6 +70,7 @@ _KEYS: Final = (
     "votes",
     "settings",
     "writes",
+    "messaging",
     "digest",
     "logs",
     "stop",
@@ -178,6 +180,7 @@ class _Reader:
             votes=self._votes(),
             settings=self._settings(),
             writes=self._writes(),
+            messaging=read_messaging(top, self._known),
             driver=top.word("driver", DRIVERS),
             setup=self._setup(),
             unreachable=top.text("unreachable"),
@@ -339,7 +342,7 @@ class _Reader:
         headers = section.names("headers")
         body = section.given.get("body")
         if isinstance(body, dict | list):
-            _check_inside(body, names)
+            check_templates_in(body, names)
         elif body is not None:
             body = section.template("body", names)
         return QueryTemplate(
@@ -554,7 +557,7 @@ class _Reader:
         section = self._top.section("writes", _CLIENT_WRITES)
         section.need("address")
         options = section.names("options").given
-        _check_inside(options, self._known)
+        check_templates_in(options, self._known)
         return ClientSection(
             client=section.text("client"),
             address=section.template("address", self._known),
@@ -653,14 +656,6 @@ class _Reader:
             section.expression("missing", names),
             section.switch("forwarded"),
         )
-
-
-def _check_inside(value: Any, names: Collection[str]) -> None:
-    for item in value.values() if isinstance(value, dict) else value:
-        if isinstance(item, dict | list):
-            _check_inside(item, names)
-        else:
-            checked_template(item, names)
 
 
 def _uses(value: Any, names: Collection[str]) -> bool:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from raftfleet.errors import Mark
 
-__all__ = ["Section", "check_pattern", "checked_template"]
+__all__ = ["Section", "check_pattern", "check_templates_in", "checked_template"]
 
 _BACKSLASH: Final = re.compile(r"\\(.)", re.DOTALL)
 _ESCAPES: Final = frozenset("\\rnt'\"")
@@ -188,6 +188,15 @@ def checked_template(text: str, names: Collection[str]) -> str:
         check_template(text)
         check_names(text, names)
     return text
+
+
+def check_templates_in(value: Any, names: Collection[str]) -> None:
+    """Validate every Jinja template in a nested mapping or list, as `checked_template` does."""
+    for item in value.values() if isinstance(value, dict) else value:
+        if isinstance(item, dict | list):
+            check_templates_in(item, names)
+        else:
+            checked_template(item, names)
 
 
 def check_pattern(text: str, where: str, mark: Mark | None) -> None:

@@ -14,11 +14,12 @@ from .description import prefix_of
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from raftfleet.errors import Mark
     from raftfleet.systems.protocol import Node
 
     from .description import Description
 
-__all__ = ["addresses_of", "hosts_in", "ports_of", "settings_of"]
+__all__ = ["addresses_of", "hosts_in", "port_number", "ports_of", "settings_of"]
 
 _HIGHEST_PORT: Final = 0xFFFF
 
@@ -86,11 +87,15 @@ def ports_of(description: Description, node: Node) -> tuple[Port, ...]:
     ports = []
     for key, given in (("ports", description.ports), ("beside", description.beside)):
         for name, template in given.items():
-            value = str(scope.template(template))
-            if not value.isdecimal() or not 0 < int(value) <= _HIGHEST_PORT:
-                raise setting_error(
-                    f"{node.name}: {key}.{name} is {value!r}, not a port from 1 to {_HIGHEST_PORT}",
-                    mark_at(given, name, of_value=True),
-                )
-            ports.append(Port(name, int(value), beside=key == "beside"))
+            mark = mark_at(given, name, of_value=True)
+            number = port_number(scope.template(template), f"{node.name}: {key}.{name}", mark)
+            ports.append(Port(name, number, beside=key == "beside"))
     return tuple(ports)
+
+
+def port_number(value: object, setting: str, mark: Mark | None) -> int:
+    """Return the value of a setting as a port number. Raises `UsageError` if it is not one."""
+    text = str(value)
+    if not text.isdecimal() or not 0 < int(text) <= _HIGHEST_PORT:
+        raise setting_error(f"{setting} is {text!r}, not a port from 1 to {_HIGHEST_PORT}", mark)
+    return int(text)

@@ -1,7 +1,7 @@
 """Workload clients that use a product's usual Python driver, as an application does.
 
-Each driver is a `Client` subclass in its own module. The libraries are optional extras, so a
-module is imported only when its driver is requested.
+Each driver is a subclass of `Client` or `MessagingClient` in its own module. The libraries are
+optional extras, so a module is imported only when its driver is requested.
 """
 
 from __future__ import annotations
@@ -11,25 +11,40 @@ import importlib.util
 import inspect
 import sys
 from importlib import import_module
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from raftfleet.errors import UsageError
 from raftfleet.systems.client import Client
+from raftfleet.systems.messaging import MessagingClient
 from raftfleet.systems.setting_errors import nearest_hint
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
     from pathlib import Path
     from types import ModuleType
 
     from raftfleet.systems.protocol import System
 
-__all__ = ["DRIVERS", "client_class", "load_client"]
+__all__ = [
+    "DRIVERS",
+    "MESSAGING_DRIVERS",
+    "MissingLibraryError",
+    "client_class",
+    "load_client",
+    "load_messaging_client",
+]
+
+
+class MissingLibraryError(UsageError):
+    """The Python library that a built-in driver needs is not installed. The hint has the command."""
 
 
 class _Driver(NamedTuple):
     class_name: str
     library: str = ""
-    """The module to import from the optional extra that has the driver's name, if it needs one."""
+    """The module to import from an optional extra, if the driver needs one."""
+    extra: str = ""
+    """The name of that extra, if it differs from the driver's name."""
 
 
 DRIVERS: Final = {
@@ -41,9 +56,19 @@ DRIVERS: Final = {
     "vault": _Driver("VaultClient"),
     "zookeeper": _Driver("ZookeeperClient", "kazoo"),
 }
-"""The built-in drivers by name. Each is implemented in the module of that name."""
+"""The built-in key-value drivers by name. Each is implemented in the module of that name."""
 
-_CHOICES: Final = f"a driver ({', '.join(DRIVERS)}), FILE.py:Class or module:Class"
+MESSAGING_DRIVERS: Final = {
+    "amqp": _Driver("AmqpClient", "pika"),
+    "jetstream": _Driver("JetstreamClient", "nats", "nats"),
+    "kafka": _Driver("KafkaClient", "confluent_kafka"),
+    "mqtt": _Driver("MqttClient", "paho.mqtt"),
+}
+"""The built-in messaging clients by name. Each is implemented in the module of that name."""
+
+
+def _choices(drivers: Mapping[str, _Driver]) -> str:
+    return f"a driver ({', '.join(drivers)}), FILE.py:Class or module:Class"
 
 
 def client_class(name: str | None, system: System, base: Path) -> type[Client]:
@@ -54,7 +79,7 @@ def client_class(name: str | None, system: System, base: Path) -> type[Client]:
     if not (name := name or system.driver):
         raise UsageError(
             f"raftfleet has no default client for {system.name}",
-            hint=f"set the endpoint's `client` to {_CHOICES}",
+            hint=f"set the endpoint's `client` to {_choices(DRIVERS)}",
         )
     return load_client(name, base)
 
@@ -65,9 +90,22 @@ def load_client(name: str, base: Path) -> type[Client]:
     A file's path is relative to the directory ``base``. Raises `UsageError` if a driver's library
     is not installed, or if the class cannot be imported or is not a complete `Client`.
     """
+    hint = "every client needs the methods `write(key, value)` and `read(keys)`"
+    return _load(name, base, Client, DRIVERS, hint)
+
+
+def load_messaging_client(name: str, base: Path) -> type[MessagingClient]:
+    """Import a `MessagingClient` class, in the way that `load_client` imports a key-value client."""
+    hint = "docs/messaging.md describes the methods of a messaging client"
+    return _load(name, base, MessagingClient, MESSAGING_DRIVERS, hint)
+
+
+def _load(
+    name: str, base: Path, interface: type, drivers: Mapping[str, _Driver], methods_hint: str
+) -> type[Any]:
     source, colon, class_name = name.rpartition(":")
     if not colon:
-        return _built_in(name)
+        return _built_in(name, drivers)
     try:
         module = _import_file(base / source) if source.endswith(".py") else import_module(source)
     except UsageError:
@@ -79,44 +117,45 @@ def load_client(name: str, base: Path) -> type[Client]:
         ) from None
     candidate = getattr(module, class_name, None)
     if candidate is None:
-        classes = [key for key, value in vars(module).items() if _is_client(value)]
+        classes = [key for key, value in vars(module).items() if _extends(value, interface)]
+        hint = f"name a subclass of `{interface.__name__}` after the colon"
         raise UsageError(
             f"{source} has no class named {class_name!r}",
-            hint=nearest_hint(class_name, classes, "name a subclass of `Client` after the colon"),
+            hint=nearest_hint(class_name, classes, hint),
         )
-    if not (inspect.isclass(candidate) and issubclass(candidate, Client)):
+    if not (inspect.isclass(candidate) and issubclass(candidate, interface)):
         raise UsageError(
             f"{name} is not a workload client",
-            hint="derive the class from `raftfleet.systems.client.Client`",
+            hint=f"derive the class from `{interface.__module__}.{interface.__name__}`",
         )
-    if missing := sorted(candidate.__abstractmethods__):
+    if missing := sorted(getattr(candidate, "__abstractmethods__", ())):
         raise UsageError(
             f"the client {name} does not implement {' and '.join(f'`{m}`' for m in missing)}",
-            hint="every client needs the methods `write(key, value)` and `read(keys)`",
+            hint=methods_hint,
         )
     return candidate
 
 
-def _is_client(value: object) -> bool:
-    return inspect.isclass(value) and issubclass(value, Client) and value is not Client
+def _extends(value: object, interface: type) -> bool:
+    return inspect.isclass(value) and issubclass(value, interface) and value is not interface
 
 
-def _built_in(name: str) -> type[Client]:
-    if name not in DRIVERS:
+def _built_in(name: str, drivers: Mapping[str, _Driver]) -> type[Any]:
+    if name not in drivers:
         raise UsageError(
             f"there is no driver named {name!r}",
-            hint=nearest_hint(name, DRIVERS, f"use {_CHOICES}"),
+            hint=nearest_hint(name, drivers, f"use {_choices(drivers)}"),
         )
-    class_name, library = DRIVERS[name]
+    class_name, library, extra = drivers[name]
     try:
         if library:
             import_module(library)
     except ImportError as error:
-        raise UsageError(
+        raise MissingLibraryError(
             f"the {name} driver needs the Python library {library}, which cannot be imported: {error}",
-            hint=f"install it with: {sys.executable} -m pip install 'raftfleet[{name}]'",
+            hint=f"install it with: {sys.executable} -m pip install 'raftfleet[{extra or name}]'",
         ) from None
-    driver: type[Client] = getattr(import_module(f".{name}", __name__), class_name)
+    driver: type[Any] = getattr(import_module(f".{name}", __name__), class_name)
     return driver
 
 

@@ -1,0 +1,35 @@
+"""How a product declares a messaging client: the port that it connects to, and its options."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Generic, TypeVar
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+__all__ = ["Listener"]
+
+NodeT = TypeVar("NodeT")
+"""Always `raftfleet.systems.protocol.Node`. Importing that class here would create a cycle."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Listener(Generic[NodeT]):
+    """Where a product accepts one messaging protocol. `System.messaging` maps client names to these.
+
+    Attributes:
+        port: Returns the port of a node to which the client connects.
+        options: Returns the client's options, given the node that it connects to and all nodes.
+            The inventory variable `raft_messaging` overrides them.
+        default: Whether drills run this client even without the option `--messaging`.
+        client: ``FILE.py:Class`` or ``module:Class``, or "" for the built-in client of that name.
+        directory: The directory to which ``FILE.py`` is relative.
+    """
+
+    port: Callable[[NodeT], int]
+    options: Callable[[NodeT, Sequence[NodeT]], Mapping[str, object]] = lambda _node, _nodes: {}
+    default: bool = False
+    client: str = ""
+    directory: Path = Path()
