@@ -264,3 +264,15 @@ def etcd(server: Server) -> None:
     server.run(*control, "user", "add", "root", f"--new-user-password={PASSWORD}")
     server.run(*control, "auth", "enable")
     server.options["user"] = "root"
+
+
+def mqtt(server: Server) -> None:
+    need("mosquitto")
+    server.run("mosquitto_passwd", "-cb", "passwords", "app", PASSWORD)
+    (server.folder / "acl").write_text("user app\ntopic readwrite #\ntopic deny forbidden\n")
+    (server.folder / "mosquitto.conf").write_text(
+        f"listener {server.port} {HERE}\ncertfile {server.certificate}\nkeyfile {server.key}\n"
+        "password_file passwords\nacl_file acl\nset_tcp_nodelay true\n"
+        "user root\n"  # ignored without root; as root, it would switch to the account mosquitto
+    )
+    server.start(shutil.which("mosquitto") or "/usr/sbin/mosquitto", "-c", "mosquitto.conf")
