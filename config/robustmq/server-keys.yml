@@ -38,8 +38,10 @@ log.log_path: {kind: directory, default: ./logs, write: ./logs}
 runtime.server_worker_threads: {kind: u64, default: 0}
 runtime.channels_per_address: {kind: u64, default: 4, write: 4}
 runtime.pprof_enable: {kind: bool, default: false}
-runtime.default_topic_partition_num: {kind: u32, default: 1}
-runtime.default_topic_replica_num: {kind: u32, default: 1}
+# Without a [runtime] section, these two default to 3 and 2. The broker spreads the messages of an MQTT topic over its
+# partitions, so only a single partition keeps them in order. `robustmq_topic_replicas` sets the number of replicas.
+runtime.default_topic_partition_num: {kind: u32, default: 1, write: 1}
+runtime.default_topic_replica_num: {kind: u32, default: 1, write: 2}
 
 llm_client.embedding: {kind: text}
 llm_client.embedding_model_path: {kind: text}

@@ -66,8 +66,7 @@ def _check_identity(first: Node, second: Node) -> None:
 def _check_agreement(cluster: Sequence[Settings]) -> None:
     names = ["cluster_name", *(key.name for key in server_keys().values() if key.agree)]
     for name in names:
-        default = server_keys()[name].default
-        values = {settings.node.name: settings.values.get(name, default) for settings in cluster}
+        values = {settings.node.name: settings.setting(name) for settings in cluster}
         first = next(iter(values), "")
         for node, value in values.items():
             if value != values[first]:

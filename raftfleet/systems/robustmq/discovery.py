@@ -22,6 +22,8 @@ __all__ = ["PRESET", "Discovery"]
 
 PRESET: Final = "RAFTFLEET_SIMULATOR_PRESET"
 """The environment variable that selects a preset of election timeouts for a simulated node."""
+_WITHOUT_RUNTIME_SECTION: Final = {"default_topic_partition_num": 3, "default_topic_replica_num": 2}
+"""The broker's defaults if server.toml has no `[runtime]` section. With that section, both are 1."""
 
 
 class Discovery:
@@ -78,6 +80,7 @@ def _config(server_toml: Mapping[str, Any], home: PurePosixPath) -> dict[str, An
     broker's built-in default is compared instead.
     """
     config: dict[str, Any] = {}
+    server_toml = {"runtime": _WITHOUT_RUNTIME_SECTION, **server_toml}
     for key in server_keys().values():
         if key.fixed:
             continue

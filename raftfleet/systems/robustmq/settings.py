@@ -23,8 +23,9 @@ if TYPE_CHECKING:
     from raftfleet.errors import Mark
     from raftfleet.systems.protocol import Node
 
-__all__ = ["Settings", "endpoint", "settings_of"]
+__all__ = ["REPLICAS", "Settings", "endpoint", "settings_of"]
 
+REPLICAS = "runtime.default_topic_replica_num"
 _OVERLAY = f"{PREFIX}config"
 _HIGHEST = 0xFFFF
 
@@ -38,10 +39,18 @@ class Settings(Record, frozen=True):
 
     def ports(self) -> Iterator[tuple[Key, Port]]:
         """Yield (server.toml key, port) for each port that the node listens on."""
-        roles = self.values["roles"]
         for key in server_keys().values():
-            if key.kind == "port" and isinstance(roles, list) and key.role in roles:
+            if key.kind == "port" and self.has_role(key.role):
                 yield key, Port(key.port, self.number(key.name), key.protocol)
+
+    def has_role(self, role: str) -> bool:
+        """Return whether the node has a RobustMQ role: `meta`, `broker` or `engine`."""
+        roles = self.values["roles"]
+        return isinstance(roles, list) and role in roles
+
+    def setting(self, key: str) -> Value | None:
+        """Return the setting with the given dotted key, or the broker's default if it is not set."""
+        return self.values.get(key, server_keys()[key].default)
 
     def number(self, key: str) -> int:
         """Return the integer setting with the given dotted key."""
@@ -63,11 +72,7 @@ class Settings(Record, frozen=True):
     @property
     def credentials(self) -> tuple[str, str]:
         """The admin API's user and password, from server.toml or else the broker's defaults."""
-        user, password = (
-            str(self.values.get(key, server_keys()[key].default))
-            for key in ("admin.username", "admin.password")
-        )
-        return user, password
+        return str(self.setting("admin.username")), str(self.setting("admin.password"))
 
     @property
     def log_path(self) -> PurePosixPath:
@@ -78,10 +83,13 @@ class Settings(Record, frozen=True):
 def settings_of(node: Node, nodes: Sequence[Node] = ()) -> Settings:
     """Return a node's server.toml settings. Raises `UsageError` for an invalid key or value.
 
-    Pass all nodes of the cluster as ``nodes`` to include the peer list (`meta_addrs`).
+    Pass all nodes of the cluster as ``nodes`` to include the peer list (`meta_addrs`), and to
+    limit a topic's replicas to the number of nodes that can store one.
     """
     variables = read_variables(node.name, node.variables)
     values = {key.name: key.write for key in server_keys().values() if key.write is not None}
+    engines = sum(settings_of(peer).has_role("engine") for peer in nodes)
+    values[REPLICAS] = min(variables.topic_replicas, engines or variables.topic_replicas)
     for key, value, mark in _flat(node.name, variables.config):
         values[key.name] = _accepted(node.name, key, value, mark)
     values |= {

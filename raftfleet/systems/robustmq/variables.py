@@ -33,6 +33,7 @@ class Variables:
         binary: The path of the broker binary on the controller, or ``simulator``.
         release: The path of a release tarball, as an alternative to ``binary``.
         digest: The required SHA-256 of the binary or tarball.
+        topic_replicas: The number of nodes that store each message of a new topic.
         config: Overrides for keys of server.toml.
         era: The name of a preset of election and shutdown times.
         timing: Election times that override the preset.
@@ -49,6 +50,7 @@ class Variables:
     digest: str = ""
     version: str = ""
     cluster_name: str = "robustmq-cluster"
+    topic_replicas: int = 2
     config: Mapping[str, object] = field(default_factory=dict)
     environment: Mapping[str, object] = field(default_factory=dict)
     era: str = ""
@@ -66,6 +68,10 @@ _NAMES = {
     for f in fields(Variables)
 }
 _MAPPINGS = ("config", "environment", "timing")
+_INTEGERS = {
+    "port_offset": (0, "a non-negative integer"),
+    "topic_replicas": (1, "a positive integer"),
+}
 _SECONDS = ("exit_bound", "watchdog")
 
 
@@ -135,12 +141,9 @@ def _checked(node: str, name: str, variables: Mapping[str, object]) -> object:
         )
     elif field_name == "simulator_defects":
         return _defects(node, name, variables)
-    elif field_name == "port_offset":
-        number = _number(value)
-        valid, expected = (
-            number is not None and number == int(number) >= 0,
-            "a non-negative integer",
-        )
+    elif field_name in _INTEGERS:
+        number, (least, expected) = _number(value), _INTEGERS[field_name]
+        valid = number is not None and number == int(number) >= least
         value = int(number or 0)
     else:
         valid, expected = isinstance(value, str) or value is None, "a string"

@@ -33,6 +33,7 @@ def test_a_node_that_raftfleet_deployed_is_read_back_as_it_was() -> None:
             "grpc_port": 2228,
             "data_path": "/srv/mq/meta",
             "log": {"log_path": "/srv/mq/logs"},
+            "runtime": {"default_topic_replica_num": 1},
             "admin": {"password": "x"},
             "storage_runtime": {"data_path": ["/srv/mq/engine"]},
         },
@@ -70,3 +71,12 @@ def test_the_binary_is_known_before_the_node_id_is_discovered(make_node: MakeNod
     node = make_node(raft_commands=commands)
     unread = replace(node, identity=replace_id(node.identity, id=node.name))
     assert external_supervisor(SYSTEM, unread, "raft")
+
+
+@pytest.mark.parametrize(("text", "replicas"), [("", 2), ("[runtime]\npprof_enable = false\n", 1)])
+def test_the_default_number_of_replicas_depends_on_the_runtime_section(
+    text: str, replicas: int
+) -> None:
+    found = Discovery().variables(RunningProcess(ARGUMENTS, {}, {str(SERVER): text}))
+    (node,) = make_nodes(SYSTEM, {"n1": {"raft_node_id": 1, "raft_address": "192.0.2.7", **found}})
+    assert settings_of(node).values["runtime.default_topic_replica_num"] == replicas

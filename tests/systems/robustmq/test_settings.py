@@ -9,7 +9,7 @@ import pytest
 
 from raftfleet.errors import Mark, SourceError, UsageError
 from raftfleet.inventory.marked import MarkedDict
-from raftfleet.systems.robustmq.settings import settings_of
+from raftfleet.systems.robustmq.settings import REPLICAS, settings_of
 
 if TYPE_CHECKING:
     from tests.systems.conftest import MakeNode
@@ -160,3 +160,25 @@ def test_an_ipv6_address_is_refused_for_the_broker(make_node: MakeNode, address:
     with pytest.raises(UsageError, match="n1: the broker listens on IPv4 only") as caught:
         settings_of(node, [node])
     assert "raft_address" in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("count", "variables", "replicas"),
+    [
+        (3, {}, 2),
+        (1, {}, 1),
+        (3, {"robustmq_topic_replicas": "3"}, 3),
+        (3, {"robustmq_topic_replicas": 5}, 3),
+        (3, {"robustmq_config": {"runtime": {"default_topic_replica_num": 1}}}, 1),
+    ],
+)
+def test_topics_are_replicated_as_far_as_the_cluster_allows(
+    make_node: MakeNode, count: int, variables: dict[str, Any], replicas: int
+) -> None:
+    nodes = [make_node(**variables)] * count
+    assert settings_of(nodes[0], nodes).values[REPLICAS] == replicas
+
+
+def test_a_topic_needs_at_least_one_replica(make_node: MakeNode) -> None:
+    error = settings_error(make_node, {}, robustmq_topic_replicas=0)
+    assert "robustmq_topic_replicas must be a positive integer" in str(error)
