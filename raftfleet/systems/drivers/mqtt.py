@@ -10,9 +10,10 @@ from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final
 
 from paho.mqtt import client as paho
-from paho.mqtt.enums import CallbackAPIVersion, MQTTProtocolVersion
+from paho.mqtt.enums import CallbackAPIVersion, MQTTErrorCode, MQTTProtocolVersion
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
+from paho.mqtt.reasoncodes import ReasonCode
 
 from raftfleet.systems.messaging import Confirmed, Guarantees, Message, MessagingClient
 from raftfleet.systems.protocol import Refused, Unknown, UnsentError
@@ -22,8 +23,6 @@ from .settings import Settings, describe, invalid
 if TYPE_CHECKING:
     import socket
     from collections.abc import Callable, Sequence
-
-    from paho.mqtt.reasoncodes import ReasonCode
 
     from raftfleet.systems.client import Target
 
@@ -118,7 +117,7 @@ class MqttClient(MessagingClient):
         return [
             Message(
                 partition=message.topic,
-                payload=message.payload,
+                payload=bytes(message.payload),
                 redelivered=bool(message.dup),
                 receipt=message,
             )
@@ -183,6 +182,7 @@ class _Connection(paho.Client):
             manual_ack=True,
         )
         self._settings, self._timeout, self._durable = settings, timeout, durable
+        self.max_inflight_messages = 0  # to paho, a rejected message stays in flight
         self.inbox: list[paho.MQTTMessage] = []
         # The reason codes of responses, by packet id. CONNACK has no packet id.
         responses: dict[int | None, list[ReasonCode]] = {}
@@ -195,6 +195,17 @@ class _Connection(paho.Client):
     def _create_socket(self) -> socket.socket:
         """Replace paho's own connection code, in order to use the SSH tunnel and the TLS options."""
         return self._settings.connect(self._settings.servers[0], self._timeout)
+
+    def _handle_pubrec(self) -> MQTTErrorCode:
+        """Report the rejection of a QoS 2 message. paho ignores the reason code in a PUBREC."""
+        packet = self._in_packet["packet"]
+        if (
+            len(packet) > 2
+            and (code := ReasonCode(PacketTypes.PUBREC, identifier=packet[2])).is_failure
+        ):
+            self._responses[int.from_bytes(packet[:2], "big")] = [code]
+            return MQTTErrorCode.MQTT_ERR_SUCCESS
+        return super()._handle_pubrec()
 
     def log_in(self, keepalive: int) -> None:
         """Connect and wait for CONNACK. Raises `OSError` if the broker does not accept the client."""

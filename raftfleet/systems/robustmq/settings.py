@@ -48,7 +48,7 @@ class Settings(Record, frozen=True):
         roles = self.values["roles"]
         return isinstance(roles, list) and role in roles
 
-    def setting(self, key: str) -> Value | None:
+    def setting(self, key: str) -> object:
         """Return the setting with the given dotted key, or the broker's default if it is not set."""
         return self.values.get(key, server_keys()[key].default)
 

@@ -17,15 +17,13 @@ from typing import TYPE_CHECKING, Any
 from cryptography import x509
 
 from raftfleet.systems.client import Target
-from raftfleet.systems.drivers import load_client
+from raftfleet.systems.drivers import MESSAGING_DRIVERS, load_client, load_messaging_client
 from tests.cluster.api.test_routes import certificate
 from tests.requirements import need
 from tests.transport.sshd import free_port, processes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
-
-    from raftfleet.systems.client import Client
 
 HERE = "127.0.0.1"
 CERTIFIED_NAME = "db.test"
@@ -65,10 +63,11 @@ class Server:
     def key(self) -> str:
         return str(self.folder / "key.pem")
 
-    def client(self, options: dict[str, object] | None = None, **changes: Any) -> Client:
+    def client(self, options: dict[str, object] | None = None, **changes: Any) -> Any:
         merged = {**self.options, **(options or {})}
         given = {"name": "app", "address": self.address, "timeout": PATIENCE, **changes}
-        return load_client(self.driver, Path())(Target(options=merged, **given))
+        load: Any = load_messaging_client if self.driver in MESSAGING_DRIVERS else load_client
+        return load(self.driver, Path())(Target(options=merged, **given))
 
     def run(self, *words: object) -> str:
         command = list(map(str, words))
@@ -268,7 +267,7 @@ def etcd(server: Server) -> None:
 
 def mqtt(server: Server) -> None:
     need("mosquitto")
-    server.run("mosquitto_passwd", "-cb", "passwords", "app", PASSWORD)
+    server.run("mosquitto_passwd", "-c", "-b", "passwords", "app", PASSWORD)
     (server.folder / "acl").write_text("user app\ntopic readwrite #\ntopic deny forbidden\n")
     (server.folder / "mosquitto.conf").write_text(
         f"listener {server.port} {HERE}\ncertfile {server.certificate}\nkeyfile {server.key}\n"

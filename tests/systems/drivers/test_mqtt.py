@@ -40,7 +40,7 @@ def connect(broker: Server, request: pytest.FixtureRequest) -> Iterator[Connect]
     with ExitStack() as clients:
 
         def opened(subscription: str = "", target: Any = (), **options: object) -> MqttClient:
-            client: Any = broker.client(options, prefix=f"{request.node.name}-", **dict(target))
+            client = broker.client(options, prefix=f"{request.node.name}-", **dict(target))
             clients.enter_context(closing(client)).open()
             if subscription:
                 client.subscribe(subscription, client.partitions())
@@ -142,15 +142,16 @@ def test_a_consumer_raises_when_it_is_disconnected(connect: Connect) -> None:
         consumer.receive(PATIENCE)
 
 
-def test_a_paused_broker_causes_a_timeout(connect: Connect, broker: Server) -> None:
-    producers: list[MqttClient] = []
-    eventually(lambda: not producers.append(connect(target={"timeout": 0.3})))  # type: ignore[func-returns-value]
+def test_a_paused_broker_causes_a_timeout(broker: Server) -> None:
+    producer = broker.client(timeout=0.3)
+    eventually(lambda: producer.open() is None)  # on a busy machine, the login can time out
     broker.send(signal.SIGSTOP)
     try:
         with pytest.raises(TimeoutError, match=r"no response within 0\.3 s"):
-            producers[0].send("topic", b"")
+            producer.send("topic", b"")
     finally:
         broker.send(signal.SIGCONT)
+        producer.close()
 
 
 def unconnected(**options: object) -> MqttClient:
