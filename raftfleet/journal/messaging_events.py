@@ -68,6 +68,7 @@ class MessagingDescribed(Event, frozen=True, kw_only=True, tag="messaging.descri
         no_duplicates: Whether they guarantee that a message is stored only once.
         ordered: Whether they guarantee that a producer's messages in one partition stay in order.
         settings: The settings that decide these guarantees, as text, such as ``acks=all``.
+        lossless: The settings that would prevent loss, as text, if ``no_loss`` is false.
         timeout: The number of seconds after which a client gives up on one operation.
     """
 
@@ -83,6 +84,7 @@ class MessagingDescribed(Event, frozen=True, kw_only=True, tag="messaging.descri
     no_duplicates: bool
     ordered: bool
     settings: str
+    lossless: str = ""
     timeout: float = 0.0
 
 
@@ -90,10 +92,12 @@ class MessagingOmitted(Event, frozen=True, kw_only=True, tag="messaging.omitted"
     """The product has the messaging clients ``workloads``, but this drill did not run them.
 
     ``reason`` is "" if they were not selected. Otherwise it explains why they could not run.
+    ``covered`` names the part of the product that the drill's key-value writes reach, if known.
     """
 
     workloads: tuple[str, ...]
     reason: str = ""
+    covered: str = ""
 
 
 class DeliveryChecked(Event, frozen=True, kw_only=True, tag="messaging.checked"):
