@@ -16,6 +16,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.values import WriteRequest
 
 from .finding import Check, Finding, Severity
+from .missing_evidence import HINT_WRITES_PAUSED
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -63,8 +64,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for node, spans in sorted(alone.items()):
         serves = node in window.voters and node not in window.after.witnesses
         if serves and node not in tried and longer(_LONG, spans):
-            text = f"no write was sent to {node} while it could reach {too_few}, so this was not tested"
-            hint = "keep the writers running for the whole drill"
+            text = f"no write was sent to {node} while it could reach {too_few}, so it is unknown whether it would acknowledge one"
+            hint = HINT_WRITES_PAUSED
             yield Finding(_NAME, Severity.GAP, text, node, hint=hint)
 
 

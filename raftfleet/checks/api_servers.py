@@ -27,7 +27,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         through = f"through {changes.server}"
         if changes.slowest is None:
             text = f"no `kubectl apply` succeeded {through}: {changes.reason}"
-            hint = "to skip the API servers, set kubernetes_config: '' in the inventory"
+            hint = "check that `kubectl` works with that API server. To skip the API servers, set `kubernetes_config: ''` in the inventory"
             yield Finding(_NAME, Severity.GAP, text, node, stated=True, hint=hint)
         elif changes.failed is not None:
             yield from _failed(window, changes, f"`kubectl apply` {through} failed for", node)

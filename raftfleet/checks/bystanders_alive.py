@@ -48,7 +48,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(
             _NAME,
             Severity.GAP,
-            "no node's process was checked during the run, so a crash or restart may have been missed",
+            "raftfleet could not check any node's process during the run, so a crash or restart may have been missed",
+            hint="check with `raftfleet ping` that the hosts are reachable over SSH, and run the drill again",
         )
 
 
@@ -136,7 +137,7 @@ def _end(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
         text = f"{process.node} exited unexpectedly (status {process.exited.status}), although the drill did not target it"
         yield Finding(_NAME, Severity.VIOLATION, text, process.node, t=process.exited.at.hi)
     elif process.rebooted and window.inside(process.vanished_index):
-        text = f"the host of {process.node} rebooted, and its process ended with it"
+        text = f"the host of {process.node} rebooted unexpectedly, which ended the node's process"
         yield Finding(_NAME, Severity.GAP, text, process.node, t=process.vanished)
     elif process.vanished is not None and window.inside(process.vanished_index):
         text = f"the process of {process.node} disappeared or was replaced, although the drill did not target it"
@@ -200,5 +201,7 @@ def _looked_at(window: DrillFacts, process: NodeProcess, action: int) -> bool:
 
 
 BYSTANDERS_ALIVE = Check(
-    _NAME, _judge, hint="read the kernel log and the supervisor's log on that host"
+    _NAME,
+    _judge,
+    hint="look for the cause in the node's log, and in `dmesg` and `journalctl` on its host",
 )

@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from .finding import Check, Finding, Severity
+from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -35,8 +36,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         if _differing(listing):
             yield Finding(_NAME, Severity.WARNING, _text(name, listing), name, t=listing.t)
     if not compared:
-        text = "no node's key listing was compared with its local data while writes were stopped"
-        yield Finding(_NAME, Severity.GAP, text)
+        text = "no node's API could list its keys while writes were stopped, so a stale key cache cannot be ruled out"
+        yield Finding(_NAME, Severity.GAP, text, hint=HINT_RERUN)
 
 
 def _differing(listing: ListingRead | None) -> int:
@@ -51,9 +52,11 @@ def _text(name: str, listing: ListingRead) -> str:
     if listing.extra.count:
         some = ", ".join(listing.extra.examples[:3])
         parts.append(f"shows {listing.extra.count} keys that are not in its local data ({some})")
-    return f"the key listing of {name} {' and '.join(parts)}"
+    return f"the list of keys from the API of {name} {' and '.join(parts)}"
 
 
 CACHE_AGREES = Check(
-    _NAME, _judge, hint="restart that node after it has caught up: it loads the listing at startup"
+    _NAME,
+    _judge,
+    hint="restart that node after it has caught up: it rebuilds its key cache at startup",
 )

@@ -16,6 +16,7 @@ from raftfleet.journal.agreement import SETTLES, group_disagreements
 from raftfleet.journal.cluster_state import ProcessState
 
 from .finding import Check, Finding, Severity
+from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -37,7 +38,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(
             _NAME,
             Severity.GAP,
-            "no node was up when the drill ended, so convergence cannot be checked",
+            "no node was up when the drill ended, so it is unknown whether the nodes agree on a leader and on their log",
+            hint="start the nodes with `raftfleet up`. A drill that leaves them down must not list `converges` under `expects:`",
         )
         return
     settles = min(SETTLES, window.end - window.start)
@@ -56,13 +58,17 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             yield Finding(_NAME, severity, text, node, group, window.end)
     if not cluster_state.groups:
         yield Finding(
-            _NAME, Severity.GAP, "no Raft group was observed, so convergence cannot be checked"
+            _NAME,
+            Severity.GAP,
+            "no node reported its Raft status, so it is unknown whether the nodes agree on a leader and on their log",
+            hint=HINT_RERUN,
         )
     if len(nodes) == 1:
         yield Finding(
             _NAME,
             Severity.GAP,
-            f"only {nodes[0]} was up when the drill ended, so convergence cannot be checked",
+            f"only {nodes[0]} was up when the drill ended, so there is no other node to compare its leader and log with",
+            hint="start the other nodes with `raftfleet up`, and run the drill again",
         )
 
 
@@ -93,5 +99,5 @@ CONVERGES = Check(
     _NAME,
     _judge,
     hint="run `raftfleet status` to see whether the nodes still disagree, and read their logs in logs/ of the run directory",
-    gap_hint="check with `raftfleet status` that all nodes are up and respond, and run the drill again",
+    gap_hint=HINT_RERUN,
 )

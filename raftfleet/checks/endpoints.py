@@ -42,7 +42,12 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for endpoint in window.endpoints:
         if endpoint.bug:
             hint = "fix the client class, and run the drill again"
-            yield _finding(endpoint, Severity.GAP, f"was not measured: {endpoint.bug}", hint)
+            yield _finding(
+                endpoint,
+                Severity.GAP,
+                f"was not measured, because its client class has a bug: {endpoint.bug}",
+                hint,
+            )
             continue
         yield from _recovery(window, endpoint)
         yield from _outage(window, endpoint)
@@ -68,7 +73,7 @@ def _recovery(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]
             text = f"{_not_recovered(failure)}, but much of that time was not observed"
             yield _finding(endpoint, Severity.GAP, text, _hint_via(endpoint) or _HINT_AGAIN)
         elif not failure.failed:
-            text = f"{_not_recovered(failure)}: no operation failed, but too few completed"
+            text = f"{_not_recovered(failure)}: no request failed, but too few completed to confirm a recovery"
             yield _finding(endpoint, Severity.GAP, text, "raise the endpoint's `recovery_timeout`")
         else:
             first, *others = failure.connections
@@ -141,7 +146,8 @@ def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
         text = (
             f"could not be checked for lost writes: {endpoint.read_back_error or 'not read back'}"
         )
-        yield _finding(endpoint, Severity.GAP, text, stated=enforced)
+        hint = "check that the endpoint serves reads after the faults, and run the drill again"
+        yield _finding(endpoint, Severity.GAP, text, hint, stated=enforced)
     if endpoint.lost:
         hint = (
             "check whether the endpoint sent writes to a former leader or reads to a stale replica"
@@ -168,7 +174,9 @@ def _residue(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
             and event.endpoint == endpoint.name
             and event.reason
         ):
-            text = f"could not delete the keys with the prefix {event.prefix}: {event.reason}"
+            text = (
+                f"could not delete the drill's keys with the prefix {event.prefix}: {event.reason}"
+            )
             hint = "run `raftfleet heal` when the endpoint works again"
             yield _finding(endpoint, Severity.WARNING, text, hint)
 

@@ -250,7 +250,7 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
         have = counts.get(name)
         if have is None:
             yield _gap(
-                f"the drill requires {name}: {wanted}, but this version of raftfleet cannot count {name}",
+                f"the drill requires `{name}: {wanted}` under `evidence:`, but this version of raftfleet cannot count `{name}`",
                 HINT_VERSION,
             )
         elif have < wanted and name == "leader_returns" and (why := _why_no_leader_returns(window)):
@@ -267,7 +267,9 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
         elif have < wanted:
             yield _gap(*shortfall(window, name, have, wanted))
     if window.cluster is None:
-        yield _gap("the journal does not contain a description of the cluster", HINT_COPY)
+        yield _gap(
+            "the run's journal does not record which product and nodes were tested", HINT_COPY
+        )
     yield from _missing_parts(window)
     yield from _no_expected_range(window)
     if not counts["nodes_seen"]:
@@ -349,7 +351,7 @@ def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
     if window.after.leaderless and "failover" in window.drill.stated:
         yield _gap(
             "the failover limit cannot be checked, because the system has no leader",
-            "limit the duration of write outages instead: max_outage",
+            "remove the failover limit, and limit the duration of write outages with `max_outage` instead",
         )
     if cluster and (left_out := [name for name in checks if inapplicable(name, cluster)]):
         text = f"these checks do not apply to {cluster.system}: {', '.join(left_out)}"
@@ -362,7 +364,7 @@ def _no_expected_range(window: DrillFacts) -> Iterator[Finding]:
     limited = drill.budget.keys() & {"failover", "outage"}
     if cluster and cluster.timing is None and compared and not limited:
         why = cluster.why_lacking.get("timing")
-        text = "failovers and outages are only measured, because there is no expected range and no limit"
+        text = "failovers and outages are measured but not judged, because no `max_failover` or `max_outage` is set and their expected duration is unknown"
         yield Finding(_NAME, Severity.NOTE, f"{text}: {why}" if why else text)
 
 
@@ -445,8 +447,8 @@ def _undone_early(window: DrillFacts) -> Iterator[Finding]:
     for fault in window.faults:
         if fault.undone_by == "deadman":
             text = (
-                f"the {fault.kind} of {', '.join(fault.targets)} ended early: the host undid it, as it "
-                "had received no lock renewal for too long"
+                f"the {fault.kind} of {', '.join(fault.targets)} ended early: the host undid it as a safety measure, as it "
+                "had received no lock renewal from raftfleet for too long"
             )
             lo, hi = max(fault.lo, fault.hi - _LOCK_SILENCE), fault.hi
             stalled = within(window.observation_gaps.late_ticks, lo, hi)
@@ -457,7 +459,7 @@ def _undone_early(window: DrillFacts) -> Iterator[Finding]:
 def _unseen_groups(window: DrillFacts) -> Iterator[Finding]:
     seen = {view.group for view in (*window.opening, *window.status_changes)}
     if not seen:
-        yield _gap("no Raft group was observed", HINT_STATUS)
+        yield _gap("no node reported its Raft status during the drill", HINT_STATUS)
         return
     for group in window.after.groups:
         if group not in seen:
@@ -485,7 +487,7 @@ def _watch(window: DrillFacts) -> Iterator[Finding]:
     if watched < window.drill.watch - max(0.1, 0.05 * window.drill.watch):
         yield _gap(
             f"the cluster was observed for only {watched:.1f} s after the last action ({window.drill.watch:g} s required)",
-            "the observation period was cut short: run the drill again",
+            "run the drill again, and do not interrupt it while it waits for delayed effects of its faults",
         )
 
 
@@ -606,7 +608,7 @@ def _missing_ticks(window: DrillFacts) -> Iterator[Finding]:
     ticks = [window.start, *(event.t for event in window.of(ev.CoverageSampled)), window.end]
     for before, after in pairwise(ticks):
         if after - before > TICKS_LATE:
-            text = f"the controller recorded no observations for {after - before:.1f} s"
+            text = f"raftfleet recorded no observations of the nodes for {after - before:.1f} s"
             yield Finding(_NAME, Severity.GAP, text, t=before, hint=HINT_CONTROLLER)
 
 
@@ -639,9 +641,7 @@ def _holes(journal: Journal) -> Iterator[Finding]:
             yield _gap(f"events {low} to {high} are missing from the journal", HINT_COPY)
     for before, after in pairwise(seqs):
         if after <= before:
-            text = (
-                f"event {after} follows event {before}, so the file contains more than one journal"
-            )
+            text = f"the journal's event {after} follows event {before}, so the file contains more than one journal"
             yield _gap(text, HINT_COPY)
             return
 

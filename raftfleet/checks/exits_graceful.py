@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from raftfleet.analysis.exits import Exit, ExitClass
 
 from .finding import Check, Finding, Severity
+from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -32,10 +33,15 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     ]
     for process in unseen:
         text = f"it is unknown how {process.node} exited: its host was unreachable when the node was being stopped"
-        yield Finding("exits-graceful", Severity.GAP, text, process.node, t=process.vanished)
+        yield Finding(
+            "exits-graceful", Severity.GAP, text, process.node, t=process.vanished, hint=HINT_RERUN
+        )
     if not window.exits and not unseen:
         yield Finding(
-            "exits-graceful", Severity.GAP, "no node was stopped, so there is no exit to check"
+            "exits-graceful",
+            Severity.GAP,
+            "no node was stopped during the drill, so there is no shutdown to check",
+            hint="add a `raft_stop` task to the drill, or remove `exits-graceful` from `expects:`",
         )
     for exit_ in window.exits:
         yield from _exit(exit_)

@@ -150,7 +150,7 @@ def _censored(failover: Failover) -> Finding:
     assert failover.elected is not None  # noqa: S101 - a censored failover has a lower bound
     waited = f"{failover.elected.lo:.2f} s"
     if failover.predicted is None:
-        text = f"{failover.group}: no leader was elected within {waited}, and the expected range is unknown"
+        text = f"{failover.group}: no leader was elected within {waited}, and the expected failover time of this cluster is unknown"
         return _finding(failover, Severity.GAP, text)
     expected = f"{failover.predicted.lo:.2f}-{failover.predicted.hi:.2f} s"
     if failover.elected.lo > failover.predicted.hi:

@@ -29,7 +29,9 @@ if TYPE_CHECKING:
 __all__ = ["LATENCY", "counted_latency"]
 
 _NAME = "latency"
-_HINT_WRITE = "keep the writers running during the fault, or remove `max_latency`"
+_HINT_WRITE = (
+    "check in the drill's output why its write workload did not run, or remove `max_latency`"
+)
 
 
 class _Measured(NamedTuple):

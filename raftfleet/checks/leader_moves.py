@@ -12,7 +12,7 @@ from raftfleet.journal.values import reaction_of
 
 from .finding import Check, Finding, Severity
 from .host_loss import host_loss_findings
-from .missing_evidence import HINT_GAP
+from .missing_evidence import HINT_GAP, HINT_RERUN
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -31,10 +31,11 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             _NAME,
             Severity.GAP,
             "no node was stopped, paused or partitioned, so failover was not tested",
+            hint="add a task such as `raft_kill: {node: leader}` to the drill, or remove `leader-moves` from `expects:`",
         )
     for node, group in changes.unknown:
-        text = f"{group}: it is unknown whether {node} was leader when it was stopped"
-        yield Finding(_NAME, Severity.GAP, text, node, group)
+        text = f"{group}: it is unknown whether {node} was leader when it was stopped, so the failover cannot be judged"
+        yield Finding(_NAME, Severity.GAP, text, node, group, hint=HINT_RERUN)
     of_hosts = list(host_loss_findings(_NAME, window))
     yield from of_hosts
     explained = any(finding.severity is Severity.VIOLATION for finding in of_hosts)
@@ -42,7 +43,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         if not (explained and failover.outcome is Outcome.NO_QUORUM):
             yield from _failover(window, failover)
     for leader in changes.retained:
-        why = "the coordinator could still reach it"
+        why = "the coordinator that chooses the leader could still reach it"
         if leader.cause == "lose-store":
             why = "it could not reach the DCS, and no other node was elected"
         text = f"{leader.group}: {leader.node} correctly remained leader: {why}"
@@ -95,7 +96,7 @@ def not_exercised(check: str, failover: Failover) -> Finding:
         why = (
             f"{failover.victim} returned before another node was elected (term {failover.old_term})"
         )
-        hint = "keep the node down until another node is elected: raft_wait: {for: failover}"
+        hint = "keep the node down until another node is elected: add the task `raft_wait: {for: failover}`"
     text = f"{failover.group}: failover not exercised: {why}"
     if failover.unobserved and failover.outcome is Outcome.NOT_EXERCISED:
         text = (
@@ -123,5 +124,7 @@ def _move(move: Move) -> Finding:
 
 
 LEADER_MOVES = Check(
-    _NAME, _judge, hint="check the terms and leaders in the status.seen events of the journal"
+    _NAME,
+    _judge,
+    hint="read the nodes' logs in logs/ of the run directory. report.html there shows the leaders and terms over time",
 )

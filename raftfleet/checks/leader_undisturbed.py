@@ -32,7 +32,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(
             _NAME,
             Severity.GAP,
-            "no node reported itself as leader, so leader stability cannot be checked",
+            "no node reported itself as leader during the drill, so it is unknown whether the leader was stable",
+            hint="check with `raftfleet status` that the cluster has a leader, and run the drill again",
         )
 
 

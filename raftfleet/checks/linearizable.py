@@ -39,7 +39,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(
             _NAME,
             Severity.GAP,
-            "no operation on a shared key received a response, so linearizability was not checked",
+            "none of raftfleet's concurrent reads and writes of its test key received a response, so linearizability was not checked",
+            hint="look for the errors in the `client.key` events of journal.jsonl in the run directory, and run the drill again",
         )
     elif reason := _may_be_lost(window.allowed_losses):
         text = f"linearizability was not checked, because acknowledged writes may be lost: {reason}"
@@ -57,7 +58,7 @@ def _of_key(key: str, operations: Sequence[Operation]) -> Iterator[Finding]:
     try:
         wrong = first_unexplained(operations)
     except UndecidedError:
-        text = f"linearizability of {key} is undecided: its {len(operations)} operations have too many possible orders"
+        text = f"linearizability of {key} is undecided: its {len(operations)} operations have too many possible orders to search"
         yield Finding(_NAME, Severity.GAP, text, stated=True)
         return
     if wrong:
@@ -139,5 +140,5 @@ READS_AND_WRITES_IN_ORDER = Check(
     _NAME,
     _judge,
     hint="locks and counters on this system are unsafe: report it to its maintainers with the client.key events of the journal",
-    gap_hint="check the outcomes of the client.key events in the journal, and run the drill again",
+    gap_hint="run the drill again. The `client.key` events of journal.jsonl show which requests timed out or failed",
 )

@@ -48,8 +48,20 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                 yield from _lost(holding, answers)
         held += len(holdings)
         yield from _concurrent_holders(sorted(holdings, key=lambda held_lock: held_lock.taken.t))
-    if not held:
-        yield Finding(_NAME, Severity.GAP, "no client acquired a lock, so locking was not tested")
+    if not by_lock:
+        yield Finding(
+            _NAME,
+            Severity.GAP,
+            "the drill sent no lock request, so it is unknown whether the product's locks are exclusive",
+            hint="locks are tested only in drills that write, on products that have locks. Otherwise remove `locks-hold` from `expects:`",
+        )
+    elif not held:
+        yield Finding(
+            _NAME,
+            Severity.GAP,
+            "every attempt of raftfleet's test clients to acquire a lock failed, so it is unknown whether the product's locks are exclusive",
+            hint="look for the errors in the `client.lock` events of journal.jsonl in the run directory, and run the drill again",
+        )
 
 
 def _holding(responses: Iterable[ev.SharedLockUsed]) -> _Holding | None:
@@ -104,5 +116,4 @@ LOCKS_HOLD = Check(
     _NAME,
     _judge,
     hint="the lock does not guarantee mutual exclusion: report it to the system's maintainers with the client.lock events of the journal",
-    gap_hint="check in the client.lock events of the journal why the requests failed",
 )

@@ -73,6 +73,7 @@ def _missing(window: DrillFacts) -> Iterator[Finding]:
                 Severity.GAP,
                 f"the log of {name} was collected but not analysed, so errors in it may have been missed",
                 name,
+                hint="search the node's log for errors yourself, in logs/ of the run directory, or run the drill again",
             )
         else:
             yield from _ends_early(window, name, files)
@@ -82,10 +83,9 @@ def _ends_early(window: DrillFacts, name: str, files: list[ev.LogCollected]) -> 
     newest = [event.newest for event in files if event.newest is not None]
     up = window.after.node(name).process is ProcessState.ALIVE
     if up and len(newest) == len(files) and max(newest) < window.end - _SILENCE:
-        text = (
-            f"the log of {name} ends {window.end - max(newest):.0f} s before the end of the drill"
-        )
-        yield Finding(_NAME, Severity.GAP, text, name)
+        text = f"the log of {name} ends {window.end - max(newest):.0f} s before the end of the drill, so later errors may have been missed"
+        hint = "check on the host that the node still writes to this log, and that its disk is not full"
+        yield Finding(_NAME, Severity.GAP, text, name, hint=hint)
 
 
 LOGS_CLEAN = Check(_NAME, _judge, hint=_READ)

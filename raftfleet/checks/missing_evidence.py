@@ -13,20 +13,30 @@ if TYPE_CHECKING:
 __all__ = [
     "HINT_CONTROLLER",
     "HINT_GAP",
+    "HINT_NO_WRITES",
+    "HINT_RERUN",
     "HINT_STATUS",
     "HINT_VERSION",
+    "HINT_WRITES_PAUSED",
     "shortfall",
     "silence_hint",
 ]
 
 HINT_CONTROLLER: Final = "raftfleet itself was stalled: repeat the drill from a machine that is not overloaded or suspended"
-HINT_GAP: Final = "fix the cause of the observation gap and run the drill again"
+HINT_GAP: Final = "raftfleet could not observe the nodes for a while: check the load and the SSH connections of this machine, then rerun"
 HINT_VERSION: Final = "judge the run with the version of raftfleet that recorded it, or a newer one"
 _ALSO_SILENT: Final = 1.0
 """Seconds for which all other nodes must also be silent before general overload is suspected."""
-_HINT_WRITES: Final = "`raftfleet analyze` shows the outages; if there are none, raise write_rate or lengthen the drill"
+_HINT_WRITES: Final = "`raftfleet analyze` shows the outages; if there are none, raise `write_rate` or lengthen the drill"
 _HINT_TASKS: Final = "check in the task output why the drill's tasks were skipped or had no effect"
 HINT_STATUS: Final = "`raftfleet status` shows why nodes do not respond"
+HINT_RERUN: Final = (
+    "check with `raftfleet status` that all nodes are up and respond, and run the drill again"
+)
+HINT_WRITES_PAUSED: Final = "writes pause once a node that is down has missed `write_budget` log entries: raise `write_budget`, or shorten the fault"
+HINT_NO_WRITES: Final = (
+    "check in the drill's output why its write workload did not run, and run the drill again"
+)
 
 _SHORTFALLS: Final = {
     "acknowledged_writes": ("acknowledged writes", _HINT_WRITES),
@@ -53,7 +63,10 @@ _SHORTFALLS: Final = {
         "collected log lines",
         "check that the nodes log, and that the login user can read their logs",
     ),
-    "starts": ("nodes that were started and became ready", "read the nodes' logs in logs/"),
+    "starts": (
+        "nodes that were started and became ready",
+        "read the nodes' logs in logs/ of the run directory",
+    ),
     "maintenance_operations": ("completed maintenance commands", _HINT_TASKS),
     "switchovers": ("completed switchovers", _HINT_TASKS),
     "strikes": ("injected faults and stops", _HINT_TASKS),

@@ -103,7 +103,10 @@ def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -
         highest[key], latest[key] = max(before, number), view
     if not seen:
         yield Finding(
-            name, Severity.GAP, f"no node reported its {what}, so a decrease cannot be detected"
+            name,
+            Severity.GAP,
+            f"no node reported `{what}` in its Raft status, so raftfleet could not check that it never decreases",
+            hint=_HINT_GAP,
         )
 
 
@@ -219,7 +222,7 @@ def _within(window: DrillFacts) -> Iterator[Finding]:
         seen = True
         if applied > last and (view.node, view.group) not in reported:
             reported.add((view.node, view.group))
-            text = f"{view.group}: {view.node} applied index {applied}, but its log ends at {last}"
+            text = f"{view.group}: {view.node} applied index {applied}, but its Raft log ends at {last}"
             yield Finding(
                 "applied-within-log", Severity.VIOLATION, text, view.node, view.group, view.t
             )
@@ -227,7 +230,8 @@ def _within(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(
             "applied-within-log",
             Severity.GAP,
-            "no node reported both its applied index and its last log index, so they cannot be compared",
+            "no node reported both its applied index and its last log index, so raftfleet could not check that nodes apply only entries of their log",
+            hint=_HINT_GAP,
         )
 
 

@@ -45,8 +45,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         seconds = sum(sample.t - sample.since for sample in samples)
         if seconds < _ENOUGH:
             if node.process is not ProcessState.DOWN:
-                text = f"the CPU usage of {name} was sampled for only {seconds:.1f} s without a fault ({_ENOUGH:g} s required)"
-                hint = "keep all nodes up for at least 10 s before the drill ends"
+                text = f"a busy loop in {name} cannot be ruled out: its CPU usage was sampled for only {seconds:.1f} s without a fault ({_ENOUGH:g} s required)"
+                hint = "keep all nodes up for at least 10 s before the drill ends, for example with `watch: 10` under `drill:`"
                 yield Finding(_NAME, Severity.GAP, text, name, hint=hint)
             continue
         longest = _longest(samples)

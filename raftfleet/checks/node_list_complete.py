@@ -15,6 +15,7 @@ from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.record import Record
 
 from .finding import Check, Finding, Severity
+from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -65,7 +66,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for name, node in sorted(window.after.nodes.items()):
         if name not in watch.read and node.process is not ProcessState.DOWN:
             text = f"the node list of {name} was not read, so it is unknown whether {name} sees all its peers"
-            yield Finding(_NAME, Severity.GAP, text, name)
+            yield Finding(_NAME, Severity.GAP, text, name, hint=HINT_RERUN)
 
 
 def _severity(window: DrillFacts, omission: _Missing) -> Severity:

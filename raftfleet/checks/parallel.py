@@ -69,7 +69,8 @@ def _result(pid: int, reader: int) -> Any:
     os.waitpid(pid, 0)
     if not payload:
         raise ChildProcessError(
-            "a worker process exited before it had finished judging a drill. It may have run out of memory"
+            "a raftfleet worker process exited while it computed a drill's verdict. It may have run out of memory: "
+            "free memory on this machine, and get the verdict with `raftfleet analyze`"
         )
     result, error = pickle.loads(payload)  # noqa: S301 - from a copy of this process
     if error is not None:

@@ -92,7 +92,7 @@ def _failure(window: DrillFacts, check: str, operation: Operation, text: str) ->
 SWITCHOVER_COMPLETES = Check(
     _SWITCHOVER,
     _judge_switchovers,
-    hint="read the leader's log in logs/, and check that a follower is eligible and has caught up",
+    hint="read the leader's log in logs/ of the run directory, and check that a follower is eligible and has caught up",
 )
 MAINTENANCE_COMPLETES = Check(
     _MAINTENANCE,

@@ -24,7 +24,7 @@ from raftfleet.journal.values import Interval, reaction_of
 
 from .damaged_journal import HINT_COPY
 from .finding import Check, Finding, Severity
-from .missing_evidence import HINT_GAP
+from .missing_evidence import HINT_GAP, HINT_NO_WRITES, HINT_WRITES_PAUSED
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -36,8 +36,9 @@ if TYPE_CHECKING:
 __all__ = ["PROGRESS", "longest_outage"]
 
 _NAME = "progress"
-_HINT_WRITE = "keep the writers running for the whole drill"
-_HINT_OFTEN = "raise write_rate, and raise write_budget so that the writers can sustain that rate"
+_HINT_OFTEN = (
+    "raise `write_rate`, and raise `write_budget` so that the writers can sustain that rate"
+)
 _INSTANT = 0.001
 _SLOTS = 4
 _MOST_ROUNDS = 3
@@ -121,7 +122,7 @@ def _undecided(window: DrillFacts, outage: Outage, budget: float) -> Finding | N
         return None
     limit = window.drill.stated.get("outage", f"budget {budget:g} s")
     text = f"{_described(outage, limit)}; it is unknown whether the outage exceeded the limit"
-    hint = HINT_COPY if window.holes else HINT_GAP if outage.gaps else _HINT_WRITE
+    hint = HINT_COPY if window.holes else HINT_GAP if outage.gaps else HINT_WRITES_PAUSED
     return Finding(
         _NAME, Severity.GAP, text, t=outage.start, cause=outage.cause, stated=stated, hint=hint
     )
@@ -311,8 +312,8 @@ def _missing_writes(window: DrillFacts) -> Iterator[Finding]:
     spans = writing(window)
     if not window.of(ev.WriteEnded):
         stated = "outage" in window.drill.stated
-        text = "nothing was written during the drill"
-        yield Finding(_NAME, Severity.GAP, text, stated=stated, hint=_HINT_WRITE)
+        text = "nothing was written during the drill, so write outages were not measured"
+        yield Finding(_NAME, Severity.GAP, text, stated=stated, hint=HINT_NO_WRITES)
         return
     for absence in window.absences:
         if absence.lo < window.start or absence.lo > window.end:
@@ -320,8 +321,10 @@ def _missing_writes(window: DrillFacts) -> Iterator[Finding]:
         if not any(
             span.lo <= min(absence.hi, window.end) and span.hi >= absence.lo for span in spans
         ):
-            text = f"nothing was written during the {absence.kind} of {absence.node}"
-            yield Finding(_NAME, Severity.GAP, text, absence.node, t=absence.lo, hint=_HINT_WRITE)
+            text = f"nothing was written during the {absence.kind} of {absence.node}, so an outage would have been missed"
+            yield Finding(
+                _NAME, Severity.GAP, text, absence.node, t=absence.lo, hint=HINT_WRITES_PAUSED
+            )
     if spans:  # the start of every writer may be missing from a damaged journal
         yield from _ended_early(window, max(span.hi for span in spans))
 
@@ -333,8 +336,8 @@ def _ended_early(window: DrillFacts, last: float) -> Iterator[Finding]:
     writing_seconds = last - max(back)
     if writing_seconds < window.drill.watch * (1 - _LAG) - _LAG:
         unwatched = min(window.drill.watch - writing_seconds, window.end - last)
-        text = f"nothing was written in the last {unwatched:.1f} s of the observation period"
-        yield Finding(_NAME, Severity.GAP, text, hint=_HINT_WRITE)
+        text = f"nothing was written in the last {unwatched:.1f} s of the observation period, so a late outage would have been missed"
+        yield Finding(_NAME, Severity.GAP, text, hint=HINT_WRITES_PAUSED)
 
 
 PROGRESS = Check(_NAME, _judge, hint="run `raftfleet analyze` to see each outage and its cause")

@@ -52,7 +52,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             _NAME,
             Severity.GAP,
             text,
-            hint="run writers that overwrite and read registers during the drill",
+            hint="`raftfleet analyze` shows the outages; if there are none, raise `write_rate` or lengthen the drill",
         )
 
 

@@ -21,6 +21,7 @@ from raftfleet.journal.fold import same_process
 from raftfleet.record import Record
 
 from .finding import Check, Finding, Severity
+from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -52,7 +53,12 @@ class _Return(Record):
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     returns = [rejoin for rejoin in _followed(window) if rejoin.known]
     if not returns:
-        yield Finding(_NAME, Severity.GAP, "no node was restarted, so there is no rejoin to check")
+        yield Finding(
+            _NAME,
+            Severity.GAP,
+            "no node was restarted during the drill, so there is no rejoin to check",
+            hint="add `raft_stop` and `raft_start` tasks to the drill, or remove `rejoins` from `expects:`",
+        )
     for rejoin in returns:
         yield from _recovery(window, rejoin.process)
         yield from _catching_up(window, rejoin)
@@ -209,7 +215,7 @@ def _catching_up(window: DrillFacts, rejoin: _Return) -> Iterator[Finding]:
         text = (
             f"it is unknown whether {node} caught up: no Raft group had a leader to compare it with"
         )
-        yield Finding(_NAME, Severity.GAP, text, node)
+        yield Finding(_NAME, Severity.GAP, text, node, hint=HINT_RERUN)
     else:
         text = f"{node} did not catch up: {rejoin.lag}"
         yield Finding(_NAME, severity, text, node, t=window.end)

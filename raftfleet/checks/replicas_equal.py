@@ -13,6 +13,7 @@ from raftfleet.analysis.replica_reads import ReadRound, nodes_not_read
 from raftfleet.journal.agreement import minority
 
 from .finding import Check, Finding, Severity
+from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -130,5 +131,8 @@ def _describe(read: StoreRead) -> str:
 
 
 STORES_EQUAL = Check(
-    _NAME, _judge, hint="check in logs/ of the run directory whether the node installed a snapshot"
+    _NAME,
+    _judge,
+    hint="keep a copy of the nodes' data directories, and look in logs/ of the run directory for a snapshot or an error",
+    gap_hint=HINT_RERUN,
 )

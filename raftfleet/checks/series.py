@@ -148,7 +148,9 @@ class Series(Record, frozen=True):
             or any(cluster.timing != clusters[0].timing for cluster in clusters)
         ):
             text = "the build or the timeouts of the cluster changed between runs, so their results cannot be combined"
-            yield Finding("series", Severity.GAP, text, hint="start a new series: omit --continue")
+            yield Finding(
+                "series", Severity.GAP, text, hint="start a new series: omit `--continue`"
+            )
         if len(self.runs) < self.wanted:
             why = f": {self.stopped}" if self.stopped else ""
             text = f"{len(self.runs)} of {self.wanted} runs were completed{why}"

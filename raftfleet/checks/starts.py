@@ -9,6 +9,7 @@ from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.fold import same_process
 
 from .finding import Check, Finding, Severity
+from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -27,7 +28,12 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield from _process(window, process)
     yield from _never_began(window)
     if not started and not window.of(ev.NodeStartIntent) and not _survived(window):
-        yield Finding("starts", Severity.GAP, "no node was started, so there is no start to check")
+        yield Finding(
+            "starts",
+            Severity.GAP,
+            "no node was started during the drill, so there is no start to check",
+            hint="add a `raft_start` task for a stopped node to the drill, or remove `starts` from `expects:`",
+        )
 
 
 def _survived(window: DrillFacts) -> bool:
@@ -71,15 +77,16 @@ def _never_ready(
         yield Finding(
             "starts",
             Severity.NOTE,
-            f"{process.node} was stopped before it was ready, so this start was not checked",
+            f"{process.node} was started and then stopped again before it was ready, so the drill did not check whether that start would have succeeded",
             process.node,
         )
     elif process.exited is not None:
         text = f"exited before it was ready (status {process.exited.status})"
         yield _ended(window, process, text, process.exited.at.hi)
     elif process.rebooted:
-        text = f"the host of {process.node} rebooted before it was ready"
-        yield Finding("starts", Severity.GAP, text, process.node)
+        text = f"the host of {process.node} rebooted before the node was ready"
+        hint = "find the cause of the reboot with `journalctl -b -1` on that host, and run the drill again"
+        yield Finding("starts", Severity.GAP, text, process.node, hint=hint)
     elif process.vanished is not None:
         yield _ended(window, process, "disappeared before it was ready", process.vanished)
     elif process.wiped_at is not None:
@@ -90,8 +97,8 @@ def _never_ready(
         hint = f"check the inventory variables that the step `{failed.step}` uses, then run `raftfleet heal`"
         yield Finding("starts", Severity.GAP, text, process.node, hint=hint)
     elif window.cut or window.observation_gaps.lost(process.node, process.began):
-        text = f"it is unknown whether {process.node} became ready: it was not observed"
-        yield Finding("starts", Severity.GAP, text, process.node)
+        text = f"it is unknown whether {process.node} became ready: raftfleet could not observe it after its start"
+        yield Finding("starts", Severity.GAP, text, process.node, hint=HINT_RERUN)
     else:
         why = window.after.node(process.node).not_ready
         text = "was started and never became ready" + (f", because {why}" if why else "")
@@ -146,7 +153,7 @@ def _never_began(window: DrillFacts) -> Iterator[Finding]:
     for node, event in meant.items():
         unseen = window.cut or window.observation_gaps.lost(node, event.t)
         text = (
-            f"it is unknown whether {node} was started: it was not observed"
+            f"it is unknown whether {node} was started: raftfleet could not observe it after the start command"
             if unseen
             else f"{node} could not be started"
         )

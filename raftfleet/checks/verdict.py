@@ -328,7 +328,7 @@ def _checked(window: DrillFacts) -> Iterator[Finding]:
     drill = window.drill
     for name in drill.expects:
         if name not in CHECKS:
-            text = f"this version of raftfleet has no check {name}"
+            text = f"this version of raftfleet has no check {name}, which the drill lists under `expects:`"
             yield Finding(name, Severity.GAP, text, hint=HINT_VERSION)
     for check in CHECKS.values():
         if inapplicable(check.name, window.cluster):

@@ -26,7 +26,11 @@ _NAME = "watches-complete"
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     result = window.watches
     if result.defects and (reason := why_not_checked(window)):
-        yield Finding(_NAME, Severity.NOTE, f"watches were not checked, because {reason}")
+        yield Finding(
+            _NAME,
+            Severity.NOTE,
+            f"watches were not checked for missed or reordered events, because {reason}",
+        )
     elif result.defects:
         for defect in result.defects:
             yield Finding(

@@ -14,6 +14,7 @@ from raftfleet.analysis.replica_reads import ReadRound, keys_known_to_exist, las
 from raftfleet.analysis.write_rate import generated_writes
 
 from .finding import Check, Finding, Severity
+from .missing_evidence import HINT_RERUN
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -63,7 +64,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(_NAME, Severity.NOTE, text)
     if not stores.looked_for:
         text = "no acknowledged write was verified on any node, so data loss cannot be ruled out"
-        hint = "run writers during the drill, so that there are writes to verify"
+        hint = "`raftfleet analyze` shows whether no write was acknowledged or no node could be read. Fix that, and run the drill again"
         yield Finding(_NAME, Severity.GAP, text, hint=hint)
     yield from _followed_up(window.run.writes, window.read_rounds)
 
@@ -110,6 +111,6 @@ def _followed_up(history: WriteHistory, read: list[ReadRound]) -> Iterator[Findi
 WRITES_SURVIVE = Check(
     _NAME,
     _judge,
-    hint="copy the nodes' data directories before you wipe anything",
-    gap_hint="check with `raftfleet status` that the node is up and responds, and run the drill again",
+    hint="copy the nodes' data directories before you wipe anything: they are the evidence for finding the cause",
+    gap_hint=HINT_RERUN,
 )

@@ -336,7 +336,7 @@ def test_a_missing_expected_range_is_noted_once() -> None:
     (drill,) = judge(journal).drills
     assert {failover.outcome for failover in drill.failovers} == {Outcome.ELECTED}
     assert not [f for f in drill.findings if f.check in EXPECTS]
-    (note,) = [f for f in drill.findings if "no expected range" in f.message]
+    (note,) = [f for f in drill.findings if "expected duration is unknown" in f.message]
     assert note.severity is Severity.NOTE
 
 

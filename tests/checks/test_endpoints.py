@@ -156,7 +156,10 @@ def test_a_bug_in_the_client_is_no_verdict_against_the_cluster(ask: Ask) -> None
     drill = started(outage=1).record(ev.EndpointClientFailed, message="a bug (orders.py:7)")
     (finding,) = ask("endpoints", drill.wait(*BOTH).end(missing=("p-new-00003",)))
     assert finding.severity is Severity.GAP
-    assert finding.message == "app was not measured: a bug (orders.py:7)"
+    assert (
+        finding.message
+        == "app was not measured, because its client class has a bug: a bug (orders.py:7)"
+    )
 
 
 def test_an_endpoint_that_was_not_tested_after_the_faults_does_not_pass(ask: Ask) -> None:
@@ -184,7 +187,7 @@ def test_keys_that_could_not_be_deleted_are_reported(ask: Ask) -> None:
     drill.record(ev.EndpointKeysRemoved, prefix="p-", reason="timed out")
     (finding,) = ask("endpoints", drill.story.journal())
     assert finding.severity is Severity.WARNING
-    assert finding.message == "app could not delete the keys with the prefix p-: timed out"
+    assert finding.message == "app could not delete the drill's keys with the prefix p-: timed out"
 
 
 def test_many_endpoints_fit_the_screen_and_the_failed_one_is_shown() -> None:

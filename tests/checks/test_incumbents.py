@@ -108,7 +108,7 @@ def test_s2_no_groups_are_no_agreement() -> None:
     cluster = Story(groups=()).running().drill("converges", "membership-agrees").let(2)
     judged = judge(cluster.end().journal())
     assert judged.verdict is Verdict.INCONCLUSIVE
-    assert "no Raft group was observed" in messages(judged, Severity.GAP)
+    assert "no node reported its Raft status during the drill" in messages(judged, Severity.GAP)
 
 
 def test_s2_one_node_that_is_left_agrees_with_nobody() -> None:

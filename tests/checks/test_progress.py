@@ -261,7 +261,7 @@ def test_an_outage_through_one_node_only_is_a_warning(ask: Ask) -> None:
 def test_without_writes_it_is_not_known(ask: Ask) -> None:
     cluster = Story().running().drill("progress").let(2)
     assert [f.message for f in ask("progress", cluster.end().journal())] == [
-        "nothing was written during the drill"
+        "nothing was written during the drill, so write outages were not measured"
     ]
 
 
@@ -291,4 +291,6 @@ def test_writers_that_missed_the_fault_or_the_end_are_a_gap(ask: Ask) -> None:
 def test_writes_of_a_writer_whose_start_was_not_recorded_are_judged_all_the_same() -> None:
     story = Story().running().drill("progress").write("a", "1").stop("n3").let(1)
     findings = judge(story.end().journal()).drills[0].findings
-    assert "nothing was written during the stop of n3" in [finding.message for finding in findings]
+    assert "nothing was written during the stop of n3, so an outage would have been missed" in [
+        finding.message for finding in findings
+    ]

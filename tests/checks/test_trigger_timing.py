@@ -83,7 +83,10 @@ def test_a_fault_that_was_not_injected_is_a_gap_that_names_it(reason: str) -> No
     cluster.record(FaultStruck(wait=1, reason=reason))
     ((severity, text),) = found(cluster)
     assert severity is Severity.GAP
-    assert text == f"raft_kill was not injected: {reason or 'no target node was left'}"
+    assert (
+        text
+        == f"the fault raft_kill, which had been waiting for its trigger condition, was not injected: {reason or 'no target node was left'}"
+    )
 
 
 @pytest.mark.parametrize("ignored", [True, False])

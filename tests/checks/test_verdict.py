@@ -102,7 +102,9 @@ def test_an_incomplete_last_line_is_noted_unless_the_run_is_live() -> None:
 def test_an_unknown_check_is_a_gap() -> None:
     journal = Story().running().drill("membership-agrees", "from-tomorrow").let(1).end().journal()
     assert verdict(journal) is Verdict.INCONCLUSIVE
-    assert gaps(journal) == ["this version of raftfleet has no check from-tomorrow"]
+    assert gaps(journal) == [
+        "this version of raftfleet has no check from-tomorrow, which the drill lists under `expects:`"
+    ]
 
 
 @pytest.mark.parametrize("name", sorted(EVIDENCE))
@@ -126,7 +128,7 @@ def test_idle_nodes_may_log_nothing_if_the_system_is_described_so() -> None:
 
 def test_an_unknown_kind_of_evidence_is_a_gap() -> None:
     cluster = Story().running().drill("membership-agrees", evidence={"miracles": 1}).let(1)
-    assert ["cannot count miracles" in gap for gap in gaps(cluster.end().journal())] == [True]
+    assert ["cannot count `miracles`" in gap for gap in gaps(cluster.end().journal())] == [True]
 
 
 def test_evidence_is_counted() -> None:
@@ -300,9 +302,10 @@ def test_with_every_node_unreachable_nothing_passes() -> None:
     cluster.drill("membership-agrees", "one-leader-per-term").let(5)
     journal = cluster.end().journal()
     assert verdict(journal) is Verdict.INCONCLUSIVE
-    assert {"no node responded during the drill", "no Raft group was observed"} <= set(
-        gaps(journal)
-    )
+    assert {
+        "no node responded during the drill",
+        "no node reported its Raft status during the drill",
+    } <= set(gaps(journal))
 
 
 def hidden(journal: Journal, group: str, since: float = 0.0) -> Journal:
@@ -417,7 +420,7 @@ def test_a_crashed_node_may_be_silent_from_its_crash_on() -> None:
 def test_an_observer_that_was_away_is_a_gap() -> None:
     cluster = Story().running().drill("terms-monotonic").let(2)
     cluster.clock.advance(6)
-    assert watched(cluster) == ["the controller recorded no observations for 6.0 s"]
+    assert watched(cluster) == ["raftfleet recorded no observations of the nodes for 6.0 s"]
 
 
 def test_a_node_left_out_of_the_ticks_is_a_gap() -> None:
