@@ -197,7 +197,7 @@ class Cluster:
         self.nodes = tuple(nodes)
         self.recorder = recorder
         self.clocks = HostClocks(recorder, clock)
-        self._period = period
+        self._period = period = max(period, system.poll_period)
         fence = Fence() if holder else None
         self._shells = {
             node.name: HostShell(

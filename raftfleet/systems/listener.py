@@ -23,6 +23,7 @@ class Listener(Generic[NodeT]):
         port: Returns the port of a node to which the client connects.
         options: Returns the client's options, given the node that it connects to and all nodes.
             The inventory variable `raft_messaging` overrides them.
+        accepts: Returns whether a node serves this protocol. By default, all nodes do.
         default: Whether drills run this client even without the option `--messaging`.
         client: ``FILE.py:Class`` or ``module:Class``, or "" for the built-in client of that name.
         directory: The directory to which ``FILE.py`` is relative.
@@ -30,6 +31,7 @@ class Listener(Generic[NodeT]):
 
     port: Callable[[NodeT], int]
     options: Callable[[NodeT, Sequence[NodeT]], Mapping[str, object]] = lambda _node, _nodes: {}
+    accepts: Callable[[NodeT], bool] = lambda _node: True
     default: bool = False
     client: str = ""
     directory: Path = Path()

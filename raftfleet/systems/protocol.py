@@ -337,6 +337,8 @@ class System(Protocol):
     """Whether it is an error if `discovery` cannot read a node's configuration files."""
     asked_by_host: bool = False
     """Whether status is polled on the node's host (`Access.latest`), which requires python3 there."""
+    poll_period: float = 0.0
+    """The minimum seconds between two status polls of a node, if a poll is costly for the product."""
     says_when_stuck: bool = False
     """Whether `status` can report that a failover is impossible (`GroupStatus.no_failover`)."""
     stop_signal: str = "TERM"
