@@ -176,6 +176,12 @@ writes:
       if not nats_sync_always else ''
     seconds: "{{ nats_sync_interval + 5 }}"
 
+# With `drill --messaging`, and in `validate`. It creates further streams, whose names begin with `raftfleet-`.
+messaging:
+  jetstream:
+    port: "{{ nats_port }}"
+    options: {user: "{{ nats_user }}", password: "{{ nats_password }}", token: "{{ nats_token or none }}", replicas: "{{ [nodes, 3] | min }}"}
+
 # Membership changes affect only the drills' stream, not the JetStream cluster. A server that is removed from the stream
 # deletes its replica. "peer remap failed" means that the server was removed, and no spare server replaces it. Adding it
 # back takes two updates of the stream. The first lowers num_replicas to the number of remaining servers. It counts as

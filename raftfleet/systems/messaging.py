@@ -31,12 +31,14 @@ class Guarantees:
         no_duplicates: A message is stored once, even if the client library sends it again.
         ordered: The messages of one producer in one partition are first delivered in their order.
         settings: The settings that decide these guarantees, as text, such as ``acks=all``.
+        lossless: The settings that would prevent loss, as text, if ``no_loss`` is false.
     """
 
     no_loss: bool
     no_duplicates: bool
     ordered: bool
     settings: str
+    lossless: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,6 +103,13 @@ class MessagingClient(BaseClient):
     @abstractmethod
     def acknowledge(self, messages: Sequence[Message]) -> None:
         """Tell the broker that these messages were processed."""
+
+    def redelivery_delay(self) -> float:
+        """Return how many seconds the broker can wait before it repeats an unacknowledged delivery.
+
+        The default of 0 suits a broker that repeats it as soon as a consumer has reconnected.
+        """
+        return 0.0
 
     def clean_up(self, subscriptions: Sequence[str]) -> None:
         """Delete these subscriptions and everything that `set_up` created. Called once per drill."""

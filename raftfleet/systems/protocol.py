@@ -381,6 +381,8 @@ class System(Protocol):
     """The name of the built-in driver that client endpoints use by default, such as ``redis``."""
     messaging: Mapping[str, Listener[Node]] = MappingProxyType({})
     """The messaging clients with which drills can produce and consume messages, by name."""
+    writes_cover: str = ""
+    """The part of a broker that `writes` exercises, such as "the meta service", for verdicts."""
     watchers_in: str = ""
     """The inventory variable that lists the addresses of external voters, such as Sentinels."""
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from .settings import Server
 
-__all__ = ["NatsClient"]
+__all__ = ["NatsClient", "NatsConnection", "log_in"]
 
 silence("nats")
 silence("asyncio")  # it warns whenever a TLS connection of nats-py ends
@@ -52,7 +52,7 @@ class _Loop(asyncio.SelectorEventLoop):
         return self.transport, protocol
 
 
-class _Connection:
+class NatsConnection:
     """A nats-py connection with its own event loop, which runs only during an operation."""
 
     def __init__(self, sock: socket.socket, timeout: float) -> None:
@@ -68,19 +68,20 @@ class _Connection:
         if not self._failure.done():
             self._failure.set_result(error or self.nats.last_error or EOFError("connection closed"))
 
-    def run(self, operation: Coroutine[Any, Any, T]) -> T:
+    def run(self, operation: Coroutine[Any, Any, T], timeout: float = 0.0) -> T:
         """Run an operation until it ends, the connection fails or the timeout expires."""
+        timeout = timeout or self._timeout
         task = self.loop.create_task(operation)
         either: list[asyncio.Future[Any]] = [task, self._failure]
         self.loop.run_until_complete(
-            asyncio.wait(either, timeout=self._timeout, return_when=asyncio.FIRST_COMPLETED)
+            asyncio.wait(either, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
         )
         if task.done() and not task.cancelled() and not (task.exception() and self._failure.done()):
             return task.result()
         task.cancel()
         if self._failure.done():
             raise ConnectionError(describe(self._failure.result()))
-        raise TimeoutError(f"no response within {self._timeout:g} s")
+        raise TimeoutError(f"no response within {timeout:g} s")
 
     def close(self) -> None:
         """Close the connection and its event loop."""
@@ -100,7 +101,35 @@ class _Connection:
         self.loop.sock.close()
 
 
-class NatsClient(LibraryClient[_Connection]):
+def log_in(
+    settings: Settings, server: Server, timeout: float, operation_timeout: float
+) -> NatsConnection:
+    """Connect and log in to one NATS server. ``timeout`` limits the connection attempt."""
+    # As in other NATS clients, a user name without a password is a token.
+    token = settings.text("token", "" if settings.password else settings.user)
+    connection = NatsConnection(settings.connect(server, timeout, tls=False), operation_timeout)
+    connecting = connection.nats.connect(
+        "nats://127.0.0.1",  # only a placeholder, because the socket is already open
+        name="raftfleet",
+        user=settings.user if settings.password else None,
+        password=settings.password or None,
+        token=token or None,
+        tls=settings.tls,
+        tls_hostname=settings.server_name(server[0]),
+        allow_reconnect=False,
+        connect_timeout=timeout,  # type: ignore[arg-type]
+        error_cb=connection.fail,
+        closed_cb=connection.fail,
+    )
+    try:
+        connection.run(connecting)
+    except BaseException:
+        connection.close()
+        raise
+    return connection
+
+
+class NatsClient(LibraryClient[NatsConnection]):
     """Writes to a JetStream key-value bucket.
 
     nats-py's reconnects are turned off, because they send buffered writes at an unknown later time.
@@ -113,40 +142,18 @@ class NatsClient(LibraryClient[_Connection]):
         self._name = settings.text("bucket", container_name(target))
         self._replicas = settings.number("replicas", 3)
 
-    def connect(self, server: Server, timeout: float) -> _Connection:
+    def connect(self, server: Server, timeout: float) -> NatsConnection:
         """Connect and log in to one server."""
-        settings = self._settings
-        # As in other NATS clients, a user name without a password is a token.
-        token = settings.text("token", "" if settings.password else settings.user)
-        connection = _Connection(settings.connect(server, timeout, tls=False), self.target.timeout)
-        connecting = connection.nats.connect(
-            "nats://127.0.0.1",  # only a placeholder, because the socket is already open
-            name="raftfleet",
-            user=settings.user if settings.password else None,
-            password=settings.password or None,
-            token=token or None,
-            tls=settings.tls,
-            tls_hostname=settings.server_name(server[0]),
-            allow_reconnect=False,
-            connect_timeout=timeout,  # type: ignore[arg-type]
-            error_cb=connection.fail,
-            closed_cb=connection.fail,
-        )
-        try:
-            connection.run(connecting)
-        except BaseException:
-            connection.close()
-            raise
-        return connection
+        return log_in(self._settings, server, timeout, self.target.timeout)
 
-    def disconnect(self, connection: _Connection) -> None:
+    def disconnect(self, connection: NatsConnection) -> None:
         """Close the nats-py connection."""
         connection.close()
 
     def set_up(self) -> None:
         """Create the bucket for the keys, unless the option `bucket` names an existing one."""
 
-        async def create(connection: _Connection) -> None:
+        async def create(connection: NatsConnection) -> None:
             # Without direct reads, only the stream's leader responds, so reads are not stale.
             create_bucket = connection.jetstream.create_key_value
             try:
@@ -159,7 +166,7 @@ class NatsClient(LibraryClient[_Connection]):
         if self._owns_bucket:
             self.call(lambda connection: connection.run(create(connection)))
 
-    def put(self, connection: _Connection, key: str, value: str) -> WriteOutcome:
+    def put(self, connection: NatsConnection, key: str, value: str) -> WriteOutcome:
         """Put a key. The write is refused if no server is responsible for the bucket."""
         bucket = self._bucket(connection)
         try:
@@ -170,7 +177,7 @@ class NatsClient(LibraryClient[_Connection]):
             return Unknown(describe(error))
         return Ack()
 
-    def get(self, connection: _Connection, keys: Sequence[str]) -> Mapping[str, str]:
+    def get(self, connection: NatsConnection, keys: Sequence[str]) -> Mapping[str, str]:
         """Get the values of these keys concurrently."""
         bucket, values = self._bucket(connection), {}
 
@@ -187,7 +194,7 @@ class NatsClient(LibraryClient[_Connection]):
     def clean_up(self, keys: Sequence[str]) -> None:
         """Delete the bucket that `set_up` created, or purge the keys from the user's bucket."""
 
-        def delete(connection: _Connection) -> None:
+        def delete(connection: NatsConnection) -> None:
             with suppress(NotFoundError):
                 connection.run(connection.jetstream.delete_key_value(self._name))
 
@@ -199,7 +206,7 @@ class NatsClient(LibraryClient[_Connection]):
     def delete(self, keys: Sequence[str]) -> None:
         """Purge these keys from the bucket's stream, which leaves no delete markers."""
 
-        async def purge(connection: _Connection, batch: Sequence[str]) -> None:
+        async def purge(connection: NatsConnection, batch: Sequence[str]) -> None:
             purge_stream, name = connection.jetstream.purge_stream, self._name
             await asyncio.gather(
                 *(purge_stream(f"KV_{name}", subject=f"$KV.{name}.{key}") for key in batch)
@@ -207,7 +214,7 @@ class NatsClient(LibraryClient[_Connection]):
 
         self.in_batches(lambda opened, batch: opened.run(purge(opened, batch)), keys)
 
-    def _bucket(self, connection: _Connection) -> KeyValue:
+    def _bucket(self, connection: NatsConnection) -> KeyValue:
         if connection.bucket is None:
             try:
                 connection.bucket = connection.run(connection.jetstream.key_value(self._name))

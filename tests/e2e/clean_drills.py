@@ -1,0 +1,61 @@
+"""Runs many drills with messaging on a healthy cluster, in which no check may raise an alarm.
+
+RAFTFLEET_CLEAN_DRILLS=N sets the number of drills. Run pytest with `-s` to see each verdict.
+"""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from itertools import cycle, islice
+from typing import TYPE_CHECKING, Any
+
+from raftfleet.errors import ExitCode
+from raftfleet.journal import read_journal
+from raftfleet.journal.messaging_events import DrainEnded
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from .conftest import Fleet
+
+DRILLS = ("crash", "isolate-leader", "freeze-leader", "d-rolling")
+_VERDICTS: dict[int, str] = {
+    ExitCode.PASSED: "PASS",
+    ExitCode.DRILL_FAILED: "FAIL",
+    ExitCode.INCONCLUSIVE: "INCONCLUSIVE",
+}
+
+
+def check_clean_drills(
+    fleet: Fleet,
+    *options: str,
+    drills: Sequence[str] = DRILLS,
+    is_known_defect: Callable[[dict[str, Any]], bool] = lambda _finding: False,
+) -> None:
+    """Run the drills in turn, print the count of each verdict, and fail unless all of them pass.
+
+    ``options`` are added to each command line. A drill may fail with findings for which
+    ``is_known_defect`` returns true, because they report a real defect of the product.
+    """
+    count = int(os.environ.get("RAFTFLEET_CLEAN_DRILLS", len(drills)))
+    verdicts: Counter[str] = Counter()
+    alarms = []
+    for drill in islice(cycle(drills), count):
+        words = ("drill", *drill.split(), "-i", fleet.inventory, "--runs", fleet.runs, *options)
+        output = fleet.run(*words, timeout=600)  # with `--runs`, a drill is never repeated
+        verdict = _VERDICTS.get(output.code, f"exit code {output.code}")
+        run = (fleet.runs / "latest").resolve()
+        if output.code:
+            findings = fleet.summary()["findings"] if output.code in _VERDICTS else []
+            findings = [each for each in findings if each["severity"] in {"violation", "gap"}]
+            if findings and all(map(is_known_defect, findings)):
+                verdict += " (known defect)"
+            else:
+                alarms.append(f"{run}:\n{output.text[-3000:]}")
+        else:
+            assert read_journal(run).of(DrainEnded), "the drill sent no messages"
+        verdicts[verdict] += 1
+        print(f"{drill}: {verdict} in {run}", flush=True)  # noqa: T201
+    print(", ".join(f"{number} {verdict}" for verdict, number in verdicts.most_common()))  # noqa: T201
+    assert not alarms, "\n\n".join(alarms)
