@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.journal.cluster_state import ClusterState
 from raftfleet.journal.fold import fold
+from raftfleet.journal.messaging_events import MessageSent, MessagingDescribed
 from raftfleet.journal.values import Interval
 
 from .allowed_losses import AllowedLosses
@@ -23,6 +24,10 @@ from .latency import PathLatency, path_latency
 from .log_lines import LogLines, log_lines
 from .lost_load import with_lost_load
 from .lost_writes import StoresChecked, check_stores
+from .messaging.history import History
+from .messaging.result import MessagingResult, analyse_messaging
+from .messaging.scope import MessagingScope, messaging_scope
+from .messaging.stalls import as_outages
 from .observation_gaps import ObservationGaps
 from .outages import Outage, outages
 from .rejoins import catch_ups
@@ -54,8 +59,20 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
         return ObservationGaps(self)
 
     @cached_property
+    def acknowledged(self) -> Sequence[float]:
+        """The sorted times at which writes were acknowledged, or messages if the product has no writes."""
+        if self.has_only_messages:
+            return sorted(send.t for send in self.of(MessageSent) if send.outcome == "ok")
+        return super().acknowledged
+
+    @cached_property
     def outages(self) -> tuple[Outage, ...]:
-        """The periods without an acknowledged write, for each node and for the whole cluster."""
+        """The periods without an acknowledged write, for each node and for the whole cluster.
+
+        For a product without key-value writes, these are the stalls of its producers and consumers.
+        """
+        if self.has_only_messages:
+            return tuple(as_outages(stall for each in self.messaging for stall in each.stalls))
         return tuple(outages(self, self.observation_gaps))
 
     @cached_property
@@ -93,8 +110,9 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
     @cached_property
     def write_paths(self) -> Sequence[WritePath]:
-        """The drill's direct writes, and its writes through each client endpoint."""
-        return tuple(write_paths(self, self.observation_gaps))
+        """The drill's direct writes, its writes through each client endpoint, and its messages."""
+        messages = (path for _, path in self._messaging if path)
+        return (*write_paths(self, self.observation_gaps), *messages)
 
     @cached_property
     def latency(self) -> tuple[PathLatency, ...]:
@@ -106,6 +124,31 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
         """The outage, recovery and lost writes of each client endpoint."""
         gaps, allowed = self.observation_gaps, self.allowed_losses
         return tuple(endpoint_results(self, gaps, allowed, self.excluded_from_limits))
+
+    @cached_property
+    def messaging(self) -> tuple[MessagingResult, ...]:
+        """The lost messages, anomalies, stalls and recovery of each messaging workload."""
+        return tuple(result for result, _ in self._messaging)
+
+    @cached_property
+    def _messaging(self) -> Sequence[tuple[MessagingResult, WritePath | None]]:
+        return [
+            analyse_messaging(
+                History(self, described, self.observation_gaps, self.allowed_losses),
+                self.excluded_from_limits,
+            )
+            for described in self.of(MessagingDescribed)
+        ]
+
+    @cached_property
+    def messaging_scope(self) -> MessagingScope:
+        """The product's messaging clients that the drill ran, and those that it left out."""
+        return messaging_scope(self)
+
+    @property
+    def has_only_messages(self) -> bool:
+        """Whether the product has messaging clients but no key-value writes."""
+        return self.messaging_scope.only_messages
 
     @cached_property
     def watches(self) -> WatchResult:

@@ -43,6 +43,7 @@ __all__ = [
     "Outage",
     "Writing",
     "longest_bounds",
+    "outage_cause",
     "outages",
     "shortest_always_detectable",
     "shortest_seen",
@@ -307,7 +308,7 @@ def _through(
                 continue
             if end - start > long:
                 ended = position < len(points) - 2
-                cause = _cause(window, start, end)
+                cause = outage_cause(window, start, end)
                 lasted = tried.lasted(start, end if ended else math.inf)
                 dcs_leaderless = total(within(window.dcs_leaderless, start, end))
                 yield Outage(via, start, end, failed, lasted, cause, ended, dcs_leaderless)
@@ -369,7 +370,7 @@ def _widened(
                 max((part.lasted.lo for part in parts), default=0.0),
                 max(longest, tried.lasted(start, end).hi) if ended else math.inf,
             ),
-            cause=_cause(window, start, end) if parts or during_fault else "",
+            cause=outage_cause(window, start, end) if parts or during_fault else "",
             ended=ended,
             dcs_leaderless=total(within(window.dcs_leaderless, start, end)),
             gaps=overlaps,
@@ -511,7 +512,8 @@ def _gaps(times: Sequence[float]) -> Iterator[float]:
     return map(sub, times[1:], times)
 
 
-def _cause(window: Window, start: float, end: float) -> str:
+def outage_cause(window: Window, start: float, end: float) -> str:
+    """Return the fault to which an outage is attributed, such as "kill of n1", or "" if none."""
     begun = [a for a in window.absences if a.hi >= window.start and a.lo <= end and a.known]
     before = [absence for absence in begun if absence.lo <= start + _LONG] or begun[:1]
     if before and before[-1].hi > start:

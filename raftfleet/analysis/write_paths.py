@@ -1,14 +1,14 @@
 """Collect a drill's writes in one form for latency analysis, whichever client sent them.
 
 A path is the route that writes take to the cluster: directly to the nodes, or through a client
-endpoint over one kind of connection.
+endpoint over one kind of connection. The messages of a messaging workload form a path too.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
-from typing import TYPE_CHECKING, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from raftfleet.journal import endpoint_events
 from raftfleet.journal import events as ev
@@ -22,12 +22,24 @@ from .spans import joined, without
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
+    from raftfleet.journal.messaging_events import MessagesSkipped
+
     from .observation_gaps import ObservationGaps
     from .spans import TimeSpan
     from .window import Window
 
-__all__ = ["Sample", "WritePath", "partition_by_overlap", "path_name", "write_paths"]
+__all__ = [
+    "MESSAGES",
+    "Sample",
+    "WritePath",
+    "partition_by_overlap",
+    "path_name",
+    "skipped_samples",
+    "write_paths",
+]
 
+MESSAGES: Final = "messages"
+"""The ``connection`` of a path that holds the messages of a messaging workload, not writes."""
 _MOST_STEPS = 50
 """A series of skipped writes is represented by at most this many samples."""
 _DROPPED_AFTER = 1.0001
@@ -79,6 +91,8 @@ class _Path(Protocol):
 
 def path_name(path: _Path) -> str:
     """Return the label of a write path in reports: "direct", or "app (new connections)"."""
+    if path.connection == MESSAGES:
+        return f"{path.endpoint} messages"
     kind = "new" if path.connection == "new" else "long-lived"
     return f"{path.endpoint} ({kind} connections)" if path.endpoint else "direct"
 
@@ -122,7 +136,7 @@ def _direct(window: Window, gaps: ObservationGaps, blind: list[TimeSpan]) -> Wri
             for write in sorted(writes, key=lambda write: write.sent):
                 sent[write.writer].append(write.sent)
             for event in skipped:
-                to_node += _skipped(event, sent[event.writer])
+                to_node += skipped_samples(event, sent[event.writer])
         present, missed = partition_by_overlap(to_node, absent[via])
         seen, unseen = partition_by_overlap(present, [*blind, *gaps.unsent(via)])
         samples += seen
@@ -180,7 +194,7 @@ def _endpoints(window: Window, blind: list[TimeSpan]) -> Iterator[WritePath]:
         sent = sorted([*(write.sent for write in writes), *(stop for _, stop in spans)])
         for event in window.of(endpoint_events.EndpointWritesSkipped):
             if (event.endpoint, event.connection) == (endpoint, connection):
-                samples += _skipped(event, sent)
+                samples += skipped_samples(event, sent)
         unobserved = [*blind, *via_host_down(window, endpoint)]
         seen, unseen = partition_by_overlap(sorted(samples), unobserved)
         yield WritePath(endpoint, connection, seen, (), unseen, spans)
@@ -197,8 +211,9 @@ def _endpoint_writing(window: Window, endpoint: str, connection: str) -> list[Ti
     return list(zip(starts, [*stops, window.end], strict=False))
 
 
-def _skipped(
-    event: ev.WriteSkipped | endpoint_events.EndpointWritesSkipped, sent: Sequence[float]
+def skipped_samples(
+    event: ev.WriteSkipped | endpoint_events.EndpointWritesSkipped | MessagesSkipped,
+    sent: Sequence[float],
 ) -> Iterator[Sample]:
     """Yield samples for writes that a client skipped. ``sent`` holds its sorted send times.
 

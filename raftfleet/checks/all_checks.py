@@ -20,6 +20,14 @@ from .locks_hold import LOCKS_HOLD
 from .logs_clean import LOGS_CLEAN
 from .membership_agrees import MEMBERSHIP_AGREES
 from .membership_unchanged import MEMBERSHIP_UNCHANGED
+from .message_flow import MESSAGE_FLOW
+from .message_integrity import (
+    MESSAGE_OFFSETS,
+    MESSAGE_ORDER,
+    NO_DUPLICATE_MESSAGES,
+    NO_PHANTOM_MESSAGES,
+)
+from .messages_delivered import MESSAGES_DELIVERED
 from .monotonic import APPLIED_MONOTONIC, APPLIED_WITHIN_LOG, TERMS_MONOTONIC
 from .no_alarms import NO_ALARMS
 from .no_busy_loop import NO_BUSY_LOOP
@@ -68,10 +76,16 @@ CHECKS: Mapping[str, Check] = {
         API_SERVERS,
         PROBES,
         ENDPOINTS,
+        MESSAGE_FLOW,
         REJOINS,
         CONVERGES,
         STORES_EQUAL,
         WRITES_SURVIVE,
+        MESSAGES_DELIVERED,
+        MESSAGE_OFFSETS,
+        NO_PHANTOM_MESSAGES,
+        NO_DUPLICATE_MESSAGES,
+        MESSAGE_ORDER,
         ACKNOWLEDGED_BY_MAJORITY,
         READS_CURRENT,
         READS_AND_WRITES_IN_ORDER,

@@ -40,6 +40,7 @@ class Finding(Record, frozen=True):
         during: The end of ``message`` if that names the probable cause, as in "while n1 was
             paused".
         endpoint: The client endpoint that it concerns, if any.
+        workload: The messaging workload that it concerns, if any.
     """
 
     check: str
@@ -53,6 +54,7 @@ class Finding(Record, frozen=True):
     hint: str = ""
     during: str = ""
     endpoint: str = ""
+    workload: str = ""
 
 
 class Check(Record, frozen=True):

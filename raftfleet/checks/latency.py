@@ -1,7 +1,8 @@
 """`latency`: the 99th percentile of write latency must stay within the user's `max_latency` limit.
 
 The limit applies separately to the writes during each fault and to the writes after it, both for
-direct writes and for each client endpoint. With fewer than 100 writes, it applies to the maximum.
+direct writes and for each client endpoint. It also applies to the end-to-end latency of messages.
+With fewer than 100 writes, it applies to the maximum.
 
 Writes that overlap an outage are exempt if the drill broke the quorum on purpose. They are also
 exempt if the user set `max_outage`, because that limit states how long writes are allowed to stall.
@@ -13,7 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from raftfleet.analysis.latency import P99_NEEDS, Latencies, split_by_phase
 from raftfleet.analysis.spans import longest_of
-from raftfleet.analysis.write_paths import partition_by_overlap, path_name
+from raftfleet.analysis.write_paths import MESSAGES, partition_by_overlap, path_name
 from raftfleet.journal.values import Interval
 
 from .finding import Check, Finding, Severity
@@ -72,6 +73,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             continue
         reported.add(path.endpoint)
         which = f"writes through {path_name(path)}" if path.endpoint else "direct writes"
+        of_messages = path.connection == MESSAGES
+        which = path_name(path) if of_messages else which
         if p99.lo > limit:
             severity, hint = Severity.VIOLATION, ""
             statistic = "p99" if writes >= P99_NEEDS else "maximum"
@@ -93,7 +96,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             cause=fault,
             stated=True,
             hint=hint,
-            endpoint=path.endpoint,
+            endpoint="" if of_messages else path.endpoint,
+            workload=path.endpoint if of_messages else "",
         )
 
 
@@ -128,6 +132,14 @@ def _exempt_periods(window: DrillFacts, path: WritePath) -> list[TimeSpan]:
     cluster = [o for o in window.outages if not o.via and is_exempt(o.start, o.end)]
     # Clients of a single node can take longer than the cluster to recover from the same outage.
     periods = [(o.start, o.end) for o in window.outages if any(map(o.overlaps, cluster))]
+    periods += [
+        (stall.start, stall.end)
+        for result in window.messaging
+        for stall in result.stalls
+        if (result.name, MESSAGES) == (path.endpoint, path.connection)
+        and not stall.on_faulty_node
+        and is_exempt(stall.start, stall.end)
+    ]
     return periods + [
         (outage.start, outage.end)
         for endpoint in window.endpoints

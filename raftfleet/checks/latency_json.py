@@ -43,7 +43,8 @@ class Latency(TypedDict):
     ``phases`` has the keys ``before``, ``during`` and ``after``. In a drill without a fault,
     ``fault`` is null and the only key is ``whole``. ``recovered_after`` is the number of seconds
     from the start of the fault until latency was back to its baseline, which means at most
-    ``slow_above`` seconds.
+    ``slow_above`` seconds. If ``connection`` is ``messages``, ``endpoint`` names a messaging client,
+    and the latency runs from a message's scheduled send to its delivery.
     """
 
     endpoint: str | None

@@ -89,6 +89,9 @@ def shortfall(window: DrillFacts, name: str, have: int, wanted: int) -> tuple[st
             text += f". The controller was stalled for {stalled:.1f} s"
         return text, HINT_CONTROLLER
     counted, hint = _SHORTFALLS.get(name, (name.replace("_", " "), _HINT_TASKS))
+    if window.has_only_messages and hint == _HINT_WRITES:
+        counted = counted.replace("writes", "messages")
+        hint = "`raftfleet analyze` shows the stalls; if there are none, lengthen the drill"
     return f"too few {counted}: {have} (the drill requires {name}: {wanted})", hint
 
 

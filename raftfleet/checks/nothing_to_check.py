@@ -12,6 +12,7 @@ from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
 from raftfleet.journal.probe_events import ProbeStarted
 
 from .finding import Finding, Severity
+from .message_findings import MESSAGING_CHECKS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -55,6 +56,14 @@ _PREREQUISITES = {
         lambda window: window.endpoints,
         "the drill used no client endpoint",
         "define `raft_endpoints` in the inventory (docs/endpoints.md)",
+    ),
+    **dict.fromkeys(
+        MESSAGING_CHECKS,
+        _Prerequisite(
+            lambda window: window.messaging,
+            "the drill sent no messages",
+            "run the drill with `--messaging` (docs/messaging.md)",
+        ),
     ),
     "latency": _Prerequisite(
         lambda window: "latency" in window.drill.budget,

@@ -186,7 +186,8 @@ def _outages(window: DrillFacts) -> Iterator[tuple[float, str, str]]:
             continue
         cause, seconds = outage.cause.partition(" of ")[0], outage.bounds.lo
         after = "loss of the DCS" if cause == _DCS_LOSS else outage.cause
-        text = f"no write was acknowledged for {seconds:.1f} s after the {after}"
+        what = "messages stalled" if window.has_only_messages else "no write was acknowledged"
+        text = f"{what} for {seconds:.1f} s after the {after}"
         if cause != _DCS_LOSS:
             seconds -= window.excluded_from_limits(outage.start, outage.end).hi
         yield seconds, cause, text
@@ -195,6 +196,12 @@ def _outages(window: DrillFacts) -> Iterator[tuple[float, str, str]]:
 def _losses(window: DrillFacts) -> Iterator[tuple[float, str, str]]:
     """Yield (seconds of data lost, kind of fault, description) for each loss of acknowledged writes."""
     causes = {failover.victim: failover.cause for failover in window.leadership_changes.failovers}
+    for result in window.messaging:
+        # A setting of the cluster cannot prevent a loss that the client's own settings allow.
+        for missing in (result.losses.lost, result.losses.as_configured):
+            if missing.count and result.described.no_loss:
+                text = f"the {missing.fault or 'drill'} lost {missing.count} acknowledged messages"
+                yield missing.seconds, missing.fault.partition(" of ")[0], text
     for loss in window.stores_checked.failovers:
         old = loss.takeover.old
         cause = causes.get(old, "failover") if loss.takeover.new else "power-off"

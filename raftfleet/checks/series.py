@@ -60,7 +60,7 @@ class SeriesRun(Record, frozen=True):
         """Return the duration of this run's longest failover or outage, or None if it had none.
 
         ``what`` selects the measurement, such as "failover" or "outage". Outages include those of
-        client endpoints.
+        client endpoints, and the stalls of producers and consumers.
         """
         drills = self.judgement.drills
         through_endpoints = (
@@ -68,7 +68,14 @@ class SeriesRun(Record, frozen=True):
             for drill in drills
             for endpoint in drill.endpoints
         )
-        return longest_of([*(drill.longest.get(what) for drill in drills), *through_endpoints])
+        stalls = (
+            {"outage": result.counted, "total outage": result.outage}.get(what)
+            for drill in drills
+            for result in drill.messaging
+        )
+        return longest_of(
+            [*(drill.longest.get(what) for drill in drills), *through_endpoints, *stalls]
+        )
 
     def in_brief(self) -> SeriesRun:
         """Return a smaller copy of this run's results, so that a long series fits in memory.
@@ -203,6 +210,7 @@ def _in_brief(drill: DrillJudgement) -> DrillJudgement:
         outages=(),
         timelines=(),
         rejoins=(),
+        messaging=tuple(replace(result, partitions=(), stalls=()) for result in drill.messaging),
     )
 
 

@@ -10,6 +10,7 @@ from raftfleet.analysis.failovers import Outcome
 from .evidence import adds_up
 from .finding import Severity
 from .latency_json import latency_json
+from .messaging_json import messaging_json
 from .verdict import Verdict
 
 if TYPE_CHECKING:
@@ -171,6 +172,8 @@ def _drill(drill: DrillJudgement) -> json.Drill:
             for changes in drill.applied_changes
         ],
         "endpoints": [_endpoint(endpoint, drill) for endpoint in drill.endpoints],
+        "messaging": [messaging_json(result, drill) for result in drill.messaging],
+        "untested_messaging": list(drill.messaging_scope.untested),
         "probes": [
             {
                 "name": probe.name,

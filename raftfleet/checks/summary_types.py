@@ -12,6 +12,7 @@ import msgspec
 
 from .finding import Severity  # noqa: TC001 - msgspec reads the types
 from .latency_json import Latency  # noqa: TC001 - as above
+from .messaging_json import Messaging  # noqa: TC001 - as above
 from .verdict import Verdict  # noqa: TC001 - as above
 
 __all__ = [
@@ -81,6 +82,8 @@ class Drill(TypedDict):
     ``lost_as_configured`` is the number of writes whose loss the system's configuration allows;
     older versions omit it. ``mixed_versions_seconds`` is how long nodes ran different versions.
     ``kubectl`` holds the results of changes applied through the Kubernetes API servers.
+    ``untested_messaging`` names the product's messaging clients that the drill did not run. For a
+    product without key-value writes, the outages are the stalls in ``messaging``.
 
     ``longest_outage`` is the range of the longest outage, or null if there was none.
     ``counted_outage`` and ``counted_failover`` are compared with limits, and exclude the time in
@@ -101,6 +104,8 @@ class Drill(TypedDict):
     kubectl: NotRequired[list[Kubectl]]
     watches: NotRequired[Watches | None]
     endpoints: NotRequired[list[Endpoint]]
+    messaging: NotRequired[list[Messaging]]
+    untested_messaging: NotRequired[list[str]]
     probes: NotRequired[list[Probe]]
     not_exercised: list[NotExercised]
     longest_outage: NotRequired[Seconds | None]

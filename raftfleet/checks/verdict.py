@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from raftfleet.analysis.drill import drills_of
 from raftfleet.analysis.failover_timelines import Timeline, timelines
 from raftfleet.analysis.failovers import Outcome
+from raftfleet.analysis.messaging.scope import MessagingScope
 from raftfleet.analysis.outages import longest_bounds, shortest_seen
 from raftfleet.analysis.probes import ProbeResult, probe_results
 from raftfleet.analysis.rejoins import Rejoin, rejoin_times
@@ -64,6 +65,7 @@ if TYPE_CHECKING:
     from raftfleet.analysis.kubernetes_writes import AppliedChanges
     from raftfleet.analysis.latency import PathLatency
     from raftfleet.analysis.lost_writes import StoresChecked
+    from raftfleet.analysis.messaging.result import MessagingResult
     from raftfleet.analysis.operations import Operation
     from raftfleet.analysis.outages import Outage
     from raftfleet.analysis.watches import WatchSummary
@@ -99,6 +101,12 @@ class Verdict(enum.StrEnum):
         """Return the verdict of one client endpoint. It passes only if it was seen to recover."""
         verdict = cls.of(finding for finding in findings if finding.endpoint == endpoint.name)
         return cls.worst([verdict, cls.PASS if endpoint.recovered else cls.INCONCLUSIVE])
+
+    @classmethod
+    def of_messaging(cls, result: MessagingResult, findings: Iterable[Finding]) -> Verdict:
+        """Return the verdict of one messaging client. It passes only if it was seen to recover."""
+        verdict = cls.of(finding for finding in findings if finding.workload == result.name)
+        return cls.worst([verdict, cls.PASS if result.recovered else cls.INCONCLUSIVE])
 
     @classmethod
     def worst(cls, verdicts: Iterable[Verdict]) -> Verdict:
@@ -161,6 +169,8 @@ class DrillJudgement(Record, frozen=True):
     ended_by_probe: bool = False
     """Whether a health probe ended the drill early, so that other checks are incomplete."""
     write_rate: WriteRate | None = None
+    messaging: tuple[MessagingResult, ...] = ()
+    messaging_scope: MessagingScope = MessagingScope()
 
     def of(self, severity: Severity) -> tuple[Finding, ...]:
         """Return the findings of one severity."""
@@ -301,6 +311,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
                 if failover.outcome in {Outcome.ELECTED, Outcome.CENSORED}
             ),
             "total outage": longest_bounds(outage for outage in window.outages if not outage.via),
+            **_message_outages(window),
         },
         upgrades=window.upgrades,
         operations=window.operations,
@@ -308,6 +319,8 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         latency=window.latency,
         watches=window.watches.summary,
         endpoints=window.endpoints,
+        messaging=window.messaging,
+        messaging_scope=window.messaging_scope,
         started=not refusal,
         probes=tuple(probe_results(window)),
         ended_by_probe=ended_by_probe(window),
@@ -316,6 +329,16 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         write_rate=write_rate(window, window.outages),
         lost_contact=window.observation_gaps.lost_contact,
     )
+
+
+def _message_outages(window: DrillFacts) -> dict[str, Interval | None]:
+    """Return the longest stalls of messages as outages, if the product has no key-value writes."""
+    if not window.has_only_messages:
+        return {}
+    return {
+        "outage": longest_of(result.counted for result in window.messaging),
+        "total outage": longest_of(result.outage for result in window.messaging),
+    }
 
 
 def _checked(window: DrillFacts) -> Iterator[Finding]:

@@ -85,6 +85,9 @@ def describe_cluster(
     timing, logs = system.timing, system.logs
     exits = [timing.exits(node) for node in nodes] if timing else [_DEFAULT_EXITS]
     watchdogs = [times.watchdog for times in exits if times.watchdog is not None]
+    inapplicable = tuple(system.inapplicable)
+    if system.messaging and system.writes is None:  # its messages are judged instead
+        inapplicable += ("writes",)
     return ClusterDescribed(
         system=system.name,
         nodes=tuple(node.identity for node in nodes),
@@ -100,11 +103,9 @@ def describe_cluster(
         log_rules=tuple(logs.rules()) if logs else (),
         vote_order=system.vote_order,
         lacks=tuple(
-            part
-            for part in PARTS
-            if getattr(system, part) is None and part not in system.inapplicable
+            part for part in PARTS if getattr(system, part) is None and part not in inapplicable
         ),
-        inapplicable=tuple(system.inapplicable),
+        inapplicable=inapplicable,
         exit_status=exits[0].status,
         may_lose=system.may_lose(nodes[0]),
         may_forget=system.may_forget(nodes[0]),

@@ -155,6 +155,8 @@ def _started(declaration: Declaration, control: Control) -> DrillStarted:
     evidence = dict(declaration.evidence)
     if control.system.forwards_reads and evidence.get("nodes_read"):
         evidence["nodes_read"] = 1  # only the leader's data can be read
+    if control.system.messaging and control.system.writes is None:
+        evidence.pop("nodes_read", None)  # a replica's messages cannot be read back like keys
     return DrillStarted(
         drill=declaration.id,
         expects=declaration.expects,

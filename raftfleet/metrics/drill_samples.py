@@ -19,6 +19,7 @@ from raftfleet.journal.values import IMPRECISE, Interval
 
 from .endpoint_samples import endpoint_samples
 from .latency_samples import latency_samples
+from .messaging_samples import messaging_samples
 from .names import METRICS
 from .values import Sample
 
@@ -62,6 +63,7 @@ def drill_samples(
     yield from _writes(journal, span, labels)
     yield from latency_samples(drill, labels)
     yield from endpoint_samples(drill, labels)
+    yield from messaging_samples(drill, labels)
     yield from _logs(journal, span, labels)
     yield from _findings(drill, labels)
     yield from _evidence(drill, labels)

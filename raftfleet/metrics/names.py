@@ -114,8 +114,11 @@ LABELS = {
     "status": "of a task on a host: ok, changed, failed, skipped, unreachable, ignored, rescued",
     "phase": "of a failover: exit, detection, election, agreement, write; of a drill: steady, broken, healed; of latency: before, during, after, or whole without a fault",
     "statistic": "of latency: p50, p99, max",
-    "endpoint": "the name of a client endpoint, or direct for writes to the nodes themselves",
-    "connection": "through a client endpoint: pooled (long-lived) or new; otherwise direct",
+    "endpoint": "the name of a client endpoint or messaging client, or direct for writes to the nodes themselves",
+    "connection": "through a client endpoint: pooled (long-lived) or new; messages for a messaging client; otherwise direct",
+    "workload": "a messaging client, by its name under `raft_messaging`",
+    "side": "of a stall of messages: producer, consumer",
+    "anomaly": "of messages: lost, lost_as_configured, undelivered, late, phantom, duplicated, redelivered, reordered, offset_conflicts",
     "kind": "of evidence (a key of a drill's `evidence:`), of members (voter, learner), of faults",
     "level": "error, warn, info, debug, trace, other",
     "role": "leader, follower, candidate, learner, stopped",
@@ -135,6 +138,7 @@ _CLUSTER = ("cluster",)
 _DRILL = ("cluster", "drill")
 _FAILOVER = (*_DRILL, "group", "cause")
 _PATH = (*_DRILL, "endpoint", "connection")
+_WORKLOAD = (*_DRILL, "workload")
 _PROBE = (*_DRILL, "probe")
 _EXIT = (*_DRILL, "class")
 _NODE = ("cluster", "node")
@@ -336,6 +340,22 @@ TABLE: dict[str, tuple[Metric, ...]] = {
         Metric("raftfleet_endpoint_lost_writes", G, (*_DRILL, "endpoint"),
                help="Number of writes that were acknowledged through a client endpoint in the "
                     "drill's latest run and were missing at its end."),
+    ),
+    "Messaging": (
+        Metric("raftfleet_messaging_acknowledged_messages", G, _WORKLOAD,
+               help="Number of messages that the cluster acknowledged in the drill's latest run."),
+        Metric("raftfleet_messaging_anomalies", G, (*_WORKLOAD, "anomaly"),
+               help="Number of messages that were lost, duplicated, reordered or otherwise not "
+                    "delivered exactly once in the drill's latest run."),
+        Metric("raftfleet_messaging_stall_min_seconds", G, (*_WORKLOAD, "side"),
+               help="Lower bound of the longest stall of a producer or consumer on a healthy "
+                    "node, in the drill's latest run."),
+        Metric("raftfleet_messaging_stall_max_seconds", G, (*_WORKLOAD, "side"),
+               help="Upper bound of the longest stall of a producer or consumer on a healthy "
+                    "node. Absent if the stall did not end."),
+        Metric("raftfleet_messaging_recovered", G, _WORKLOAD,
+               help="1 if messages were delivered again after every fault of the drill's latest "
+                    "run, else 0."),
     ),
     "Nodes": (
         Metric("raftfleet_exit_latency_seconds", H, _EXIT,

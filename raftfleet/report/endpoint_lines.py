@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from raftfleet.analysis.messaging.scope import MessagingScope, combined_scope
 from raftfleet.analysis.spans import longest_of
 from raftfleet.checks.endpoints import CONNECTION_WORDS
 
@@ -23,18 +24,27 @@ _SIMILAR: Final = 0.5
 """The outages of an endpoint's two writers are shown separately if they differ by more seconds."""
 
 
-def scope_text(endpoints: Sequence[str]) -> str:
+def scope_text(endpoints: Sequence[str], messaging: MessagingScope) -> str:
     """Return through which paths a verdict was measured, given the names of its client endpoints."""
-    if not endpoints:
-        return "directly on the nodes; `raft_endpoints` adds the application's path"
-    plural = "s" * (len(endpoints) > 1)
-    return f"on the nodes and through the endpoint{plural} {', '.join(endpoints)}"
+    through = f"through the endpoint{'s' * (len(endpoints) > 1)} {', '.join(endpoints)}"
+    writes = f"on the nodes and {through}" if endpoints else "directly on the nodes"
+    if messaging.tested:
+        text = f"with {' and '.join(messaging.tested)} producers and consumers"
+        if endpoints or not messaging.only_messages:
+            text = f"{writes}, and {text}"
+        return f"{text}; not with {' or '.join(messaging.untested)}" if messaging.untested else text
+    if messaging.untested:
+        covered = "the nodes' status" if messaging.only_messages else "key-value writes"
+        text = f"only {messaging.covered or covered}, not message delivery (add `--messaging`)"
+        return f"{text}; {writes}" if endpoints else text
+    return writes if endpoints else f"{writes}; `raft_endpoints` adds the application's path"
 
 
 def scope_of(judgement: Judgement) -> str:
     """Return through which paths the drills of a run were measured."""
     names = (endpoint.name for drill in judgement.drills for endpoint in drill.endpoints)
-    return scope_text(list(dict.fromkeys(names)))
+    messaging = combined_scope(drill.messaging_scope for drill in judgement.drills)
+    return scope_text(list(dict.fromkeys(names)), messaging)
 
 
 def endpoint_text(endpoint: EndpointResult, limit: float | None = None) -> str:

@@ -18,10 +18,12 @@ from xml.etree import ElementTree as ET
 from msgspec import field
 
 from raftfleet.checks import Severity, Verdict, judge
+from raftfleet.checks.evidence import NEEDS
 from raftfleet.journal import events as ev
 from raftfleet.record import Record
 
 from .endpoint_lines import endpoint_text
+from .messaging_lines import messaging_text
 from .probe_lines import describe_probe, probe_verdict
 from .results import outcome, result_lines
 from .text import one_line, plain
@@ -276,7 +278,7 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
     not_passed = [
         finding.check
         for finding in drill.findings
-        if finding.severity in kinds and not finding.endpoint
+        if finding.severity in kinds and not (finding.endpoint or finding.workload)
     ]
     for check in dict.fromkeys([*started.expects, *started.forbids, *not_passed]):
         bad = [
@@ -288,6 +290,10 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
         if not bad and drill.ended_by_probe:
             suite.cases.append(Case(check, where, 0.0, "skipped", "a health probe ended the drill"))
             continue
+        if not bad and drill.messaging_scope.only_messages and NEEDS.get(check) == "writes":
+            reason = "the product has no key-value writes"
+            suite.cases.append(Case(check, where, 0.0, "skipped", reason))
+            continue
         if not bad:
             suite.cases.append(Case(check, where, 0.0))
             continue
@@ -295,7 +301,7 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
         kind, verdict = kinds[worst.severity]
         text = "\n".join(finding.message for finding in bad)
         suite.cases.append(Case(check, where, 0.0, kind, worst.message, text, str(verdict)))
-    suite.cases += [*_endpoint_cases(drill), *_probe_cases(drill)]
+    suite.cases += [*_endpoint_cases(drill), *_messaging_cases(drill), *_probe_cases(drill)]
     return suite
 
 
@@ -307,6 +313,21 @@ def _probe_cases(drill: DrillJudgement) -> Iterator[Case]:
         text += f": {probe.error or probe.why_unknown}" if kind else ""
         where = f"raftfleet.drill.{drill.drill}"
         yield Case(f"probe {probe.name}", where, 0.0, kind, text, text, str(verdict))
+
+
+def _messaging_cases(drill: DrillJudgement) -> Iterator[Case]:
+    """Yield a JUnit test case for each messaging client of a drill."""
+    for result in drill.messaging:
+        name, where = f"messages {result.name}", f"raftfleet.drill.{drill.drill}"
+        verdict, text = Verdict.of_messaging(result, drill.findings), messaging_text([result])
+        if verdict not in _BAD:
+            yield Case(name, where, 0.0, text=text)
+            continue
+        kind, severity = _BAD[verdict]
+        if messages := [f.message for f in drill.of(severity) if f.workload == result.name]:
+            yield Case(name, where, 0.0, kind, messages[0], "\n".join(messages), str(verdict))
+        else:  # the drill ended early or leaves the cluster down
+            yield Case(name, where, 0.0, "skipped", text)
 
 
 def _endpoint_cases(drill: DrillJudgement) -> Iterator[Case]:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.latency import Recovery
-from raftfleet.analysis.write_paths import path_name
+from raftfleet.analysis.write_paths import MESSAGES, path_name
+from raftfleet.checks.message_findings import count_of
 
 from .text import aligned, one_line, shortened
 
@@ -83,7 +84,10 @@ def latency_line(paths: Sequence[PathLatency]) -> tuple[str, str] | None:
     )
     if fault.fault:
         text += f" before/during/after the {shortened(one_line(fault.fault), _LONGEST_FAULT)}"
-    if path.endpoint:
+    noun = "message" if path.connection == MESSAGES else "write"
+    if path.connection == MESSAGES:
+        text += f", end to end for {one_line(path_name(path))}"
+    elif path.endpoint:
         text += f", through {one_line(path_name(path))}"
     elif any(other.endpoint for other in paths):
         text += ", for direct writes"
@@ -91,14 +95,10 @@ def latency_line(paths: Sequence[PathLatency]) -> tuple[str, str] | None:
         text += f" (the worst of {len(measured)} measurements)"
     for outcome in ("failed", "skipped"):
         if count := sum(getattr(phase, outcome) for phase in phases[bool(fault.fault) :]):
-            text += f"; {_writes(count)} {outcome}"
+            text += f"; {count_of(count, noun)} {outcome}"
     if unobserved := sum(phase.unobserved for phase in phases):
-        text += f"; {_writes(unobserved)} not observed"
+        text += f"; {count_of(unobserved, noun)} not observed"
     return text, recovery_text(fault)
-
-
-def _writes(count: int) -> str:
-    return "1 write" if count == 1 else f"{count} writes"
 
 
 def _severity(fault: FaultLatency) -> tuple[bool, float]:

@@ -12,6 +12,7 @@ from raftfleet.journal.values import Interval
 
 from .endpoint_lines import endpoint_text, scope_of
 from .latency_text import latency_table
+from .messaging_lines import messaging_details
 from .probe_lines import describe_probe
 from .summary_footer import show_closing
 from .terminal import Terminal
@@ -91,12 +92,16 @@ def _show_drill(out: Terminal, drill: DrillJudgement, answers: DrillSummary) -> 
     _show_failovers(out, drill.failovers)
     _show_timelines(out, drill.timelines)
     _show_exits(out, drill.exits)
-    _show_outages(out, drill)
+    if not drill.messaging_scope.only_messages:
+        _show_outages(out, drill)
+    for result in drill.messaging:
+        for line in messaging_details(result):
+            out.line(f"  {line}")
     for endpoint in drill.endpoints:
         out.line(f"  endpoint {endpoint_text(endpoint)}")
     for number, line in enumerate(latency_table(drill.latency)):
         if not number:
-            out.line("  write latency")
+            out.line("  latency" if drill.messaging else "  write latency")
         out.line(f"    {line}")
     for probe in drill.probes:
         out.line(f"  probe {describe_probe(probe)}")
@@ -249,7 +254,10 @@ def _evidence(drill: DrillJudgement) -> str:
         for name, count in counts.items()
         if count and name not in drill.needed and name not in _COVERAGE
     ]
-    return ", ".join([*wanted, *happened, *_coverage(counts)])
+    read = [f"data read from {counts.get('nodes_read', 0)} nodes"]
+    if drill.messaging_scope.only_messages:
+        read = []
+    return ", ".join([*wanted, *happened, *_coverage(counts), *read])
 
 
 _COVERAGE = (
@@ -272,5 +280,4 @@ def _coverage(counts: dict[str, int]) -> list[str]:
         f"{counts.get('nodes_seen', 0)} nodes and {counts.get('groups_seen', 0)} Raft groups observed",
         f"{polls} polls ({missed} without a response)",
         f"{counts.get('log_lines', 0)} log lines",
-        f"data read from {counts.get('nodes_read', 0)} nodes",
     ]

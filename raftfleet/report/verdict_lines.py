@@ -8,11 +8,21 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
 from raftfleet.analysis.outages import longest_bounds
+from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import ExitClass, Outcome, Verdict
+from raftfleet.checks.message_findings import count_of
 from raftfleet.errors import ExitCode
 
 from .endpoint_lines import endpoint_text, scope_text
 from .latency_text import latency_line
+from .messaging_lines import (
+    by_workload,
+    faulty_node_text,
+    lost_cell,
+    lost_text,
+    messaging_text,
+    stall_text,
+)
 from .probe_lines import describe_probes
 from .text import duration_range, one_line, seconds
 from .verdict_load import describe_write_rate
@@ -64,11 +74,12 @@ def format_verdict(drill: DrillSummary) -> str:
     loss.
     """
     text, lost = str(drill.verdict).upper(), max(drill.lost.values(), default=0)
-    if drill.verdict is Verdict.FAIL or not lost + drill.lost_as_configured:
+    messages = sum(result.losses.as_configured.count for result in drill.messaging)
+    counts = {"write": lost + drill.lost_as_configured, "message": messages}
+    losses = " and ".join(count_of(count, noun) for noun, count in counts.items() if count)
+    if drill.verdict is Verdict.FAIL or not losses:
         return text
-    count = lost + drill.lost_as_configured
-    as_configured = "" if lost else " as configured"
-    return f"{text}, {count} {'write' if count == 1 else 'writes'} lost{as_configured}"
+    return f"{text}, {losses} lost{'' if lost else ' as configured'}"
 
 
 def headline(summary: VerdictSummary) -> str:
@@ -100,11 +111,13 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
         *_load(summary),
         ResultRow("lost", *_lost(whole)),
         *_endpoints(whole),
+        *_messages(whole),
         *_hashes(summary),
         *([ResultRow("watches", watch_line(whole.watches))] if whole.watches else []),
         ResultRow("exits", *_exits(whole)),
     ]
-    scope = ResultRow("measured", scope_text([endpoint.name for endpoint in whole.endpoints]))
+    endpoints = [endpoint.name for endpoint in whole.endpoints]
+    scope = ResultRow("measured", scope_text(endpoints, whole.messaging_scope))
     return [
         *_simulated(summary),
         *(map(_unconfirmed, answers) if whole.damaged else answers),
@@ -266,6 +279,9 @@ def _with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, 
 
 
 def _outage(drill: DrillSummary) -> tuple[str, Verdict]:
+    if drill.messaging_scope.only_messages:
+        text, verdict = _with_limit(*stall_text(drill.messaging), drill.outage_limit)
+        return "; ".join(filter(None, (text, faulty_node_text(drill.messaging)))), verdict
     if not drill.acknowledged and drill.outage is None:
         return "not known: no write was acknowledged", Verdict.INCONCLUSIVE
     bounds, verdict = drill.outage_bounds, Verdict.PASS
@@ -311,6 +327,17 @@ def _endpoints(drill: DrillSummary) -> Iterator[ResultRow]:
     yield from sorted(rows, key=lambda row: list(Verdict).index(row.verdict), reverse=True)
 
 
+def _messages(drill: DrillSummary) -> Iterator[ResultRow]:
+    """Yield a result line for each messaging client that the drills ran."""
+    limit = drill.outage_limit.seconds if drill.outage_limit else None
+    workloads = by_workload(drill.messaging)
+    brief = drill.messaging_scope.only_messages and len(workloads) == 1
+    for results in workloads:
+        verdicts = [Verdict.of_messaging(result, drill.look_at) for result in results]
+        verdict = Verdict.worst([*verdicts, Verdict.PASS if brief else lost_text(results)[1]])
+        yield ResultRow("messages", messaging_text(results, limit, brief=brief), verdict)
+
+
 def _kubectl(servers: Sequence[AppliedChanges]) -> Iterator[ResultRow]:
     """Yield a result line on how long `kubectl apply` failed on each Kubernetes API server."""
     if not servers:
@@ -334,6 +361,8 @@ def _load(summary: VerdictSummary) -> Iterator[ResultRow]:
 
 
 def _lost(drill: DrillSummary) -> tuple[str, Verdict]:
+    if drill.messaging_scope.only_messages:
+        return lost_text(drill.messaging)
     lost = [
         f"{node} is missing {'at least ' if node in drill.unread else ''}{count}"
         for node, count in drill.lost.items()
@@ -409,6 +438,10 @@ def _clean(exits: Sequence[Exit]) -> str:
 def _lost_cell(drill: DrillSummary) -> str:
     if any(drill.lost.values()):
         return str(max(drill.lost.values()))
+    if drill.messaging_scope.only_messages or any(
+        result.lost or not result.is_verified for result in drill.messaging
+    ):
+        return lost_cell(drill.messaging)
     if drill.lost_as_configured:
         return f"{drill.lost_as_configured} as configured"
     if not drill.acknowledged:
@@ -430,8 +463,11 @@ def table_cells(drill: DrillSummary) -> dict[str, str]:
             failover = duration_range(took)
     elif _hidden_failover(drill):
         failover = "unknown"
-    if drill.outage_bounds:
-        outage = duration_range(drill.outage_bounds)
+    stalls = (stall for result in drill.messaging for stall in result.stalls)
+    healthy = (stall.bounds for stall in stalls if not stall.on_faulty_node)
+    writes = None if drill.messaging_scope.only_messages else drill.outage_bounds
+    if bounds := longest_of([writes, *healthy]):
+        outage = duration_range(bounds)
     lost = _lost_cell(drill)
     if drill.exits:
         exits = f"{len(drill.unclean)} not clean" if drill.unclean else "clean"

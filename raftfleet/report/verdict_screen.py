@@ -94,6 +94,7 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
                 "probes",
                 "hashes",
                 "endpoint",
+                "messages",
                 "measured",
             }
         ]

@@ -7,6 +7,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
+from raftfleet.analysis.messaging.scope import MessagingScope, combined_scope
 from raftfleet.analysis.outages import longest_bounds
 from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import ExitClass, Finding, Outcome, Severity, Upgrades, Verdict
@@ -21,6 +24,7 @@ if TYPE_CHECKING:
 
     from raftfleet.analysis.endpoints import EndpointResult
     from raftfleet.analysis.latency import PathLatency
+    from raftfleet.analysis.messaging.result import MessagingResult
     from raftfleet.analysis.operations import Operation
     from raftfleet.analysis.probes import ProbeResult
     from raftfleet.analysis.watches import WatchSummary
@@ -45,6 +49,7 @@ _WEIGHT = (Severity.VIOLATION, Severity.GAP, Severity.WARNING)
 _FIRST = (
     "split-brain",
     "writes-survive",
+    "messages-delivered",
     "one-leader-per-term",
     "stores-equal",
     "bystanders-alive",
@@ -119,6 +124,9 @@ class DrillSummary(Record, frozen=True):
     """The nodes that were in an observation gap when the drill ended."""
     probes: tuple[ProbeResult, ...]
     """For how long each health probe failed, with one item per probe and drill."""
+    messaging: tuple[MessagingResult, ...]
+    """The results of the producers and consumers, with one item per messaging client and drill."""
+    messaging_scope: MessagingScope
 
 
 class VerdictSummary(Record, frozen=True):
@@ -203,7 +211,7 @@ def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSumma
         outage=_longest(outage for outage in drill.outages if not outage.via),
         shortest_outage=drill.shortest_outage,
         outage_of_one=_longest(outage for outage in drill.outages if outage.via),
-        outage_limit=_limit(drill, declared, "outage", "progress"),
+        outage_limit=_outage_limit(drill, declared),
         latency=drill.latency,
         watches=(drill.watches,) if drill.watches else (),
         latency_limit=_limit(drill, declared, "latency", "latency"),
@@ -226,6 +234,8 @@ def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSumma
         ),
         damaged=drill.damaged,
         probes=drill.probes,
+        messaging=drill.messaging,
+        messaging_scope=drill.messaging_scope,
         lost_contact=drill.lost_contact,
     )
 
@@ -285,6 +295,8 @@ def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSumm
         ),
         unobserved_outage=_longest(drill.unobserved_outage for drill in drills),
         probes=tuple(probe for drill in drills for probe in drill.probes),
+        messaging=tuple(result for drill in drills for result in drill.messaging),
+        messaging_scope=combined_scope(drill.messaging_scope for drill in drills),
         damaged=any(drill.damaged for drill in drills),
         lost_contact=tuple(dict.fromkeys(node for drill in drills for node in drill.lost_contact)),
     )
@@ -332,6 +344,16 @@ def _limit(drill: DrillJudgement, declared: DrillStarted, name: str, check: str)
     if verdict is Verdict.PASS and (drill.damaged or (counted and counted.hi > seconds)):
         verdict = Verdict.INCONCLUSIVE
     return Limit(seconds, verdict, counted, drill.longest.get(f"total {name}"))
+
+
+def _outage_limit(drill: DrillJudgement, declared: DrillStarted) -> Limit | None:
+    """Return the user's outage limit with the result of checking it, or None if no limit is set."""
+    limit = _limit(drill, declared, "outage", "progress")
+    if limit is None or not drill.messaging_scope.only_messages:
+        return limit
+    if limit.counted is None:
+        return replace(limit, verdict=Verdict.INCONCLUSIVE)
+    return replace(limit, verdict=Verdict.FAIL) if limit.counted.lo > limit.seconds else limit
 
 
 def _worst_limit(limits: Iterable[Limit | None]) -> Limit | None:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, TypeAlias
 
 import msgspec
 
+from raftfleet.analysis.messaging.scope import MessagingScope
 from raftfleet.checks import Severity, Verdict
 from raftfleet.checks.recommendations import Recommendation
 from raftfleet.errors import ExitCode
@@ -84,6 +85,8 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
             configuration allows the loss.
         endpoints: The client endpoints whose measurements ``outage``, ``data_loss`` and
             ``lost_writes`` include. It is empty if the run measured only directly on the nodes.
+        messaging: The messaging clients whose stalls and lost messages these three include, and
+            those that the run left out.
     """
 
     outcome: Outcome
@@ -99,6 +102,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
     data_loss: Bounds | None = None
     lost_writes: int = 0
     endpoints: tuple[str, ...] = ()
+    messaging: MessagingScope = MessagingScope()
     problems: tuple[Problem, ...] = ()
     recommendations: tuple[Recommendation, ...] = ()
 

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from raftfleet.analysis.endpoints import EndpointResult
+    from raftfleet.analysis.messaging.result import MessagingResult
     from raftfleet.checks import DrillJudgement
     from raftfleet.journal import Journal
     from raftfleet.journal.values import Interval
@@ -103,13 +104,22 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         outage=_worst(
             [_bounds(drill.longest.get("outage")) for drill in drills]
             + [_bounds(endpoint.counted) for endpoint in endpoints]
+            + [_bounds(result.counted) for result in summary.messaging]
         ),
         latency=_worst([_bounds(drill.longest.get("latency")) for drill in drills]),
-        data_loss=_worst([*map(_data_loss, drills), *map(_endpoint_data_loss, endpoints)]),
+        data_loss=_worst(
+            [
+                *map(_data_loss, drills),
+                *map(_endpoint_data_loss, endpoints),
+                *map(_message_loss, summary.messaging),
+            ]
+        ),
         lost_writes=max(
             [summary.lost_as_configured + max(summary.lost.values(), default=0), losses]
         )
-        + sum((endpoint.lost or 0) + endpoint.lost_as_configured for endpoint in endpoints),
+        + sum((endpoint.lost or 0) + endpoint.lost_as_configured for endpoint in endpoints)
+        + sum(result.lost for result in summary.messaging),
+        messaging=summary.messaging_scope,
         endpoints=tuple(endpoint.name for endpoint in summary.endpoints),
         problems=problems,
         recommendations=judgement.recommendations,
@@ -146,6 +156,12 @@ def _endpoint_data_loss(endpoint: EndpointResult) -> Bounds | None:
         return None
     span = round(endpoint.lost_seconds, 6)
     return span, span if endpoint.lost == 0 else None
+
+
+def _message_loss(result: MessagingResult) -> Bounds:
+    losses = result.losses
+    span = round(max(losses.lost.seconds, losses.as_configured.seconds), 6)
+    return span, span if result.is_verified and not losses.lost.count else None
 
 
 def is_pending(drill: PlannedDrill, evaluate: Callable[[Attempt], AttemptResult]) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.analysis.messaging.scope import combined_scope
 from raftfleet.checks import Severity
 from raftfleet.journal.values import Interval
 from raftfleet.report.endpoint_lines import scope_text
@@ -119,7 +120,8 @@ def scope(cluster: ClusterResult) -> str:
     """State through which paths a cluster's drills measured, or return "" if no drill ran."""
     attempts = [drill.final for drill in cluster.drills if drill.final]
     endpoints = dict.fromkeys(name for attempt in attempts for name in attempt.endpoints)
-    return f"measured {scope_text(list(endpoints))}" if attempts else ""
+    messaging = combined_scope(attempt.messaging for attempt in attempts)
+    return f"measured {scope_text(list(endpoints), messaging)}" if attempts else ""
 
 
 def change_text(change: Change) -> str:

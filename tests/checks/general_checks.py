@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from raftfleet.checks import CHECKS
+from raftfleet.checks.message_findings import MESSAGING_CHECKS
 
 _OPTIONAL = {
     "endpoints",
@@ -11,5 +12,6 @@ _OPTIONAL = {
     "probes",
     "switchover-completes",
     "watches-complete",
+    *MESSAGING_CHECKS,
 }
 GENERAL_CHECKS = tuple(name for name in CHECKS if name not in _OPTIONAL)

@@ -33,6 +33,8 @@ NOT_IN_A_DEMO = {
     "Environment: Failover time against the objective: B",
     "Environment: Failover time against the objective: C",
     "Writes: Outage through client endpoints: A",  # the demo has no endpoint
+    "Writes: Stalls of producers and consumers: A",  # and sends no messages
+    "Writes: Lost, duplicated and reordered messages: A",
     "annotation Faults",  # the demo pauses and partitions nothing
 }
 

@@ -23,6 +23,7 @@ from raftfleet.metrics import TABLE, Live, MetricValues, Sample, run_metrics
 from raftfleet.metrics.http_server import MetricsServer
 from raftfleet.testing.journal import Story
 from tests.checks.endpoint_story import EndpointStory
+from tests.checks.messaging_story import MessagingStory
 from tests.metrics.servers import fetch, promtool, until
 
 if TYPE_CHECKING:
@@ -35,6 +36,7 @@ HEADINGS = (
     "Outages",
     "Latency",
     "Client endpoints",
+    "Messaging",
     "Nodes",
     "Live",
 )
@@ -275,7 +277,8 @@ def test_every_defined_metric_is_exported() -> None:
     story.record(ev.TaskResult(task=1, host="n1", status="ok", seconds=0.1))
     passing = Story().running().drill("exits-graceful").stop("n3").let(1)
     endpoint = EndpointStory(Story().running().drill()).wait().end()
-    for journal in (endpoint, story.end().journal(), passing.end().journal()):
+    messages = MessagingStory().works().end()
+    for journal in (endpoint, messages, story.end().journal(), passing.end().journal()):
         metric_values = run_metrics(judge(journal), journal)
         cluster |= {*metric_values.values, *metric_values.histograms}
     ours = {metric.name for heading in HEADINGS for metric in TABLE[heading]}

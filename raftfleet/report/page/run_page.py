@@ -11,6 +11,12 @@ from raftfleet.analysis.write_paths import path_name
 from raftfleet.checks import Severity
 from raftfleet.journal import events as ev
 from raftfleet.report.latency_text import COLUMNS, phase_cells, recovery_text
+from raftfleet.report.messaging_lines import (
+    PARTITION_COLUMNS,
+    messaging_text,
+    partition_cells,
+    worst_first,
+)
 from raftfleet.report.verdict_lines import headline, result_rows, table_cells
 from raftfleet.report.verdict_summary import summarize_verdict
 
@@ -94,6 +100,10 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
         latency_columns=COLUMNS,
         phase_cells=phase_cells,
         recovery_text=recovery_text,
+        messaging_text=messaging_text,
+        partition_columns=PARTITION_COLUMNS,
+        partition_cells=partition_cells,
+        worst_first=worst_first,
         failovers=rows,
         longest=max((row.until for row in rows), default=1.0),
         logs=_logs(journal),

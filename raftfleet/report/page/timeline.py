@@ -16,6 +16,7 @@ from raftfleet.report.text import duration_range
 from .application_lanes import EndpointLanes, probe_lanes
 from .curves import Curve, curves, shaded_faults
 from .marks import Lane, Mark, in_rows
+from .messaging_lanes import messaging_lanes
 from .node_states import NodeStates
 from .roles import Roles
 from .shared_uses import shared_uses
@@ -66,6 +67,7 @@ def timeline(judgement: Judgement, journal: Journal) -> Timeline:
     lanes = [
         *_lanes(judgement, journal, nodes, roles, writes, over),
         *endpoints.lanes(judgement),
+        *messaging_lanes(judgement),
         *probe_lanes(journal),
         *_finding_lanes(judgement, journal),
     ]
@@ -126,7 +128,8 @@ def _lanes(
         ]
         marks = [*silent, *roles.of_node(node, over), *states.of_node(node, over)]
         yield Lane("Nodes", node, marks, by_group=True)
-    outages = [outage for drill in judgement.drills for outage in drill.outages]
+    wrote = [drill for drill in judgement.drills if not drill.messaging_scope.only_messages]
+    outages = [outage for drill in wrote for outage in drill.outages]
     whole = [_outage(outage) for outage in outages if not outage.via]
     yield Lane("Writes through", "any node", whole, steps=True)
     for via in writes.vias:

@@ -3,7 +3,9 @@
 // Each curve is one write path. Its points are [start, seconds, p50, p99, max, acknowledged, failed].
 function writeCharts(svg, data, redraw) {
   const HEIGHT = { latency: 132, throughput: 96 }, PAD = 7;
-  const TITLE = { latency: "Write latency", throughput: "Writes per second" };
+  const TITLE = document.getElementById("messaging")
+    ? { latency: "Latency", throughput: "Completed per second" }
+    : { latency: "Write latency", throughput: "Writes per second" };
   const P50 = 2, MAX = 4;
   const root = svg.append("g").attr("class", "charts");
   const ground = svg.insert("g", ".grid").attr("class", "charts");

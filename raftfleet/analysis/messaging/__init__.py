@@ -1,0 +1,1 @@
+"""Facts about the messages that a drill produced and consumed: losses, anomalies, stalls, latency."""

@@ -1,0 +1,56 @@
+"""Which messaging clients a drill ran and which it left out, for stating a verdict's scope."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.journal.messaging_events import MessagingDescribed, MessagingOmitted
+from raftfleet.record import Record
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from raftfleet.analysis.window import Window
+
+__all__ = ["MessagingScope", "combined_scope", "messaging_scope"]
+
+
+class MessagingScope(Record, frozen=True):
+    """The messaging clients that one or more drills ran, and those of the product that they did not.
+
+    Attributes:
+        only_messages: Whether the product has no key-value writes, so that the outage and the data
+            loss are those of the messages.
+        covered: The part of the product that key-value writes reach, if the product names it.
+    """
+
+    tested: tuple[str, ...] = ()
+    untested: tuple[str, ...] = ()
+    only_messages: bool = False
+    covered: str = ""
+
+
+def messaging_scope(window: Window) -> MessagingScope:
+    """Return which of the product's messaging clients a drill ran."""
+    tested = tuple(event.workload for event in window.of(MessagingDescribed))
+    omitted, cluster = window.of(MessagingOmitted), window.cluster
+    no_writes = cluster is not None and "writes" in cluster.inapplicable
+    return MessagingScope(
+        tested=tested,
+        untested=tuple(name for event in omitted for name in event.workloads),
+        only_messages=no_writes and bool(tested or omitted),
+        covered=next((event.covered for event in omitted), ""),
+    )
+
+
+def combined_scope(scopes: Iterable[MessagingScope]) -> MessagingScope:
+    """Return the scope of several drills. A client is tested if any of the drills ran it."""
+    each = list(scopes)
+    tested = dict.fromkeys(name for scope in each for name in scope.tested)
+    untested = dict.fromkeys(name for scope in each for name in scope.untested)
+    return MessagingScope(
+        tested=tuple(tested),
+        untested=tuple(name for name in untested if name not in tested),
+        only_messages=any(scope.only_messages for scope in each),
+        covered=max((scope.covered for scope in each), default=""),
+    )

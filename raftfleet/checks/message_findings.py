@@ -1,0 +1,43 @@
+"""Helpers for the findings of the checks that examine a drill's producers and consumers."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from .finding import Finding
+
+if TYPE_CHECKING:
+    from raftfleet.analysis.messaging.result import MessagingResult
+
+    from .finding import Severity
+
+__all__ = ["MESSAGING_CHECKS", "count_of", "messaging_finding"]
+
+MESSAGING_CHECKS: Final = (
+    "message-flow",
+    "messages-delivered",
+    "message-offsets",
+    "no-phantom-messages",
+    "no-duplicate-messages",
+    "message-order",
+)
+"""The names of the checks that examine a drill's producers and consumers."""
+
+
+def messaging_finding(
+    check: str,
+    result: MessagingResult,
+    severity: Severity,
+    text: str,
+    hint: str = "",
+    *,
+    t: float | None = None,
+) -> Finding:
+    """Return a finding about a messaging workload. It counts even if `expects:` omits the check."""
+    message = f"{result.name}: {text}"
+    return Finding(check, severity, message, t=t, stated=True, hint=hint, workload=result.name)
+
+
+def count_of(count: int, noun: str) -> str:
+    """Return a number with a noun in the singular or plural, such as "1 message" or "2 messages"."""
+    return f"{count} {noun}{'s' * (count != 1)}"

@@ -1,0 +1,125 @@
+"""`message-flow`: messages must be delivered before the first fault, and again after each fault.
+
+The longest stall of a producer or consumer on a healthy node also counts against the user's outage
+limit (`max_outage`). If delivery does not work before the first fault, the drill is inconclusive,
+and no stall or loss is attributed to its faults.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.journal.messaging_events import MessagingOmitted, MessagingRemoved
+
+from .finding import Check, Finding, Severity
+from .message_findings import messaging_finding
+from .missing_evidence import HINT_GAP
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.messaging.result import MessagingResult
+    from raftfleet.analysis.messaging.stalls import Stall
+
+__all__ = ["MESSAGE_FLOW", "stall_subject"]
+
+_NAME: Final = "message-flow"
+_HINT: Final = "check that every partition has a leader, and read the nodes' logs in logs/"
+
+
+def _judge(window: DrillFacts) -> Iterator[Finding]:
+    yield from _omitted(window)
+    for result in window.messaging:
+        if result.bug:
+            text = f"nothing was measured, because the client class has a bug: {result.bug}"
+            yield _gap(result, text, "fix the client class, and run the drill again")
+        elif result.broken_before:
+            text = f"delivery did not work even before the first fault: {result.broken_before}"
+            hint = "check the cluster's configuration and the client options in `raft_messaging`"
+            yield _gap(result, text, hint)
+        else:
+            yield from _recovery(window, result)
+            yield from _outage(window, result)
+        yield from _residue(window, result)
+
+
+def _gap(result: MessagingResult, text: str, hint: str) -> Finding:
+    return messaging_finding(_NAME, result, Severity.GAP, text, hint)
+
+
+def _omitted(window: DrillFacts) -> Iterator[Finding]:
+    """Yield a finding if a drill could not run its messaging clients, or had no other workload."""
+    for omitted in window.of(MessagingOmitted):
+        if omitted.reason or window.has_only_messages:
+            text = f"message delivery was not tested with {', '.join(omitted.workloads)}"
+            text += f": {omitted.reason}" if omitted.reason else ""
+            untested = window.has_only_messages and not window.messaging
+            hint = "run the drill with `--messaging`; docs/messaging.md lists the prerequisites"
+            severity = Severity.GAP if untested else Severity.WARNING
+            yield Finding(_NAME, severity, text, stated=True, hint=hint)
+
+
+def stall_subject(stall: Stall) -> str:
+    """Describe who was stalled, as in "the producer p1 had no message acknowledged in orders-0"."""
+    client = f"{stall.client} (on {stall.node})" if stall.node else stall.client
+    if stall.side == "producer":
+        return f"the producer {client} had no message acknowledged in {stall.partition}"
+    return f"the subscription {client} received no message from {stall.partition}"
+
+
+def _recovery(window: DrillFacts, result: MessagingResult) -> Iterator[Finding]:
+    for failure in result.failed_waits:
+        wait = failure.wait
+        when = f"while {wait.without} was unavailable" if wait.without else "after the faults"
+        text = f"delivery did not recover within {wait.timeout:g} s {when}"
+        if failure.observed:
+            yield messaging_finding(_NAME, result, Severity.VIOLATION, f"{text}: {wait.problem}")
+        else:
+            yield _gap(result, f"{text}, but much of that time was not observed", HINT_GAP)
+    if result.failed_waits or result.recovered or window.cut or window.drill.leaves == "down":
+        return
+    lasting = [stall for stall in result.stalls if not stall.ended]
+    if stall := max(lasting, key=lambda stall: stall.counted.lo, default=None):
+        text = f"{stall_subject(stall)} for the last {stall.bounds.lo:.1f} s of the drill"
+        text += f"; last error: {stall.error}" if stall.error else ""
+        if result.recovered is False:
+            yield messaging_finding(_NAME, result, Severity.VIOLATION, text, t=stall.start)
+        else:
+            yield _gap(result, text, "raise the drill's `watch:` time to see whether it recovers")
+    else:
+        text = "delivery was not tested after the faults, because the cluster did not recover"
+        yield _gap(result, text, "run `raftfleet status` to check the cluster")
+
+
+def _outage(window: DrillFacts, result: MessagingResult) -> Iterator[Finding]:
+    limit, counted = window.drill.budget.get("outage"), result.counted
+    if limit is None or counted is None or counted.hi <= limit:
+        return
+    source = window.drill.stated.get("outage", f"budget {limit:g} s")
+    healthy = [stall for stall in result.stalls if not stall.on_faulty_node]
+    worst = max(healthy, key=lambda stall: stall.counted.lo, default=None)
+    if counted.lo > limit:
+        subject = stall_subject(worst) if worst else "a client waited"
+        text = f"{subject} for at least {counted.lo:.1f} s, over the limit ({source})"
+        text += f"; last error: {worst.error}" if worst and worst.error else ""
+        hint = "see the stalls in report.html, and shorten the failure detection timeouts"
+        yield messaging_finding(_NAME, result, Severity.VIOLATION, text, hint)
+    elif not window.cut:
+        text = (
+            f"clients stalled for {counted.lo:.2f} s or longer, and it is unknown whether that "
+            f"exceeded the limit ({source})"
+        )
+        unobserved = any(stall.unobserved for stall in healthy)
+        yield _gap(result, text, HINT_GAP if unobserved else "run the drill again")
+
+
+def _residue(window: DrillFacts, result: MessagingResult) -> Iterator[Finding]:
+    for event in (*window.of(MessagingRemoved), *window.afterwards):
+        if isinstance(event, MessagingRemoved) and event.workload == result.name and event.reason:
+            text = f"could not delete the topics and queues named {event.prefix}*: {event.reason}"
+            hint = "run `raftfleet heal` when the cluster works again"
+            yield messaging_finding(_NAME, result, Severity.WARNING, text, hint)
+
+
+MESSAGE_FLOW = Check(_NAME, _judge, hint=_HINT)

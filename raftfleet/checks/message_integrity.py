@@ -1,0 +1,98 @@
+"""The checks that no message is invented, stored twice, reordered or overwritten.
+
+A duplicate or a reordering fails a drill only if the client's settings guarantee that there is
+none. A redelivery never fails it, because consumers receive messages at least once.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from .finding import Check, Severity
+from .message_findings import count_of, messaging_finding
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.messaging.anomalies import Anomaly
+    from raftfleet.analysis.messaging.result import MessagingResult
+
+    from .finding import Finding
+
+__all__ = ["MESSAGE_OFFSETS", "MESSAGE_ORDER", "NO_DUPLICATE_MESSAGES", "NO_PHANTOM_MESSAGES"]
+
+_HINT_REPORT: Final = "keep the run directory, and report the defect to the product's maintainers"
+
+
+def _finding(
+    check: str,
+    result: MessagingResult,
+    anomalies: Sequence[Anomaly],
+    text: str,
+    *,
+    guaranteed: bool = True,
+) -> Finding:
+    severity = Severity.VIOLATION if guaranteed else Severity.NOTE
+    text += f"{': ' if len(anomalies) == 1 else '. The first: '}{anomalies[0].text}"
+    return messaging_finding(check, result, severity, text, t=anomalies[0].t)
+
+
+def _were(anomalies: Sequence[Anomaly]) -> str:
+    return "1 message was" if len(anomalies) == 1 else f"{len(anomalies)} messages were"
+
+
+def _versus_settings(result: MessagingResult, *, guaranteed: bool) -> str:
+    settings = result.described.settings
+    return f"although {settings} rules that out" if guaranteed else f"as {settings} allows"
+
+
+def _phantoms(window: DrillFacts) -> Iterator[Finding]:
+    for result in window.messaging:
+        if phantom := result.anomalies.phantom:
+            text = f"{_were(phantom)} delivered without having been accepted"
+            yield _finding(NO_PHANTOM_MESSAGES.name, result, phantom, text)
+
+
+def _duplicates(window: DrillFacts) -> Iterator[Finding]:
+    name = NO_DUPLICATE_MESSAGES.name
+    for result in window.messaging:
+        if duplicated := result.anomalies.duplicated:
+            once = result.described.no_duplicates
+            text = f"{_were(duplicated)} stored twice, {_versus_settings(result, guaranteed=once)}"
+            yield _finding(name, result, duplicated, text, guaranteed=once)
+        if result.redelivered:
+            text = (
+                f"consumers received {count_of(result.redelivered, 'message')} again. "
+                "At-least-once delivery allows that, so your consumers must tolerate it"
+            )
+            yield messaging_finding(name, result, Severity.NOTE, text)
+
+
+def _order(window: DrillFacts) -> Iterator[Finding]:
+    for result in window.messaging:
+        if reordered := result.anomalies.reordered:
+            ordered = result.described.ordered
+            text = f"{_were(reordered)} reordered, {_versus_settings(result, guaranteed=ordered)}"
+            yield _finding(MESSAGE_ORDER.name, result, reordered, text, guaranteed=ordered)
+
+
+def _offsets(window: DrillFacts) -> Iterator[Finding]:
+    for result in window.messaging:
+        if conflicts := result.anomalies.conflicts:
+            text = f"{count_of(len(conflicts), 'offset')} held more than one message"
+            yield _finding(MESSAGE_OFFSETS.name, result, conflicts, text)
+
+
+NO_PHANTOM_MESSAGES = Check(
+    "no-phantom-messages",
+    _phantoms,
+    hint=f"check that no other client uses the drill's topics. If none does, {_HINT_REPORT}",
+)
+NO_DUPLICATE_MESSAGES = Check("no-duplicate-messages", _duplicates, hint=_HINT_REPORT)
+MESSAGE_ORDER = Check("message-order", _order, hint=_HINT_REPORT)
+MESSAGE_OFFSETS = Check(
+    "message-offsets",
+    _offsets,
+    hint="a log was truncated or had two leaders: check whether an out-of-sync replica can be elected",
+)

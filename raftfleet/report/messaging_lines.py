@@ -1,0 +1,214 @@
+"""The texts that state the stalls, losses and anomalies of a drill's producers and consumers.
+
+Each function accepts the results of several workloads or drills, and combines them.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.analysis.messaging.stalls import SHORTEST_STALL, SIDES
+from raftfleet.analysis.spans import longest_of
+from raftfleet.checks import Verdict
+
+from .latency_text import milliseconds
+from .text import aligned, duration_range, one_line
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from raftfleet.analysis.messaging.result import MessagingResult, PartitionResult
+    from raftfleet.journal.values import Interval
+
+__all__ = [
+    "PARTITION_COLUMNS",
+    "by_workload",
+    "faulty_node_text",
+    "lost_cell",
+    "lost_text",
+    "messaging_details",
+    "messaging_text",
+    "partition_cells",
+    "stall_text",
+    "worst_first",
+]
+
+PARTITION_COLUMNS: Final = (
+    "partition",
+    "acknowledged",
+    "lost",
+    "producer stall",
+    "consumer stall",
+    "p50 ms",
+    "p99 ms",
+    "max ms",
+)
+"""The headings of the table of partitions, which `partition_cells` fills."""
+_MOST_PARTITIONS: Final = 10
+
+
+def by_workload(results: Iterable[MessagingResult]) -> list[list[MessagingResult]]:
+    """Group the results of several drills by the name of their messaging workload."""
+    groups: dict[str, list[MessagingResult]] = {}
+    for result in results:
+        groups.setdefault(result.name, []).append(result)
+    return list(groups.values())
+
+
+def _why_unmeasured(results: Sequence[MessagingResult]) -> str:
+    """Return why no stall was measured, or "" if one was."""
+    if any(result.longest for result in results):
+        return ""
+    if any(result.bug for result in results):
+        return "the client class has a bug"
+    if any(result.broken_before for result in results):
+        return "delivery did not work even before the first fault"
+    return "too few messages were acknowledged" if results else "no messages were sent"
+
+
+def stall_text(results: Sequence[MessagingResult]) -> tuple[str, Verdict]:
+    """Describe the longest stalls of the producers and consumers on healthy nodes."""
+    if why := _why_unmeasured(results):
+        return f"not known: {why}", Verdict.INCONCLUSIVE
+    producers, consumers = (longest_of(r.longest.get(side) for r in results) for side in SIDES)
+    stalls = [stall for result in results for stall in result.stalls if not stall.on_faulty_node]
+    if producers and consumers and not stalls:
+        text = f"no stall longer than {max(producers.hi, consumers.hi) + 0.05:.1f} s"
+    else:
+        text = f"producers stalled {_stall(producers)}, consumers {_stall(consumers)}"
+    if any(result.recovered is False for result in results):
+        return f"did NOT recover: {text}", Verdict.FAIL
+    return text, Verdict.PASS
+
+
+def _stall(bounds: Interval | None) -> str:
+    if bounds is None:
+        return "unknown"
+    if bounds.lo <= SHORTEST_STALL and bounds.hi < float("inf"):
+        return f"< {bounds.hi + 0.05:.1f} s"
+    return duration_range(bounds)
+
+
+def faulty_node_text(results: Sequence[MessagingResult]) -> str:
+    """Describe the longest stall of a client whose own node was unavailable, or return ""."""
+    stalls = [stall for result in results for stall in result.stalls if stall.on_faulty_node]
+    worst = max(stalls, key=lambda stall: stall.bounds.lo, default=None)
+    return f"{duration_range(worst.bounds)} for clients of {worst.node}" if worst else ""
+
+
+def lost_text(results: Sequence[MessagingResult]) -> tuple[str, Verdict]:
+    """Describe how many acknowledged messages were lost, as the verdict's `lost` line does."""
+    acknowledged = sum(result.acknowledged for result in results)
+    lost, allowed, undelivered = _missing(results)
+    of = f"of {acknowledged} acknowledged messages"
+    more = f"; {undelivered} more were not delivered" if undelivered else ""
+    if lost:
+        configured = f"; {allowed} more were lost as configured" if allowed else ""
+        return f"YES: {lost} {of}{configured}{more}", Verdict.FAIL
+    if allowed:
+        described = next(r.described for r in results if r.losses.as_configured.count)
+        text = f"yes, as configured: {allowed} {of}"
+        if not described.no_loss:
+            text += f" ({one_line(described.settings)})"
+            text += f"; {one_line(described.lossless)} prevents that" if described.lossless else ""
+        return f"{text}{more}", Verdict.INCONCLUSIVE
+    if undelivered:
+        return f"not known: {undelivered} {of} were not delivered", Verdict.INCONCLUSIVE
+    if not acknowledged:
+        why = "no message was acknowledged" if results else "no messages were sent"
+        return f"not known: {why}", Verdict.INCONCLUSIVE
+    return f"none {of}", Verdict.PASS
+
+
+def _missing(results: Sequence[MessagingResult]) -> tuple[int, int, int]:
+    """Return the numbers of messages that were (lost, lost as configured, not delivered)."""
+    return (
+        sum(result.losses.lost.count for result in results),
+        sum(result.losses.as_configured.count for result in results),
+        sum(result.losses.undelivered.count for result in results),
+    )
+
+
+def lost_cell(results: Sequence[MessagingResult]) -> str:
+    """Return the number of lost messages as a cell of the table that summarizes several drills."""
+    lost, allowed, _ = _missing(results)
+    if lost or allowed:
+        return str(lost + allowed) if lost else f"{allowed} as configured"
+    return "none" if results and all(result.is_verified for result in results) else "unknown"
+
+
+def _anomalies(results: Sequence[MessagingResult]) -> str:
+    anomalies = [result.anomalies for result in results]
+    counts = {
+        "never accepted but delivered": sum(len(each.phantom) for each in anomalies),
+        "stored twice": sum(len(each.duplicated) for each in anomalies),
+        "reordered": sum(len(each.reordered) for each in anomalies),
+        "at a reused offset": sum(len(each.conflicts) for each in anomalies),
+        "redelivered": sum(result.redelivered for result in results),
+        "late": sum(result.losses.late for result in results),
+    }
+    text = ", ".join(f"{count} {kind}" for kind, count in counts.items() if count)
+    return text or "none duplicated or reordered"
+
+
+def messaging_text(
+    results: Sequence[MessagingResult], limit: float | None = None, *, brief: bool = False
+) -> str:
+    """Describe the results of one messaging workload. ``limit`` is the user's outage limit.
+
+    A ``brief`` text leaves out the stalls and losses, for a verdict that has lines for them.
+    """
+    name, acknowledged = results[0].name, sum(result.acknowledged for result in results)
+    if why := _why_unmeasured(results):
+        undelivered = _missing(results)[2]
+        missing = f" ({undelivered} of {acknowledged} acknowledged messages never arrived)"
+        return f"{name}: {why}{missing if undelivered else ''}"
+    if brief:
+        return f"{name} ({one_line(results[0].described.settings)}): {_anomalies(results)}"
+    lost = lost_text(results)[0].replace("YES:", "LOST").replace("yes, as", "lost as")
+    lost = lost.replace("not known: ", "").replace("none of", "lost none of")
+    parts = [lost, stall_text(results)[0]]
+    if limit is not None and (counted := longest_of(result.counted for result in results)):
+        how = "is met" if counted.hi <= limit else "could not be checked"
+        parts.append(f"your limit of {limit:g} s {'is EXCEEDED' if counted.lo > limit else how}")
+    parts += [faulty_node_text(results), _anomalies(results)]
+    return f"{name}: {'; '.join(filter(None, parts))}"
+
+
+def worst_first(partitions: Iterable[PartitionResult]) -> list[PartitionResult]:
+    """Sort partitions by their lost messages, and then by their longest stall."""
+
+    def harm(partition: PartitionResult) -> tuple[int, float]:
+        longest = longest_of(partition.longest.values())
+        return partition.lost, longest.lo if longest and longest.lo > SHORTEST_STALL else 0.0
+
+    return sorted(partitions, key=harm, reverse=True)
+
+
+def partition_cells(partition: PartitionResult) -> tuple[str, ...]:
+    """Return the cells of one partition's row, for the headings in `PARTITION_COLUMNS`."""
+    latency = partition.latency
+    percentiles = (latency.p50, latency.p99, latency.max) if latency else (None, None, None)
+    return (
+        one_line(partition.name),
+        str(partition.acknowledged),
+        str(partition.lost),
+        *(_stall(partition.longest.get(side)) for side in SIDES),
+        *map(_milliseconds, percentiles),
+    )
+
+
+def _milliseconds(bounds: Interval | None) -> str:
+    ends = (bounds.lo, bounds.hi) if bounds else (None,)
+    return "-".join(dict.fromkeys(map(milliseconds, ends)))
+
+
+def messaging_details(result: MessagingResult) -> Iterator[str]:
+    """Yield the lines with which `raftfleet analyze` describes a workload and its worst partitions."""
+    yield f"messages {messaging_text([result])}"
+    if not result.longest:
+        return
+    shown = worst_first(result.partitions)[:_MOST_PARTITIONS]
+    yield from (f"  {line}" for line in aligned([PARTITION_COLUMNS, *map(partition_cells, shown)]))
+    if hidden := len(result.partitions) - len(shown):
+        yield f"  and {hidden} more in summary.json"

@@ -1,0 +1,123 @@
+"""The verdict, JSON, JUnit, metrics, HTML report and `validate` show what happened to messages."""
+
+from __future__ import annotations
+
+import io
+from typing import TYPE_CHECKING
+from xml.etree import ElementTree as ET
+
+import pytest
+
+from raftfleet.checks import Verdict, judge, judgement_json
+from raftfleet.checks.series import SeriesRun
+from raftfleet.journal import messaging_events as ev
+from raftfleet.metrics.messaging_samples import messaging_samples
+from raftfleet.report.junit import junit_xml
+from raftfleet.report.page import run_page
+from raftfleet.report.page.messaging_lanes import messaging_lanes
+from raftfleet.report.terminal import Terminal
+from raftfleet.report.verdict_lines import headline, result_rows, table_cells
+from raftfleet.report.verdict_screen import show_verdict_screen
+from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.validate.record import Attempt
+from raftfleet.validate.result import attempt_result
+from tests.checks.messaging_story import ACKS_1, MessagingStory, drill
+
+if TYPE_CHECKING:
+    from raftfleet.journal import Journal
+
+
+def rows(journal: Journal) -> dict[str, str]:
+    return {row.about: row.text for row in result_rows(summarize_verdict(judge(journal), journal))}
+
+
+def stalled_and_lossy(*, key_value: bool = False) -> Journal:
+    bus = MessagingStory(drill(key_value=key_value, outage=5), **ACKS_1).works()
+    return bus.run(2, "p1", "p2").run(1, losing={"p1"}).end("exhausted")
+
+
+@pytest.fixture(scope="module")
+def journal() -> Journal:
+    return stalled_and_lossy()
+
+
+def test_without_key_value_writes_the_verdict_describes_the_messages(journal: Journal) -> None:
+    summary, lines = summarize_verdict(judge(journal), journal), rows(journal)
+    assert headline(summary).startswith("verdict: PASS, 10 messages lost as configured  ")
+    assert lines["outage"] == (
+        "producers stalled 1.9-2.1 s, consumers 1.9-2.1 s; your limit of 5 s is met"
+    )
+    assert lines["lost"] == (
+        "yes, as configured: 10 of 100 acknowledged messages (acks=1); acks=all prevents that"
+    )
+    assert lines["measured"] == "with bus producers and consumers"
+    assert not [text for text in lines.values() if "write" in text]
+    cells = table_cells(summary.whole)
+    assert (cells["outage"], cells["lost"]) == ("1.9-2.1 s", "10 as configured")
+
+
+def test_beside_key_value_writes_the_messages_have_their_own_line() -> None:
+    lines = rows(stalled_and_lossy(key_value=True))
+    assert lines["messages"].startswith("bus: lost as configured: 10 of 100 acknowledged messages")
+    assert "producers stalled 1.9-2.1 s" in lines["messages"]
+    assert lines["measured"] == "directly on the nodes, and with bus producers and consumers"
+
+
+def test_a_drill_that_omits_messaging_passes_and_states_its_scope() -> None:
+    story = drill(key_value=True)
+    story.record(ev.MessagingOmitted(workloads=("bus",), covered="the meta service"))
+    journal = story.end().journal()
+    assert judge(journal).verdict is Verdict.PASS
+    assert rows(journal)["measured"] == (
+        "only the meta service, not message delivery (add `--messaging`)"
+    )
+    assert judgement_json(judge(journal))["drills"][0]["untested_messaging"] == ["bus"]
+
+
+def test_the_machine_readable_outputs_agree(journal: Journal) -> None:
+    judgement = judge(journal)
+    (judged,) = judgement_json(judgement)["drills"]
+    (bus,) = judged["messaging"]
+    assert (bus["verdict"], bus["lost"], bus["lost_as_configured"]) == ("pass", 0, 10)
+    assert bus["producer_stall"] == judged["counted_outage"] == pytest.approx([1.91, 2.1])
+    assert bus["partitions"][0]["lost"] == 10
+    samples = {(s.metric, *s.labels): s.value for s in messaging_samples(judgement.drills[0], ())}
+    assert samples["raftfleet_messaging_anomalies", "bus", "lost_as_configured"] == 10
+    assert samples["raftfleet_messaging_stall_min_seconds", "bus", "consumer"] == pytest.approx(
+        1.91
+    )
+    cases = ET.fromstring(junit_xml(journal)).iter("testcase")
+    skipped = {case.get("name"): case.find("skipped") is not None for case in cases}
+    assert (skipped["messages bus"], skipped["writes-survive"]) == (False, True)
+
+
+@pytest.mark.parametrize("key_value", [False, True])
+def test_objectives_and_series_count_the_messages(key_value: bool) -> None:
+    journal = stalled_and_lossy(key_value=key_value)
+    attempt = attempt_result(journal, Attempt(run="run"))
+    assert (attempt.outage, attempt.data_loss, attempt.lost_writes) == (
+        (1.91, 2.1),
+        (0.91, 0.91),
+        10,
+    )
+    longest = SeriesRun(judge(journal), None).in_brief().longest("outage")
+    assert longest
+    assert longest.lo == pytest.approx(1.91)
+
+
+def test_the_reports_stay_small_with_a_hundred_partitions() -> None:
+    bus = MessagingStory(drill(outage=1, latency=0.01, data_loss=0), partitions=100, **ACKS_1)
+    bus.run(0.2).run(0.8, "p1", "p2").run(1.2, *bus.partitions[:30]).run(0.2, losing={"p2"})
+    bus.run(0.1).record(ev.MessagingAwaited, since=0.0, timeout=9.0, problem="<i>" + "stuck " * 50)
+    journal = bus.begin_drain().end_drain("exhausted")
+    judgement, screen = judge(journal), io.StringIO()
+    show_verdict_screen(Terminal(screen), summarize_verdict(judgement, journal), None)
+    lines = screen.getvalue().splitlines()
+    assert len(lines) <= 23
+    assert max(map(len, lines)) <= 80
+    labels = {lane.name: [mark.label for mark in lane.marks] for lane in messaging_lanes(judgement)}
+    expected = ["1.9-2.1 s in 30 partitions", "0.7-0.9 s in 70 partitions"]
+    assert labels == {"bus producers": expected, "bus consumers": expected}
+    page = run_page(judgement, journal)
+    assert "90 more partitions" in page
+    assert "<i>" not in page
