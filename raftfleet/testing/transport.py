@@ -30,6 +30,7 @@ from raftfleet.transport.protocol import (
     TimedOut,
     Transfer,
 )
+from raftfleet.transport.retry import CONNECTION_HINT
 from raftfleet.transport.transfer import Source, receive_file
 
 if TYPE_CHECKING:
@@ -174,7 +175,9 @@ class FakeTransport:
             raise self._refusal
         if self.frozen:
             self._pass(timeout)
-            raise UnreachableError(f"{self.name}: no answer within {timeout:g} s")
+            raise UnreachableError(
+                f"{self.name}: no answer within {timeout:g} s", hint=CONNECTION_HINT
+            )
 
     def _pass(self, seconds: float) -> None:
         with self._changed:
@@ -236,7 +239,7 @@ class FakeTransport:
         self.calls.append(Call("open", command))
         self._reach(timeout)
         if reason := self._break():
-            raise UnreachableError(f"{self.name} does not answer: {reason}")
+            raise UnreachableError(f"{self.name} does not answer: {reason}", hint=CONNECTION_HINT)
         if command.keeps_input:
             stream = FakeStream(self, Exited(status=0), math.inf, command)
         else:
@@ -299,7 +302,8 @@ class FakeTransport:
         self._reach(timeout)
         if reason := self._break():
             raise UnreachableError(
-                f"{self.name}: connection lost while transferring {path}: {reason}"
+                f"{self.name}: connection lost while transferring {path}: {reason}",
+                hint=CONNECTION_HINT,
             )
 
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:  # noqa: ARG002

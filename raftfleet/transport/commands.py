@@ -17,6 +17,7 @@ from raftfleet.transport.capture import Capture, Lines
 from raftfleet.transport.command_log import CommandLog
 from raftfleet.transport.passwords import Password
 from raftfleet.transport.protocol import Command, Exited, Lost, Outcome, Signalled, TimedOut
+from raftfleet.transport.retry import CONNECTION_HINT
 from raftfleet.transport.running_command import BytesFeed, ConnectionLostError, PrefixedFeed
 from raftfleet.transport.stream import CommandStream
 from raftfleet.transport.sudo import (
@@ -103,7 +104,9 @@ class CommandTransport(abc.ABC):
             listing = self.run(_LIST_SUDO_RULES, timeout=timeout)
             if not isinstance(listing, Exited):
                 raise UnreachableError(
-                    f"{self._host} does not answer: `sudo -l`, which checks whether sudo needs a password, did not finish"
+                    f"{self._host} does not answer: `sudo -l`, which checks whether sudo needs a password, did not finish",
+                    hint="run `sudo -l` on the host to see whether it hangs, for example on a DNS "
+                    "or LDAP lookup",
                 )
             # sudo lists the rules without a password only if one of them has NOPASSWD.
             self._sudo_needs_password = (
@@ -195,7 +198,8 @@ class CommandTransport(abc.ABC):
         return UnreachableError(
             f"{self._host}: the login shell did not run the command"
             + (f". Its output was: {output}" if output else ""),
-            hint="give the login user a shell that can run /bin/sh",
+            hint="check that the login user (`ansible_user`) has a normal shell, not "
+            "`nologin`, and that its SSH key is not restricted to a forced command",
         )
 
     def open(self, command: Command, *, timeout: float) -> CommandStream:
@@ -221,14 +225,14 @@ class CommandTransport(abc.ABC):
         try:
             running = self._start(command, feed, lines, deadline)
         except (TimeoutError, ConnectionLostError) as error:
-            raise UnreachableError(f"{self._host} does not answer: {error}") from error
+            raise self._no_answer(error) from error
         try:
             self._wait_for_start(command, running, deadline)
             if command.keeps_input:
                 running.send(shell.environment_line(command), deadline)
         except OSError as error:
             running.close()
-            raise UnreachableError(f"{self._host} does not answer: {error}") from error
+            raise self._no_answer(error) from error
         except BaseException:
             running.close()
             raise
@@ -240,13 +244,17 @@ class CommandTransport(abc.ABC):
             return
         if not in_time:
             raise UnreachableError(
-                f"{self._host}: the command did not start before the timeout",
+                f"{self._host}: a command was sent to the host, but did not start before "
+                "the timeout",
                 hint="check the load on the host, and whether its login shell or sudo hangs",
             )
         outcome = running.outcome()
         if isinstance(outcome, Lost):
-            raise UnreachableError(f"{self._host} does not answer: {outcome.reason}")
+            raise self._no_answer(outcome.reason)
         raise self._start_error(command, running)
+
+    def _no_answer(self, reason: object) -> UnreachableError:
+        return UnreachableError(f"{self._host} does not answer: {reason}", hint=CONNECTION_HINT)
 
     def _register(self, running: Running | CommandStream) -> None:
         with self._active_lock:

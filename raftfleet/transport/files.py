@@ -21,7 +21,7 @@ from raftfleet.record import Record
 from raftfleet.transport import shell
 from raftfleet.transport.capture import Capture
 from raftfleet.transport.protocol import Command, Exited, Lost, Outcome, TimedOut, Transfer
-from raftfleet.transport.retry import attempts, interrupted
+from raftfleet.transport.retry import CONNECTION_HINT, attempts, interrupted
 from raftfleet.transport.running_command import BytesFeed
 from raftfleet.transport.transfer import Source, receive_file
 
@@ -220,11 +220,19 @@ def get(
 
 def _failed(host: str, action: str, outcome: Outcome, timeout: float) -> RaftfleetError:
     if isinstance(outcome, Lost):
-        return UnreachableError(f"{host}: connection lost, cannot {action}: {outcome.reason}")
+        return UnreachableError(
+            f"{host}: connection lost, cannot {action}: {outcome.reason}", hint=CONNECTION_HINT
+        )
     if isinstance(outcome, TimedOut):
         if outcome.ended_remote:
-            return TaskError(f"{host}: cannot {action} within {timeout:g} s")
-        return UnreachableError(f"{host} did not answer within {timeout:g} s, cannot {action}")
+            return TaskError(
+                f"{host}: cannot {action} within {timeout:g} s",
+                hint="check the speed of the network and of the host's disk. In a playbook, "
+                "give the task a longer `timeout:`",
+            )
+        return UnreachableError(
+            f"{host} did not answer within {timeout:g} s, cannot {action}", hint=CONNECTION_HINT
+        )
     output = outcome.err.strip().splitlines()
     if output:
         reason = output[0]

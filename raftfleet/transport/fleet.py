@@ -86,7 +86,10 @@ class Fleet:
         """Return the transport of a host, creating it on first use."""
         with self._lock:
             if host not in self._options:
-                raise UsageError(f"{host} is not a host of the inventory")
+                raise UsageError(
+                    f"cannot connect to {host}: the inventory has no host of that name",
+                    hint="correct the name, or add the host to the inventory",
+                )
             if host not in self._transports:
                 self._transports[host] = self._make(host, self._options[host])
             return self._transports[host]

@@ -58,7 +58,10 @@ class Forwarder:
         for link, channel in unused:
             link.shut(channel)
         if closed:
-            raise UnreachableError(f"the forwarded port to {self._name} was closed")
+            raise UnreachableError(
+                f"cannot connect to {self._name}: raftfleet has already closed the SSH "
+                "port forwarding that leads there"
+            )
 
     def _spawn(self, target: Callable[..., None], *arguments: object) -> threading.Thread:
         def work() -> None:

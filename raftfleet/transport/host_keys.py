@@ -108,7 +108,9 @@ class KnownHosts:
                 return known
         except OSError as error:
             raise UsageError(
-                f"{self.path}: cannot record the host key of {name}: {error.strerror}"
+                f"{self.path}: cannot record the host key of {name}: {error.strerror}",
+                hint="make this known_hosts file writable, or choose another one with "
+                "`UserKnownHostsFile` in ssh_config",
             ) from error
 
     @contextlib.contextmanager
@@ -267,7 +269,12 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
             self._refuse_revoked(key, certificate, [*known, *portless])
             problem = self._problem(certificate, [*known, *portless])
         except ValueError as error:
-            raise HostKeyError(f"{self._host} presented a forged certificate: {error}") from error
+            raise HostKeyError(
+                f"{self._host} presented a forged certificate as its SSH host key: {error}",
+                hint="inspect the certificate on the host with `ssh-keygen -L -f FILE`, and "
+                "have it signed again. If it is valid there, this could be a "
+                "man-in-the-middle attack",
+            ) from error
         if problem is None:
             return
         recorded = [entry for entry in known if not entry.marker]

@@ -73,7 +73,7 @@ class KeyFile(Record, frozen=True):
         except FileNotFoundError:
             reason, hint = "does not exist", "check ansible_ssh_private_key_file"
         except OSError as error:
-            reason, hint = f"cannot be read: {error.strerror}", None
+            reason, hint = f"cannot be read: {error.strerror}", "check its owner and permissions"
         except Exception as error:  # noqa: BLE001 - paramiko raises many exception types
             reason, hint = self._explain(error, agent=agent)
         if self.required:
@@ -85,12 +85,15 @@ class KeyFile(Record, frozen=True):
     def _explain(self, error: Exception, *, agent: bool) -> tuple[str, str]:
         if "password" in str(error).lower() or "passphrase" in str(error).lower():
             missing = "and the SSH agent does not hold it" if agent else "and there is no SSH agent"
-            return f"needs a passphrase, {missing}", f"ssh-add {self.path}"
+            return (
+                f"needs a passphrase, {missing}",
+                f"load it into an SSH agent: ssh-add {self.path}",
+            )
         if _public_text(self.path):
             private = self.path.with_suffix("") if self.path.suffix == ".pub" else self.path
             return (
                 "contains only a public key, and no SSH agent holds the private key",
-                f"ssh-add {private}",
+                f"load the private key into an SSH agent: ssh-add {private}",
             )
         reason, hint = (
             f"does not contain a readable private key: {error}",

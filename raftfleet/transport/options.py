@@ -264,7 +264,8 @@ class _Variables(Record, frozen=True):
                 continue
             if isinstance(value, bool) or not isinstance(value, str | int | Path):
                 raise UsageError(
-                    f"{self.host_name}: {name}: expected text, found {type(value).__name__}"
+                    f"{self.host_name}: {name}: expected text, found {type(value).__name__}",
+                    hint=f"set the inventory variable `{name}` to a single value, in quotes",
                 )
             return str(value)
         return None
@@ -311,7 +312,10 @@ class _Variables(Record, frozen=True):
                 return True
             if word in {"false", "no", "off", "0"}:
                 return False
-            raise UsageError(f"{self.host_name}: {name}: {value!r} is neither true nor false")
+            raise UsageError(
+                f"{self.host_name}: {name}: {value!r} is neither true nor false",
+                hint=f"set the inventory variable `{name}` to `true` or `false`",
+            )
         return None
 
     def refuse_unsupported(self) -> None:
@@ -335,7 +339,9 @@ class _Variables(Record, frozen=True):
             suggestion = nearest(name, known)
             raise UsageError(
                 f"{self.host_name}: {name} is not supported",
-                hint=f"did you mean `{suggestion}`?" if suggestion else None,
+                hint=f"did you mean `{suggestion}`?"
+                if suggestion
+                else "remove this variable from the inventory",
             )
 
 

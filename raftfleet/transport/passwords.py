@@ -59,7 +59,8 @@ def password_from(host: str, variables: Mapping[str, object], names: tuple[str, 
         value = variables.get(name)
         if isinstance(value, Unavailable):
             error = value.error
-            return Password(unavailable=f"`{name}` cannot be read ({error.message}): {error.hint}")
+            hint = error.hint or "correct the variable"
+            return Password(unavailable=f"`{name}` cannot be read ({error.message}): {hint}")
         if value is None or value == "":
             continue
         if isinstance(value, bool) or not isinstance(value, str | int):

@@ -182,11 +182,17 @@ def concerns(health: Health) -> Iterator[str]:
         first = health.preamble.strip().splitlines()[0]
         yield f"the login shell prints text before every command, which is ignored: {first[:100]}"
     if not health.programs & {"python3", "perl"}:
-        yield "neither python3 nor perl is installed, so process exits are timed only to 10 ms"
+        yield (
+            "neither python3 nor perl is installed, so process exits are timed only to 10 ms. "
+            "Install either for finer timing"
+        )
     if "setsid" not in health.programs or "flock" not in health.programs:
         yield "setsid or flock is missing, so nodes cannot be started: install util-linux"
     if not health.home:
-        yield f"{health.user or 'the user'} has no writable home directory"
+        yield (
+            f"{health.user or 'the user'} has no writable home directory, "
+            "so tasks that write below `~` will fail"
+        )
     if not health.tmp_runs:
         yield "cannot run programs from /tmp (noexec or full), so `script` tasks need an `executable`"
     if health.one_session:
@@ -196,7 +202,7 @@ def concerns(health: Health) -> Iterator[str]:
     ):
         ahead = sum(health.clock) / 2
         side = "ahead of" if ahead > 0 else "behind"
-        yield f"the wall clock is {abs(ahead):.1f} s {side} the controller's"
+        yield f"the wall clock is {abs(ahead):.1f} s {side} the controller's: check NTP on both"
     if health.become_fails:
         yield health.become_fails
     yield from health.lacks

@@ -15,13 +15,18 @@ if TYPE_CHECKING:
     from raftfleet.clock import Deadline
     from raftfleet.transport.protocol import Outcome
 
-__all__ = ["ATTEMPTS", "CLOSED", "NO_SESSION", "attempts", "interrupted"]
+__all__ = ["ATTEMPTS", "CLOSED", "CONNECTION_HINT", "NO_SESSION", "attempts", "interrupted"]
 
 ATTEMPTS = 8
 _MAX_BACKOFF_ATTEMPT = 20  # the backoff stops growing at this attempt
 NO_SESSION = "does not open a session"
 """The part of an error message that shows that sshd refused a session."""
 CLOSED = "the connection was closed by raftfleet"
+CONNECTION_HINT = (
+    "check that the host is up and not overloaded, and that the network between it and the "
+    "controller is stable. Then try again"
+)
+"""The next action for an error that reports a lost or stalled connection to a host."""
 
 
 def attempts(deadline: Deadline, *, patient: bool = False) -> Iterator[int]:

@@ -67,7 +67,9 @@ def _in_binary_list(path: Path, shown: str) -> bool:
             )
         except (OSError, subprocess.TimeoutExpired) as error:
             raise UsageError(
-                f"{path}: cannot run ssh-keygen to read this revocation list: {error}"
+                f"{path}: cannot run ssh-keygen to read this revocation list: {error}",
+                hint="check that OpenSSH's `ssh-keygen` is installed on the controller. It is "
+                "needed because `RevokedHostKeys` in ssh_config names this file",
             ) from error
     if result.returncode not in {0, 1}:
         raise UsageError(

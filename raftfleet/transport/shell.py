@@ -109,10 +109,15 @@ def _check(command: Command) -> None:
         if "\0" in value:
             raise UsageError(
                 f"the environment variable {name} contains a NUL character, "
-                "which cannot be passed to a process"
+                "which cannot be passed to a process",
+                hint="check the template or variable that supplies its value. Encode binary "
+                "data with `b64encode`",
             )
     if "\0" in command.line:
-        raise UsageError("a command contains a NUL character, which cannot be passed to a shell")
+        raise UsageError(
+            "a command contains a NUL character, which cannot be passed to a shell",
+            hint="check the variables that the command uses. Encode binary data with `b64encode`",
+        )
 
 
 _READ_ENVIRONMENT = (

@@ -22,7 +22,7 @@ from raftfleet.transport.commands import CommandTransport
 from raftfleet.transport.connect import connect
 from raftfleet.transport.forward import Forwarder
 from raftfleet.transport.resumable_command import ResumableRunner
-from raftfleet.transport.retry import CLOSED, NO_SESSION
+from raftfleet.transport.retry import CLOSED, CONNECTION_HINT, NO_SESSION
 from raftfleet.transport.running_command import ConnectionLostError, Prohibited, Refused
 from raftfleet.transport.ssh_command import SshCommand
 from raftfleet.transport.ssh_connection import GRACE
@@ -146,7 +146,11 @@ class SshTransport(CommandTransport):
                     raise TimeoutError(str(error)) from error
                 lost = str(error)
                 link.wire.abort(lost)  # paramiko's thread may not have noticed yet
-        raise UnreachableError(f"{self._host}: the connection was lost repeatedly: {lost}")
+        raise UnreachableError(
+            f"{self._host}: cannot start a command, because the SSH connection was "
+            f"lost repeatedly: {lost}",
+            hint=CONNECTION_HINT,
+        )
 
     def _no_session(self, error: Refused) -> UnreachableError:
         return UnreachableError(
@@ -200,7 +204,11 @@ class SshTransport(CommandTransport):
             _log.debug("%s: cannot open a tunnel to %s:%d: %s", self._host, host, port, error)
             raise ConnectionRefusedError(errno.ECONNREFUSED, str(error)) from error
         except ConnectionLostError as error:
-            raise UnreachableError(f"{self._host}: connection lost: {error}") from error
+            raise UnreachableError(
+                f"{self._host}: connection lost while opening an SSH tunnel to "
+                f"{host}:{port}: {error}",
+                hint=CONNECTION_HINT,
+            ) from error
         _log.debug("%s: opened a tunnel to %s:%d", self._host, host, port)
         return link, channel
 

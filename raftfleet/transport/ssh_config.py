@@ -61,7 +61,8 @@ def resolve(host: str, options: SshOptions, deadline: Deadline) -> SshOptions:
             if value.lower() not in harmless:
                 raise UsageError(
                     f"{host}: ssh_config sets {keyword} {value}, which is not supported",
-                    hint=f"to see the effective settings, run: {' '.join(command(options.query))}",
+                    hint="remove that setting for this host. To see the effective settings, run: "
+                    f"{' '.join(command(options.query))}",
                 )
     return _Reader(host, options, settings).read()
 

@@ -39,7 +39,7 @@ class Source(Record, frozen=True):
             stat = source.stat()
             digest = _digest(source, stat.st_size, stat.st_mtime_ns, stat.st_ino)
         except OSError as error:
-            raise TaskError(f"cannot read {source}: {error.strerror}") from error
+            raise TaskError(f"cannot read {source} on the controller: {error.strerror}") from error
         return cls(stat.st_size, digest, source, b"")
 
     @contextlib.contextmanager
@@ -101,12 +101,12 @@ def receive_file(target: Path) -> Iterator[IncomingFile]:
     try:
         handle, part = tempfile.mkstemp(dir=target.parent, prefix=f"{target.name}.", suffix=".part")
     except OSError as error:
-        raise TaskError(f"cannot write {target}: {error.strerror}") from error
+        raise TaskError(f"cannot write {target} on the controller: {error.strerror}") from error
     try:
         with os.fdopen(handle, "wb") as file:
             yield IncomingFile(file)
         Path(part).replace(target)
     except OSError as error:
-        raise TaskError(f"cannot write {target}: {error.strerror}") from error
+        raise TaskError(f"cannot write {target} on the controller: {error.strerror}") from error
     finally:
         Path(part).unlink(missing_ok=True)

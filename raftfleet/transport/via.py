@@ -8,6 +8,7 @@ import threading
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import UnreachableError
+from raftfleet.transport.retry import CONNECTION_HINT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -45,7 +46,9 @@ class Via:
         """
         self.used = True
         # The caller might give up, and ask for the reason, while SSH is still connecting.
-        self._failure = UnreachableError(f"{self._transport.host} does not respond to SSH")
+        self._failure = UnreachableError(
+            f"{self._transport.host} does not respond to SSH", hint=CONNECTION_HINT
+        )
         try:
             try:
                 self._transport.connect(timeout=_SSH_TIMEOUT)
@@ -74,7 +77,9 @@ class Via:
         """
         if self._failure or self._is_connected():
             return self._failure
-        return UnreachableError(f"the SSH connection to {self._transport.host} was lost")
+        return UnreachableError(
+            f"the SSH connection to {self._transport.host} was lost", hint=CONNECTION_HINT
+        )
 
     def close(self) -> None:
         """Close the forwarded ports and their connections."""
@@ -93,5 +98,8 @@ class Via:
         if kept is not endpoint:
             endpoint.close()
         if kept is None:
-            raise UnreachableError(f"the tunnel through {self._transport.host} is closed")
+            raise UnreachableError(
+                f"cannot connect to {host}:{port} through {self._transport.host}: "
+                "raftfleet has already closed this client's SSH tunnel"
+            )
         return kept

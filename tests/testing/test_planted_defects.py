@@ -425,7 +425,7 @@ def writes_answered(outcome: object) -> Callable[[WholeToys], None]:
             "a_graceful_exit_is_marked",
             "the marker terminating: 'going down'",
         ),
-        (marker_missing, "a_graceful_exit_is_marked", "markers has no text for terminating"),
+        (marker_missing, "a_graceful_exit_is_marked", "markers` has no text for terminating"),
         (parsed_as(message="oops"), "a_healthy_node_has_no_problem", "oops reports a problem"),
         (secrets_kept, "secrets_are_masked", "'secret-of-the-toy' was not masked"),
         (lines_dropped, "secrets_are_masked", "keep the number of lines"),

@@ -102,10 +102,10 @@ def test_an_encrypted_key_without_an_agent_suggests_ssh_add(
     key = lock(new_key(sshd.folder / "locked"))
     with pytest.raises(AuthenticationError, match="and the SSH agent does not hold it") as info:
         let_in(ssh(key_file=key))
-    assert info.value.hint == f"ssh-add {key}"
+    assert str(info.value.hint).endswith(f"into an SSH agent: ssh-add {key}")
     with pytest.raises(AuthenticationError, match="contains only a public key") as info:
         let_in(ssh(key_file=key.with_suffix(".pub")))
-    assert info.value.hint == f"ssh-add {key}"
+    assert str(info.value.hint).endswith(f"into an SSH agent: ssh-add {key}")
     agent.add(key, passphrase="secret")
 
 

@@ -41,7 +41,7 @@ def test_a_transport_is_made_once_and_kept() -> None:
 
 
 def test_an_unknown_host_is_refused() -> None:
-    with Fakes("a") as fleet, pytest.raises(UsageError, match="c is not a host"):
+    with Fakes("a") as fleet, pytest.raises(UsageError, match="c: the inventory has no host"):
         fleet.of("c")
 
 

@@ -42,7 +42,7 @@ def test_a_lost_ssh_connection_is_reported_even_after_another_client_reconnected
         assert client.recv(1) == b""
         transport.close()
         transport.connect(timeout=TIMEOUT)
-        assert str(via.failure()) == "the SSH connection to h1 was lost"
+        assert str(via.failure()).startswith("the SSH connection to h1 was lost\nhint: ")
 
 
 def test_closing_many_tunnels_concurrently_keeps_the_ssh_connection(ssh: MakeTransport) -> None:

@@ -109,7 +109,10 @@ class LogContract(ContractBase):
         ends_itself = system.timing and system.timing.exits(cluster.nodes[0]).watchdog is not None
         for meaning in (*_GRACEFUL, *([_FORCED] if ends_itself else [])):
             if not markers.get(meaning):
-                breach("Logs", f"markers has no text for {meaning}")
+                breach(
+                    "Logs",
+                    f"`Logs.markers` has no text for {meaning}: add the message that the product logs at that point",
+                )
         messages = [message for *_, message in _parsed(system, log)]
         for meaning in _GRACEFUL:
             if not any(markers[meaning] in message for message in messages):
