@@ -38,7 +38,7 @@ def _load_variables(path: Path) -> dict[str, Any]:
             raise SourceError(
                 f"a variable name must be a string, not {key!r}",
                 document.key_mark(key),
-                hint="quote it",
+                hint="put the name in quotes, so that YAML reads it as a string",
             )
     return dict(document)
 

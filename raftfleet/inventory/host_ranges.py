@@ -59,9 +59,11 @@ def expand(name: str) -> list[str]:
     while any(_RANGE.search(partial) for partial in names):
         names = [expanded for partial in names for expanded in _expand_first(partial)]
         if len(names) > _MOST:
-            raise ValueError(f"{name!r} expands to more than {_MOST} hosts")
+            raise ValueError(
+                f"the host range {name!r} expands to more than {_MOST} hosts, which is the limit"
+            )
     if name.count("[") != name.count("]"):
-        raise ValueError(f"{name!r} has unbalanced brackets")
+        raise ValueError(f"the host name {name!r} has unbalanced brackets")
     return names
 
 

@@ -124,7 +124,12 @@ class _Reader:
             pattern, port = split_port(name)
             hosts = expand(pattern)
         except ValueError as error:
-            raise SourceError(f"invalid host line: {error}", mark) from error
+            raise SourceError(
+                f"invalid host line: {error}",
+                mark,
+                hint="write `HOST key=value ...`, with every quote closed. Ranges look like "
+                "n[01:10] or n[a:e]",
+            ) from error
         variables: dict[str, Any] = {}
         for pair in pairs:
             key, equals, value = pair.partition("=")

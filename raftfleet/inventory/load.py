@@ -54,7 +54,7 @@ def load_inventory(
             continue
         files = list(_files(path))
         if not files:
-            warnings.append(f"the directory {path} contains no inventory file")
+            warnings.append(f"the directory {path} contains no inventory file, so it adds no hosts")
         for file in files:
             try:
                 _add_file(tree, file)
@@ -75,10 +75,13 @@ def _warnings(tree: Tree) -> Iterator[str]:
     yield from tree.warnings
     for name in tree.groups:
         if name in tree.hosts:
-            yield f"{name!r} is the name of both a group and a host"
+            yield f"{name!r} is the name of both a group and a host in the inventory. Rename one of them"
     local = [name for name in tree.hosts if name in LOCALHOST]
     if len(local) > 1:
-        yield f"localhost is listed more than once, as {' and as '.join(local)}"
+        yield (
+            f"localhost is listed more than once, as {' and as '.join(local)}. "
+            "Keep one of these names in the inventory"
+        )
     if not tree.hosts:
         yield "the inventory has no hosts: only localhost can be used, and `all` matches no host"
 
@@ -136,7 +139,8 @@ def _add_names(tree: Tree, names: str) -> None:
             hosts = expand(pattern)
         except ValueError as error:
             raise UsageError(
-                f"invalid host list {names!r} given as the inventory: {error}"
+                f"invalid host list {names!r} given as the inventory: {error}",
+                hint="separate the hosts with commas, and write ranges like n[01:10] or n[a:e]",
             ) from error
         for host in (name for name in hosts if name not in tree.hosts):
             tree.add_host("ungrouped", host, {}, port)

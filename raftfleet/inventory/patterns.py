@@ -164,7 +164,11 @@ def _compiled(name: str) -> re.Pattern[str]:
     try:
         return re.compile(name[1:] if name.startswith("~") else fnmatch.translate(name))
     except re.error as error:
-        raise UsageError(f"{name!r} is not a valid host pattern: {error}") from error
+        raise UsageError(
+            f"{name!r} is not a valid host pattern: {error}",
+            hint="correct the pattern in `hosts:` or `--limit`. After a leading `~`, it "
+            "is a regular expression",
+        ) from error
 
 
 def _matcher(name: str) -> functools.partial[bool]:

@@ -299,6 +299,7 @@ class _Reader:
             raise SourceError(
                 f"the YAML alias `*{event.anchor}` is circular: it refers to a value that contains it",
                 self._mark(event.start_mark),
+                hint="remove the alias, or move it out of the value that has the anchor",
             )
         if event.anchor not in self._anchors:
             raise yaml.composer.ComposerError(None, None, "found undefined alias", event.start_mark)
@@ -362,7 +363,11 @@ class _Reader:
             raise template_error(Mark(mark.file, mark.line, mark.column - 1, mark.source))
         key = self._value(event, mark)
         if isinstance(key, (MarkedDict, MarkedList)):
-            raise SourceError("a key must be a string or a number", mark)
+            raise SourceError(
+                "a YAML key must be a string or a number, but this key is a list or a mapping",
+                mark,
+                hint="if the key is text that starts with `[` or `{`, put it in quotes",
+            )
         return key  # type: ignore[no-any-return]
 
     def _merge(self, mark: Mark) -> list[MarkedDict]:

@@ -60,7 +60,11 @@ def make(sandbox: Sandbox) -> None:
         try:
             (root / host.link).mkdir(exist_ok=True)
         except OSError as problem:
-            raise SandboxError(f"cannot create the cgroup of host {host.name}: {problem}") from None
+            raise SandboxError(
+                "cannot create the cgroup that systemd needs on sandbox host "
+                f"{host.name}: {problem}",
+                hint="if this is a container, start it with --privileged. Or omit `--init systemd`",
+            ) from None
 
 
 def command_prefix(host: SandboxHost) -> tuple[str, ...]:

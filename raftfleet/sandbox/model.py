@@ -88,7 +88,8 @@ class SandboxHost(msgspec.Struct, frozen=True):
         """
         if self.init is None:
             raise SandboxError(
-                f"sandbox host {self.name} was never started, so it has no init process"
+                f"sandbox host {self.name} was never started, so it has no init process",
+                hint="recreate the sandbox: `raftfleet sandbox down`, then `raftfleet sandbox up`",
             )
         return self.init.pid
 
@@ -233,10 +234,13 @@ def check_request(name: str, hosts: int, disk_mb: int) -> None:
     """Raise SandboxError if the requested name, host count or disk size is invalid."""
     check_name(name)
     if not 1 <= hosts <= MAX_HOSTS:
-        raise SandboxError(f"invalid number of hosts: {hosts}", hint=f"use 1 to {MAX_HOSTS} hosts")
+        raise SandboxError(
+            f"invalid number of hosts for a sandbox: {hosts}", hint=f"use 1 to {MAX_HOSTS} hosts"
+        )
     if disk_mb < MIN_DISK_MB:
         raise SandboxError(
-            f"invalid disk size: {disk_mb} MB", hint=f"use at least {MIN_DISK_MB} MB"
+            f"invalid disk size for sandbox hosts: {disk_mb} MB",
+            hint=f"set `--disk-mb` to at least {MIN_DISK_MB} MB",
         )
 
 

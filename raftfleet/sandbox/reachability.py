@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import SandboxError
-from raftfleet.sandbox.start_hosts import last_output
+from raftfleet.sandbox.start_hosts import START_HINT, last_output
 from raftfleet.sandbox.wait import until
 
 if TYPE_CHECKING:
@@ -33,7 +33,11 @@ def _await_banner(sandbox: Sandbox, host: SandboxHost) -> None:
     def check() -> str | None:
         # Fail immediately if the host has died, instead of waiting for the timeout.
         if not host.alive:
-            raise SandboxError(f"host {host.name} died: {last_output(sandbox, host)}")
+            raise SandboxError(
+                f"cannot start the sandbox, because its host {host.name} died: "
+                f"{last_output(sandbox, host)}",
+                hint=START_HINT,
+            )
         banner = _banner(host.address)
         return None if banner.startswith("SSH-2.0-") else f"{banner}; {last_output(sandbox, host)}"
 

@@ -157,7 +157,11 @@ def make_inside(name: str, hosts: int, disk_mb: int, keeper: Process, *, lock_fd
         error = json.loads(result.stdout)
         raise SandboxError(error["message"], hint=error["hint"])
     reason = result.stderr.strip()[-500:] or f"exit status {result.returncode}"
-    raise SandboxError(f"cannot create the hosts of sandbox {name}: {reason}")
+    raise SandboxError(
+        f"cannot create the hosts of sandbox {name}: {reason}",
+        hint="if this is a container, start it with --privileged. Otherwise try the "
+        "command as root",
+    )
 
 
 def join(name: str) -> None:

@@ -23,7 +23,13 @@ if TYPE_CHECKING:
 
     from raftfleet.sandbox.model import Sandbox, SandboxHost
 
-__all__ = ["StartingHost", "last_output", "starting_hosts"]
+__all__ = ["START_HINT", "StartingHost", "last_output", "starting_hosts"]
+
+START_HINT = (
+    "check that this machine has free memory and allows namespaces and mounts (a container "
+    "needs --privileged), then run `raftfleet sandbox up` again"
+)
+"""The next action if a sandbox host exits while it is being created."""
 
 _TIMEOUT = 10.0
 _NAMESPACES = ("--net", "--uts", "--mount", "--pid", "--ipc", "--cgroup", "--time")
@@ -83,7 +89,9 @@ class StartingHost:
         keeper = identify(parent(init.pid)) if init else None
         if init is None or keeper is None:
             raise SandboxError(
-                f"host {self._host.name} did not start: {last_output(self._sandbox, self._host)}"
+                f"sandbox host {self._host.name} did not start: "
+                f"{last_output(self._sandbox, self._host)}",
+                hint=START_HINT,
             )
         return msgspec.structs.replace(self._host, init=init, keeper=keeper)
 

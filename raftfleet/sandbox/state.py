@@ -121,7 +121,8 @@ def registry_lock(*, seconds: float = 20.0) -> Iterator[int]:
         until(
             lambda: None if _take(descriptor) else "held by another process",
             seconds=seconds,
-            what=f"the lock of {HOME}",
+            what=f"the lock of {HOME}, the directory that holds the state of all sandboxes",
+            hint="try again when other `raftfleet sandbox` commands have finished",
         )
         yield descriptor
     finally:
@@ -172,7 +173,10 @@ def erase(name: str) -> bool:
     except FileNotFoundError:
         return False
     except OSError as problem:
-        raise SandboxError(f"cannot remove the directory of sandbox {name}: {problem}") from None
+        raise SandboxError(
+            f"cannot remove the directory of sandbox {name}: {problem}",
+            hint=f"fix the cause, then run: raftfleet sandbox down --name {name}",
+        ) from None
     return True
 
 

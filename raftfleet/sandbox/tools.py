@@ -38,7 +38,9 @@ _PROGRAMS = (
 _NAMESPACES = ("cgroup", "ipc", "mnt", "net", "pid", "time", "uts")
 _CAPABILITIES = {"CAP_NET_ADMIN": 12, "CAP_SYS_ADMIN": 21, "CAP_SYS_TIME": 25, "CAP_MKNOD": 27}
 _HINT_DENIED = (
-    "a sandbox needs the privileges to create namespaces and network devices; see docs/sandbox.md"
+    "creating namespaces and network devices needs the capabilities CAP_SYS_ADMIN and "
+    "CAP_NET_ADMIN. If this is a container, start it with --privileged. Otherwise run the "
+    "command as root (sudo)"
 )
 _TIMEOUT = 20.0
 _SYSTEMD = "/lib/systemd/systemd"
@@ -136,11 +138,16 @@ def _finish(process: subprocess.Popen[str], stdin: str) -> str:
     try:
         out, err = process.communicate(stdin, timeout=_TIMEOUT)
     except subprocess.TimeoutExpired:
-        raise SandboxError(f"the command {name!s} did not exit within {_TIMEOUT:g} s") from None
+        raise SandboxError(
+            f"the command {name!s} did not exit within {_TIMEOUT:g} s while raftfleet "
+            "was setting up or removing a sandbox",
+            hint="try again when this machine is less busy",
+        ) from None
     if process.returncode != 0:
         denied = "Operation not permitted" in err
         raise SandboxError(
-            f"the command {name!s} failed: {err.strip() or f'exit status {process.returncode}'}",
+            f"the command {name!s} failed while raftfleet was setting up or removing "
+            f"a sandbox: {err.strip() or f'exit status {process.returncode}'}",
             hint=_HINT_DENIED if denied else None,
         )
     return out
@@ -152,7 +159,10 @@ def _running(argv: Sequence[str], lock_fd: int) -> Iterator[subprocess.Popen[str
     try:
         process = _start(argv, lock_fd)
     except FileNotFoundError:
-        raise SandboxError(f"missing binaries: {argv[0]}", hint=APT_LINE) from None
+        raise SandboxError(
+            f"cannot set up or remove a sandbox, because of missing binaries: {argv[0]}",
+            hint=APT_LINE,
+        ) from None
     with process:
         try:
             yield process

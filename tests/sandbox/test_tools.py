@@ -61,9 +61,9 @@ def test_commands_run_in_parallel_and_return_output_in_order(lock_fd: int) -> No
 
 
 def test_a_program_that_fails_is_quoted(lock_fd: int) -> None:
-    with pytest.raises(SandboxError, match=r"^the command sh failed: no such luck$"):
+    with pytest.raises(SandboxError, match=r"^the command sh failed .* a sandbox: no such luck$"):
         tools.call(["sh", "-c", "echo no such luck >&2; exit 3"], lock_fd=lock_fd)
-    with pytest.raises(SandboxError, match=r"^the command sh failed: exit status 3$"):
+    with pytest.raises(SandboxError, match=r"^the command sh failed .* a sandbox: exit status 3$"):
         tools.call(["sh", "-c", "exit 3"], lock_fd=lock_fd)
 
 
