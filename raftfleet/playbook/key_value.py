@@ -49,6 +49,7 @@ def words_of(text: str) -> list[Word]:
             raise SourceError(
                 f"cannot parse the `key=value` arguments: the `{text[wrong]}` that begins here is not closed",
                 _mark(text, wrong),
+                hint="close it, or write the arguments as a YAML mapping",
             )
         words.append(_word(text, match[0], at))
         at = match.end()

@@ -57,7 +57,10 @@ def acting_host(host: Host, inherited: Inherited, scope: Scope, variables: Varia
     if keyword_value in (None, "") or target is None or isinstance(target, Omit):
         return host
     if not isinstance(target, str) or not target:
-        raise TaskError(f"delegate_to: must be the name of a host, not {target!r}")
+        raise TaskError(
+            f"delegate_to: must be the name of a host, not {target!r}",
+            hint="check the value of `delegate_to`, and the variables that it uses",
+        )
     return host if target == host.name else variables.live_inventory.host(target)
 
 
@@ -95,7 +98,10 @@ def become_user(inherited: Inherited, scope: Scope) -> str | None:
         _variable_or_keyword("ansible_become_method", "become_method", inherited, scope)
     )
     if isinstance(method, str) and short_name(method) not in _AS_SUDO:
-        raise TaskError(f"become_method: {method} is not supported", hint="use sudo")
+        raise TaskError(
+            f"become_method: {method} is not supported",
+            hint="set `become_method: sudo` (or `ansible_become_method: sudo`), or log in as root",
+        )
     return str(
         scope.template(_variable_or_keyword("ansible_become_user", "become_user", inherited, scope))
         or "root"
@@ -117,6 +123,9 @@ def environment(inherited: Inherited, scope: Scope) -> dict[str, str]:
         if isinstance(value, Omit) or value in ("", None):
             continue
         if not isinstance(value, dict | MarkedDict):
-            raise TaskError(f"environment: must be a mapping, not {value!r}")
+            raise TaskError(
+                f"environment: must be a mapping, not {value!r}",
+                hint="write `environment: {NAME: value}`, or use a variable that holds such a mapping",
+            )
         merged |= {str(key): str(item) for key, item in value.items() if not isinstance(item, Omit)}
     return merged

@@ -44,7 +44,7 @@ def _items(loop: Loop, scope: Scope, action: str) -> list[Any]:
         hint = (
             'to loop over a mapping, write loop: "{{ x | dict2items }}"'
             if isinstance(value, Mapping)
-            else None
+            else "check the variable that `loop` uses. Put a single value in brackets: [value]"
         )
         raise TemplatingError(f"loop: must be a list, not {_kind(value)}", loop.mark, hint=hint)
     return value

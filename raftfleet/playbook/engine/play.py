@@ -227,7 +227,12 @@ def pattern_of(play: Play, header: Scope) -> str:
         return _NO_HOSTS
     parts = value if isinstance(value, list) else [value]
     if not parts or not all(isinstance(part, str) and part.strip() for part in parts):
-        raise SourceError(f"hosts: must be a pattern, not {value!r}", play.mark)
+        raise SourceError(
+            f"hosts: must be a pattern, not {value!r}",
+            play.mark,
+            hint="set the play's `hosts` to host or group names such as `all`, and check "
+            "the variables that it uses",
+        )
     if len(parts) == 1:
         return str(parts[0])
     return ",".join(piece for part in parts for piece in split(part))

@@ -63,7 +63,10 @@ def _read(path: Path, loader: Loader) -> Mapping[str, Any]:
     value = loader.variables(path)
     if value is not None and not isinstance(value, MarkedDict):
         raise SourceError(
-            "a variables file must contain a mapping", find_mark(value, Mark(str(path), 1, 1))
+            "a variables file must contain a mapping",
+            find_mark(value, Mark(str(path), 1, 1)),
+            hint="write `name: value` lines at the top level of this file, which the play "
+            "loads with `vars_files`",
         )
     return value or {}
 

@@ -34,7 +34,10 @@ class SearchPath(Record, frozen=True):
         In each directory, the ``kind`` subdirectory (files, templates or vars) is tried first.
         """
         if not name:
-            raise TaskError(f"the file name is empty (expected the name of a file in {kind}/)")
+            raise TaskError(
+                f"the file name is empty (expected the name of a file in {kind}/)",
+                hint="check the task's file argument, such as `src`, and the variables that it uses",
+            )
         path = Path(name).expanduser()
         if path.is_absolute():
             searched = [path]
@@ -46,4 +49,6 @@ class SearchPath(Record, frozen=True):
             if candidate.exists():
                 return candidate
         places = ", ".join(str(candidate.parent) for candidate in searched)
-        raise TaskError(f"the file {name} does not exist", hint=f"looked in {places}")
+        raise TaskError(
+            f"the file {name} does not exist on the controller", hint=f"looked in {places}"
+        )

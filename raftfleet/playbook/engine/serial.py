@@ -51,4 +51,8 @@ def _size(part: Any, total: int) -> int:
             return max(1, total * int(text[:-1]) // 100)
         return max(0, int(text))
     except ValueError:
-        raise UsageError(f"serial: {text!r} is neither a number nor a percentage") from None
+        raise UsageError(
+            f"serial: {text!r} is neither a number nor a percentage",
+            hint="set the play's `serial` to a number of hosts such as 2, or to a share "
+            'such as "30%"',
+        ) from None

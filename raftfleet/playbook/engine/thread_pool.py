@@ -65,7 +65,9 @@ class Pool:
             except queue.Empty:
                 polls += self._stop.is_set()
                 if polls > _POLLS_AFTER_INTERRUPT:
-                    raise InterruptedRun("interrupted while hosts were still busy") from None
+                    raise InterruptedRun(
+                        "interrupted while hosts were still busy, so their current tasks may be incomplete"
+                    ) from None
 
     def _grow(self, wanted: int) -> None:
         while len(self._threads) < wanted:

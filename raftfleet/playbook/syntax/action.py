@@ -165,7 +165,11 @@ class ActionReader:
         args = task.arguments.get(_MORE)
         extra = {} if args is None else template(args)
         if not isinstance(extra, dict):
-            raise SourceError(f"args: must be a mapping, not {extra!r}", find_mark(args, task.mark))
+            raise SourceError(
+                f"args: must be a mapping, not {extra!r}",
+                find_mark(args, task.mark),
+                hint="write `args: {NAME: value}`, or use a variable that holds such a mapping",
+            )
         given = {key: value for key, value in task.arguments.items() if key not in {_TEXT, _MORE}}
         others = MarkedDict({**extra, **given}, task.mark)
         return self._with_arguments(module, task.arguments.get(_TEXT), others, task.mark)

@@ -148,6 +148,7 @@ def read_arguments(
         raise SourceError(
             f"the arguments of `{module.name}` must be a mapping of names to values",
             find_mark(value, mark),
+            hint="write each argument as `name: value`, indented below the module",
         )
     return _named(module, join_arguments(given, more))
 

@@ -78,7 +78,9 @@ class AvailableModules:
         if module is not None and key.startswith(_BUILTIN):
             if name not in self._passed_in:
                 message = f"{name} is not part of ansible.builtin"
-                raise SourceError(message, mark, hint=f"write {name}")
+                raise SourceError(
+                    message, mark, hint=f"write {name}, without the prefix `ansible.builtin.`"
+                )
             return self._passed_in[name]
         return module
 

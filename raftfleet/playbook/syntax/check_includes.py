@@ -140,13 +140,21 @@ def check_vars_files(play: Play, warnings: PlaybookWarnings) -> None:
         places = vars_file_places(play.file.parent, name)
         path = next((candidate for candidate in places if exists(candidate, Path.is_file)), None)
         if path is None:
-            warning = f"vars_files: {name} was not found in vars or in the playbook's directory"
+            warning = (
+                f"vars_files: {name} was not found in vars/ or in the playbook's directory. "
+                "The play runs without it unless it exists by then"
+            )
             warnings.add(warning, find_mark(name, play.mark))
         else:
             value = load_variables_file(path, short_path(path))
             if value is not None and not isinstance(value, MarkedDict):
                 message = "a variables file must contain a mapping"
-                raise SourceError(message, find_mark(value) or start_of_file(path))
+                raise SourceError(
+                    message,
+                    find_mark(value) or start_of_file(path),
+                    hint="write `name: value` lines at the top level of this file, which the play "
+                    "loads with `vars_files`",
+                )
             _warn_of_broken_templates(value or {}, warnings)
 
 

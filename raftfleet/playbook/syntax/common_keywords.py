@@ -57,7 +57,7 @@ def _value(reader: Reader, key: str) -> Any:
         hint = "log in as root, or use `become_method: sudo`"
         raise reader.wrong(key, "sudo", hint=hint, unsupported=True)
     if key == "connection" and text not in _CONNECTIONS and not is_text_template(text):
-        hint = "other connections are not supported"
+        hint = "other connections are not supported. Use `connection: ssh` or `connection: local`"
         raise reader.wrong(key, "ssh or local", hint=hint, unsupported=True)
     return text
 

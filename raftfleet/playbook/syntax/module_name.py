@@ -75,7 +75,12 @@ class ModuleNames:
             return non_string_key(key, mark)
         word = str(key)
         if short_name(word) == "import_playbook":
-            return SourceError("import_playbook belongs among plays, not among tasks", mark)
+            return SourceError(
+                "import_playbook belongs among plays, not among tasks",
+                mark,
+                hint="move it to the top level of the playbook. To import a file of tasks, "
+                "use `import_tasks`",
+            )
         if modules and (hint := self._misplaced(word, modules[0], reader)):
             return SourceError(f"{word!r} is not a keyword of {reader.what}", mark, hint=hint)
         if modules and short_name(word) in self._alternatives:
@@ -102,7 +107,7 @@ class ModuleNames:
         alternatives = self._alternatives.get(name) or self._short.get(name)
         if alternatives is None and (close := nearest_spelling(name, [*self._actions, *keywords])):
             return SourceError(message, mark, hint=f"did you mean {close}?")
-        hint = f"write {alternatives}" if alternatives else _NO_MODULE
+        hint = f"as an alternative, use {alternatives}" if alternatives else _NO_MODULE
         return SourceError(message, mark, hint=hint, unsupported=True)
 
 

@@ -136,7 +136,11 @@ def _hosts(reader: Reader) -> Any:
     if isinstance(value, str) and value.strip():
         return value
     if "hosts" not in reader:
-        raise SourceError("a play needs hosts:", reader.mark, hint="for example `hosts: all`")
+        raise SourceError(
+            "a play needs `hosts`, which selects the hosts that it runs on",
+            reader.mark,
+            hint="for example `hosts: all`",
+        )
     raise reader.wrong("hosts", "a pattern, or a list of patterns")
 
 
@@ -153,7 +157,10 @@ def _prompt(item: Any, mark: Mark | None) -> Prompt:
     reader.reject_unknown_keys(PROMPT)
     name = reader.word("name")
     if not name:
-        raise SourceError("an entry of vars_prompt needs name: VARIABLE", reader.mark)
+        raise SourceError(
+            "an entry of `vars_prompt` needs `name`, the variable that receives the answer",
+            reader.mark,
+        )
     return Prompt(
         name,
         question=reader.text("prompt") or name,

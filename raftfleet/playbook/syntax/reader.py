@@ -135,6 +135,7 @@ class Reader:
             raise SourceError(
                 f"`{key}` needs a literal variable name, not a template",
                 self.at(key),
+                hint="write the name of the variable without `{{ }}`",
                 unsupported=True,
             )
         if value is not None and not value.isidentifier():

@@ -299,6 +299,7 @@ class RoleReader:
                 raise SourceError(
                     f"{short_path(path)} must be a mapping of variables",
                     find_mark(value) or start_of_file(path),
+                    hint="write `name: value` lines at the top level of the file",
                 )
             merged |= value or {}
         return merged

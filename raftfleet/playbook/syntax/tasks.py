@@ -55,6 +55,8 @@ def _read_loop(reader: Reader) -> Loop | None:
         raise SourceError(
             f"a task can only have one loop, but this one has {' and '.join(forms)}",
             reader.key_at(forms[1]),
+            hint="remove one of them. For nested loops, use the `product` filter or "
+            "`include_tasks`",
         )
     form, mark = forms[0], reader.at(forms[0])
     if form == "loop" and not isinstance(reader.data["loop"], list | str):

@@ -50,12 +50,16 @@ def finalize(value: Any) -> Any:
     if isinstance(value, Undefined):
         if not isinstance(value, Missing):
             raise UndefinedError(
-                "the inline `if` is false and has no else branch to supply a value"
+                "an inline `if` in the template is false and has no else branch to "
+                "supply a value. Add one: `A if CONDITION else B`"
             )
         value.raise_error()
     value = listed(value)
     if isinstance(value, _CALLABLE):
-        raise TemplateRuntimeError("the result is a method, not a value: call it with ()")
+        raise TemplateRuntimeError(
+            "the template's result is a method, not a value: call it with (), or "
+            "write ['name'] instead of .name to read a key of that name"
+        )
     if isinstance(value, list):
         return value if _simple(value) else [finalize(item) for item in value]
     if isinstance(value, Mapping):

@@ -79,11 +79,11 @@ def _numbers(settings: dict[str, Any]) -> list[str]:
     unknown = sorted(settings.keys() - set(_KEYS))
     if unknown:
         raise TemplatingError(
-            f"sequence has no option {unknown[0]!r}; known: {', '.join(_KEYS)}", None
+            f"the lookup sequence has no option {unknown[0]!r}; known: {', '.join(_KEYS)}", None
         )
     if ("count" in settings) == ("end" in settings):
         raise TemplatingError(
-            "sequence needs either count or end",
+            "the lookup sequence needs either count or end",
             None,
             hint="give exactly one of them, for example `start=1 end=5`",
         )
@@ -94,7 +94,9 @@ def _numbers(settings: dict[str, Any]) -> list[str]:
         return []
     if (end - start) * stride < 0:
         raise TemplatingError(
-            f"sequence: cannot count from {start} to {end} with a stride of {stride}", None
+            f"sequence: cannot count from {start} to {end} with a stride of {stride}",
+            None,
+            hint="use a negative `stride` to count down, and a positive one to count up",
         )
     shape = str(settings.get("format", "%d"))
     try:
@@ -110,7 +112,11 @@ def _whole(value: Any) -> int:
     try:
         return int(str(value), 0)
     except ValueError:
-        raise TemplatingError(f"sequence needs whole numbers, not {value!r}", None) from None
+        raise TemplatingError(
+            f"the lookup sequence needs whole numbers, not {value!r}",
+            None,
+            hint="check `start`, `end`, `count` and `stride`",
+        ) from None
 
 
 _KNOWN: Final = {"length": 20, "chars": None, "seed": None, "encrypt": None, "ident": None}
@@ -154,7 +160,9 @@ def _stored_password(path: Path, settings: dict[str, Any]) -> str:
             file.write(f"{generated}\n")
             return generated
     except (OSError, UnicodeDecodeError) as error:
-        raise TemplatingError(f"password: cannot read or write {path}: {error}", None) from error
+        raise TemplatingError(
+            f"the `password` lookup cannot read or write {path} on the controller: {error}", None
+        ) from error
 
 
 def _new_password(settings: dict[str, Any]) -> str:
@@ -163,7 +171,7 @@ def _new_password(settings: dict[str, Any]) -> str:
         length = int(settings["length"])
     except ValueError:
         raise TemplatingError(
-            f"password: length must be a number, not {settings['length']!r}", None
+            f"the `password` lookup's length must be a number, not {settings['length']!r}", None
         ) from None
     rng = random.SystemRandom() if settings["seed"] is None else random.Random(settings["seed"])  # noqa: S311 - a seed requests a reproducible password
     return "".join(rng.choice(letters) for _ in range(length))
@@ -283,7 +291,7 @@ def _split_options(
     if unknown:
         close = nearest(unknown[0], known)
         hint = f"did you mean {close}?" if close else f"known: {', '.join(known)}"
-        raise TemplatingError(f"{lookup} has no option {unknown[0]!r}", None, hint=hint)
+        raise TemplatingError(f"the lookup {lookup} has no option {unknown[0]!r}", None, hint=hint)
     settings: dict[str, Any] = {**known, **options, **inside}
     for name, default in known.items():
         if isinstance(default, bool) and isinstance(settings[name], str):
@@ -320,7 +328,7 @@ def _env(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) ->
 
 def _word(term: Any, lookup: str) -> str:
     if not isinstance(term, str):
-        raise TemplatingError(f"{lookup} needs strings, not {type(term).__name__}", None)
+        raise TemplatingError(f"the lookup {lookup} needs strings, not {type(term).__name__}", None)
     return str(term)
 
 
@@ -370,7 +378,9 @@ def _first_found(scope: TemplateVariables, terms: list[Any], options: dict[str, 
     if skip:
         return []
     raise TemplatingError(
-        f"the `first_found` lookup found none of these files: {', '.join(names)}", None
+        f"the `first_found` lookup found none of these files: {', '.join(names)}",
+        None,
+        hint="create one of the files, or set `skip: true` to accept that none exists",
     )
 
 
@@ -427,13 +437,18 @@ def _output(command: str, scope: TemplateVariables) -> str:
     if process.returncode:
         stderr = process.stderr.decode("utf-8", "replace").strip()
         raise TemplatingError(
-            f"the `pipe` lookup's command {command!r} failed with exit code {process.returncode}: {stderr}",
+            f"the `pipe` lookup's command {command!r} failed with exit code {process.returncode}: {stderr or 'no error output'}",
             None,
+            hint="the command runs on the controller. Run it there to see why it fails",
         )
     try:
         return process.stdout.decode().rstrip()
     except UnicodeDecodeError as error:
-        raise TemplatingError(f"the output of {command!r} is not UTF-8 text", None) from error
+        raise TemplatingError(
+            f"the output of {command!r}, which a lookup ran on the controller, is not UTF-8 text",
+            None,
+            hint="end the command with `| iconv -f latin1 -t utf-8`, or with `| base64`",
+        ) from error
 
 
 def _lines(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
@@ -446,7 +461,10 @@ def _dict(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -
     for term in terms:
         if not isinstance(term, Mapping):
             raise TemplatingError(
-                f"the lookup dict needs a mapping, not {type(term).__name__}", None
+                f"the lookup dict needs a mapping, not {type(term).__name__}",
+                None,
+                hint="pass a mapping to `with_dict` or `lookup('dict', ...)`. To loop over a "
+                "list, use `loop`",
             )
         pairs += [{"key": key, "value": value} for key, value in term.items()]
     return pairs
@@ -509,7 +527,10 @@ def _inventory_hostnames(
 
 
 def _fixed(*_: Any) -> NoReturn:
-    raise TypeError("the inventory cannot be changed by a lookup")
+    raise TypeError(
+        "a lookup tried to change the inventory, which lookups can only read. "
+        "This is a bug in raftfleet"
+    )
 
 
 LOOKUPS: dict[str, Callable[[TemplateVariables, list[Any], dict[str, Any]], list[Any]]] = {

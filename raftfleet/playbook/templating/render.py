@@ -94,6 +94,8 @@ def _guarded(work: Callable[..., Any], text: str, scope: TemplateVariables, kind
         raise TemplatingError(
             "cannot evaluate the template: variables, macros or includes refer to each other endlessly",
             mark_of(text),
+            hint="look for a variable, macro or included template that uses itself, "
+            "directly or through another",
         ) from None
     except Exception as error:  # noqa: BLE001 - a template can trigger any exception
         raise _translate_error(error, text, scope) from None
@@ -119,7 +121,10 @@ def _translate_error(error: Exception, text: str, scope: TemplateVariables) -> T
         return TemplatingError(f"there is no template {error.name!r}", mark, hint=hint)
     if isinstance(error, SecurityError):
         return TemplatingError(
-            f"Jinja's sandbox blocked an unsafe operation in the template: {error}", mark
+            f"Jinja's sandbox blocked an unsafe operation in the template: {error}",
+            mark,
+            hint="remove that operation. For example, templates cannot use attributes "
+            "that start with `_`",
         )
     if isinstance(error, TemplateRuntimeError | TemplateError):
         return TemplatingError(str(error), mark, undefined=isinstance(error, UndefinedError))

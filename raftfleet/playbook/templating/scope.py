@@ -87,7 +87,12 @@ class Scope(TemplateVariables):
         raw = self.raw(name)
         if name in self._open:
             cycle = " -> ".join([*self._open[self._open.index(name) :], name])
-            raise TemplatingError(f"a variable refers to itself: {cycle}", mark_of(raw))
+            raise TemplatingError(
+                f"a variable refers to itself: {cycle}",
+                mark_of(raw),
+                hint="give the variable a value that does not use itself, or rename one of "
+                "the variables",
+            )
         self._open.append(name)
         try:
             value = _resolved(raw, self)

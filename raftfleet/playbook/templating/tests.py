@@ -22,7 +22,11 @@ __all__ = ["TESTS"]
 
 def _result(value: Any, test: str) -> Mapping[str, Any]:
     if not isinstance(value, Mapping):
-        raise TypeError(f"the test {test!r} needs a registered result, not {type(value).__name__}")
+        raise TypeError(
+            f"the test {test!r} needs a registered result, not "
+            f"{type(value).__name__}. Apply it to a variable that a task set with "
+            "`register`"
+        )
     return value
 
 

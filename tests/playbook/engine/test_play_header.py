@@ -167,5 +167,6 @@ def test_a_become_method_out_of_a_template_is_sudo_or_fails_the_task(
     task = f'- {{ask: ls, become: true, {keyword}: "{{{{ m }}}}"{end}}}'
     assert stage.tasks(task, extra_vars={"m": "ansible.builtin.sudo"}).exit_code == 0
     ran = stage.tasks(task, extra_vars={"m": "doas"})
-    assert ran.failures() == ["become_method: doas is not supported\nhint: use sudo"]
+    (failure,) = ran.failures()
+    assert failure.startswith("become_method: doas is not supported\nhint: set `become_method")
     assert stage.tasks(task.replace("true", "false"), extra_vars={"m": "doas"}).exit_code == 0

@@ -53,7 +53,7 @@ def test_what_only_resembles_a_module_is_not_taken_for_it(tmp_path: Path, word: 
 @pytest.mark.parametrize("word", ["ini_file", "community.general.ini_file"])
 def test_a_collection_module_is_recognised_by_its_short_name(tmp_path: Path, word: str) -> None:
     error = refused(tmp_path, f"{word}: {{path: x}}")
-    assert error.hint == "write lineinfile, or template for the whole file"
+    assert error.hint == "as an alternative, use lineinfile, or template for the whole file"
     assert error.unsupported
 
 

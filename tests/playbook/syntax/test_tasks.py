@@ -114,7 +114,7 @@ def test_an_unsupported_module_names_its_alternative(stage: Stage) -> None:
         stage.load(
             "- hosts: e1\n  tasks: [{apt: x}]\n", alternatives={"apt": "command: apt-get install"}
         )
-    assert caught.value.hint == "write command: apt-get install"
+    assert caught.value.hint == "as an alternative, use command: apt-get install"
 
 
 def test_names_may_carry_the_prefix_of_ansibles_own_collection(stage: Stage) -> None:
@@ -129,11 +129,11 @@ def test_names_may_carry_the_prefix_of_ansibles_own_collection(stage: Stage) -> 
 @pytest.mark.parametrize(
     ("text", "place", "message", "hint"),
     [
-        ("- gather_facts: false\n", "1:3", "a play needs hosts:", "hosts: all"),
+        ("- gather_facts: false\n", "1:3", "a play needs `hosts`", "hosts: all"),
         ("- hosts:\n", "1:3", "hosts: must be a pattern, or a list of patterns, not null", ""),
         ("- hosts: e1\n  taks: []\n", "2:3", "'taks' is not a keyword of a play", "did you mean tasks?"),
         ("- hosts: e1\n  strategy: fast\n", "2:13", "the strategy fast is not supported", "remove `strategy`"),
-        ("- hosts: e1\n  vars_prompt: [{prompt: Who}]\n", "2:17", "needs name: VARIABLE", ""),
+        ("- hosts: e1\n  vars_prompt: [{prompt: Who}]\n", "2:17", "needs `name`", ""),
         ("- hosts: e1\n  vars_prompt: [{name: a, privat: no}]\n", "2:27", "'privat'", "private"),
         ("- hosts: e1\n  module_defaults: 1\n", "2:20", "must be a mapping of modules to", ""),
         ("- hosts: e1\n  module_defaults: {say: 1}\n", "2:26", "say must be a mapping of", ""),

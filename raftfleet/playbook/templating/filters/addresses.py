@@ -328,7 +328,10 @@ def _ipsubnet(value: Any, query: Any = "", index: Any = None) -> Any:
         return str(parsed.network.supernet(new_prefix=prefixes[at])) if inside else False
     if prefix < current_prefix:
         if index is None:
-            raise ValueError(f"{parsed.network} has no subnets with the prefix {prefix}")
+            raise ValueError(
+                f"`ipsubnet`: {parsed.network} has no subnets with the prefix {prefix}. A "
+                f"subnet's prefix length must be at least {current_prefix}"
+            )
         return str(parsed.network.supernet(new_prefix=prefix)) if int(index) == 0 else False
     count = 1 << (prefix - current_prefix)
     if index is None:

@@ -18,7 +18,9 @@ _MERGES = ("replace", "keep", "append", "prepend", "append_rp", "prepend_rp")
 def _combine(*mappings: Any, recursive: bool = False, list_merge: str = "replace") -> Any:
     """Merge dicts, with later dicts winning. A single argument is returned unchanged."""
     if list_merge not in _MERGES:
-        raise ValueError(f"list_merge must be one of {', '.join(_MERGES)}, not {list_merge!r}")
+        raise ValueError(
+            f"combine: list_merge must be one of {', '.join(_MERGES)}, not {list_merge!r}"
+        )
     combined: Any = {}
     given = [mapping for mapping in _flat(mappings) if mapping is not None]
     if len(given) == 1:
@@ -97,7 +99,9 @@ def _rekey_on_member(items: Any, key: str, duplicates: str = "error") -> dict[An
         if not isinstance(item, Mapping) or key not in item:
             raise ValueError(f"rekey_on_member: an item has no {key!r}: {item!r}")
         if duplicates == "error" and item[key] in rekeyed:
-            raise ValueError(f"rekey_on_member: two items have the same {key!r}: {item[key]!r}")
+            raise ValueError(
+                f"rekey_on_member: two items have the same {key!r}: {item[key]!r}. Pass `duplicates='overwrite'` to keep the last one"
+            )
         rekeyed[item[key]] = item
     return rekeyed
 

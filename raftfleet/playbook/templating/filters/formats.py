@@ -40,7 +40,9 @@ def _bare(value: Any, named: Callable[[Any], Any] | None = None) -> Any:
         return [_bare(item, named) for item in value]
     if isinstance(value, Omit):
         raise TypeError(
-            "the data contains Ansible's `omit` placeholder, which cannot be converted to JSON or YAML"
+            "the data contains Ansible's `omit` placeholder, which cannot be "
+            "converted to JSON or YAML. Use another default than `omit` for that "
+            "value"
         )
     if isinstance(value, bool | int | float | None):
         return plain(value)

@@ -58,16 +58,18 @@ def _human_readable(size: Any, isbits: bool = False, unit: str | None = None) ->
 def _human_to_bytes(size: Any, default_unit: str | None = None, isbits: bool = False) -> int:  # noqa: FBT001, FBT002
     match = _SIZE.match(str(size))
     if match is None or not match[1]:
-        raise ValueError(f"{size!r} is not a size such as 10M or 2 GB")
+        raise ValueError(f"human_to_bytes: {size!r} is not a size such as 10M or 2 GB")
     unit = match[2] or default_unit or "B"
     prefix = unit[0].upper()
     if prefix not in _UNITS:
-        raise ValueError(f"{size!r} has an unknown unit; use a size such as 10M or 2 GB")
+        raise ValueError(
+            f"human_to_bytes: {size!r} has an unknown unit; use a size such as 10M or 2 GB"
+        )
     letter, word = ("b", "bit") if isbits else ("B", "byte")
     names = {letter, word} if prefix == "B" else {prefix + letter}
     if len(unit) > 1 and unit not in names and unit.lower() != _WORDS.get(prefix, "") + word:
         raise ValueError(
-            f"{size!r} has an invalid unit: expected {' or '.join(sorted({prefix, *names}))}"
+            f"human_to_bytes: {size!r} has an invalid unit: expected {' or '.join(sorted({prefix, *names}))}"
         )
     return round(float(match[1]) * (1 << (10 * _UNITS.index(prefix))))
 

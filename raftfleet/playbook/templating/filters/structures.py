@@ -60,7 +60,9 @@ def _finder(targets: Any, how: str) -> Callable[[Any], str | None]:
     ``how`` is the filter's `matching_parameter`, such as `equal` or `starts_with`.
     """
     if how not in _MATCHES:
-        raise ValueError(f"matching_parameter must be one of {', '.join(_MATCHES)}, not {how!r}")
+        raise ValueError(
+            f"the filter argument matching_parameter must be one of {', '.join(_MATCHES)}, not {how!r}"
+        )
     known = [
         str(target) for target in (targets if isinstance(targets, list | tuple) else [targets])
     ]
@@ -318,7 +320,9 @@ def _index_of(
     for index, item in enumerate(_list(items, "index_of")):
         if key is not None and key not in item:
             if fail_on_missing:
-                raise ValueError(f"index_of: the item {index} has no {key!r}")
+                raise ValueError(
+                    f"index_of: the item {index} has no {key!r} key, and `fail_on_missing` is set"
+                )
             continue
         passes = environment.call_test(name, item if key is None else item[key], arguments)
         if bool(passes) is (name == test):

@@ -45,7 +45,8 @@ def _regex_replace(
     replaced, times = expression.subn(replacement, str(value), count)
     if mandatory_count and times != mandatory_count:
         raise ValueError(
-            f"{pattern!r} matched {times} times, not {mandatory_count} as mandatory_count requires"
+            f"regex_replace: {pattern!r} matched {times} times, not {mandatory_count} "
+            "as mandatory_count requires"
         )
     return replaced
 
@@ -87,7 +88,9 @@ _POSIX_BASIC = re.compile(r"([].[^$*\\])")
 
 def _regex_escape(value: Any, re_type: str = "python") -> str:
     if re_type not in {"python", "posix_basic"}:
-        raise ValueError(f"{re_type!r} is not a valid re_type; known: python, posix_basic")
+        raise ValueError(
+            f"regex_escape: {re_type!r} is not a valid re_type; known: python, posix_basic"
+        )
     if re_type == "posix_basic":
         return _POSIX_BASIC.sub(r"\\\1", str(value))
     return re.escape(str(value))
@@ -130,7 +133,7 @@ def _urlsplit(value: Any, query: str = "") -> Any:
     names = (*split._fields, "hostname", "password", "port", "username")
     parts = {name: getattr(split, name) for name in sorted(names)}
     if query and query not in parts:
-        raise ValueError(f"a URL has no component {query!r}; known: {', '.join(parts)}")
+        raise ValueError(f"urlsplit: a URL has no component {query!r}; known: {', '.join(parts)}")
     return parts[query] if query else parts
 
 
