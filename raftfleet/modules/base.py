@@ -37,7 +37,7 @@ ATTRIBUTES: Final = {
 """
 
 ATTRIBUTES_NOT_SUPPORTED: Final = MappingProxyType(
-    {"attributes": "command: chattr", "attr": "command: chattr"}
+    dict.fromkeys(("attributes", "attr"), "run `chattr` with the `command` module instead")
 )
 """Unsupported arguments of Ansible's file modules, each mapped to a suggested alternative."""
 
@@ -82,6 +82,7 @@ def exactly_one(given: Mapping[str, Any], *names: str) -> str:
     present = [name for name in names if given.get(name) is not None]
     if len(present) != 1:
         raise TaskError(
-            f"exactly one of {', '.join(names)} is required, but {len(present)} were given"
+            f"exactly one of the arguments {', '.join(names)} is required, but "
+            f"{len(present)} were given"
         )
     return present[0]

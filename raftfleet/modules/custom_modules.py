@@ -66,7 +66,10 @@ def load_custom_modules(directories: Iterable[Path], shipped: Collection[str]) -
             )
         if name in modules:
             other = modules[name].where
-            raise loaded.make_error(f"there is another module {name!r}: {other}", None)
+            raise loaded.make_error(
+                f"there is another module {name!r}: {other}",
+                "change the `name` of one of the two modules",
+            )
         modules[name] = loaded
     return {name: GuardedModule(loaded.module) for name, loaded in modules.items()}
 
@@ -113,7 +116,9 @@ def _import_file(path: Path) -> ModuleType:
     name = f"raftfleet_own_{abs(hash(str(path.resolve())))}_{path.stem}"
     spec = importlib.util.spec_from_file_location(name, path)
     if spec is None or spec.loader is None:  # happens only for a name without .py
-        raise UsageError(f"{path}: cannot be imported")
+        raise UsageError(
+            f"{path}: cannot be imported as a custom module, because its name does not end in .py"
+        )
     loaded = importlib.util.module_from_spec(spec)
     sys.modules[name] = loaded
     try:
@@ -124,7 +129,7 @@ def _import_file(path: Path) -> ModuleType:
         ) from None
     except Exception as error:  # noqa: BLE001 - any error in the user's file is reported
         raise SourceError(
-            f"the file cannot be imported: {type(error).__name__}: {error}",
+            f"the file cannot be imported as a custom module: {type(error).__name__}: {error}",
             _mark(path, _line_of(error, path)),
         ) from None
     return loaded
@@ -202,7 +207,9 @@ class GuardedModule:
             frame = traceback.extract_tb(error.__traceback__)[-1]
             where = f"{_short(Path(frame.filename))}:{frame.lineno}"
             raise TaskError(
-                f"the module {self.name} raised {type(error).__name__}: {error} ({where})"
+                f"the module {self.name} raised {type(error).__name__}: {error} ({where})",
+                hint="this is an uncaught exception in a custom module. Fix the module's "
+                "code, or raise `TaskError` there to fail with a message of your own",
             ) from error
         if not isinstance(result, Result):
             raise TaskError(
@@ -224,7 +231,7 @@ def check(module: Module, make_error: MakeError) -> None:
     if not callable(run) or run is TaskModule.run:
         raise make_error(
             f"the module {name!r} has no `run` method",
-            "def run(self, arguments, context): ... return Result(...)",
+            "add it to the class: def run(self, arguments, context): ... return Result(...)",
         )
     _check_arguments(GuardedModule(module), make_error)
 
@@ -233,7 +240,8 @@ def _check_arguments(module: Module, make_error: MakeError) -> None:
     arguments: object = module.arguments
     if not isinstance(arguments, Mapping):
         raise make_error(
-            f"arguments of {module.name!r} is not a mapping", 'arguments = {"path": Argument()}'
+            f"arguments of {module.name!r} is not a mapping",
+            'declare them in the class like this: arguments = {"path": Argument()}',
         )
     for name, argument in arguments.items():
         if not isinstance(name, str) or not isinstance(argument, Argument):
@@ -249,12 +257,13 @@ def _check_arguments(module: Module, make_error: MakeError) -> None:
     if module.free_form is not None and module.free_form not in arguments:
         raise make_error(
             f"free_form of {module.name!r} refers to an undeclared argument: {module.free_form!r}",
-            None,
+            "set `free_form` to a key of the module's `arguments`",
         )
     if not set(module.raw) <= set(arguments):
         unknown = ", ".join(sorted(set(module.raw) - set(arguments)))
         raise make_error(
-            f"raw of {module.name!r} refers to an undeclared argument: {unknown}", None
+            f"raw of {module.name!r} refers to an undeclared argument: {unknown}",
+            "list only keys of the module's `arguments` in `raw`",
         )
 
 

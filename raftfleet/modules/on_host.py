@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from raftfleet.clock import Deadline
 from raftfleet.errors import CommandFailedError, TaskError, UnreachableError
 from raftfleet.transport.protocol import Command, Exited, Lost, Signalled, TimedOut
-from raftfleet.transport.retry import attempts, interrupted
+from raftfleet.transport.retry import CONNECTION_HINT, attempts, interrupted
 
 from .expansion import has_variables, quoted_but_expanded
 
@@ -19,7 +19,9 @@ if TYPE_CHECKING:
     from raftfleet.playbook.module import ModuleContext
     from raftfleet.transport.protocol import Outcome
 
-__all__ = ["OnHost", "failure", "failure_reason", "word"]
+__all__ = ["OnHost", "failure", "failure_hint", "failure_reason", "word"]
+
+_COMMAND_NOT_FOUND = 127
 
 
 def word(path: str) -> str:
@@ -37,11 +39,28 @@ def failure_reason(outcome: Outcome) -> str:
     return f"ended by signal {outcome.signal}" if isinstance(outcome, Signalled) else "no response"
 
 
+def failure_hint(outcome: Outcome) -> str | None:
+    """Return the next action for a failed command if its cause is a common one, or None."""
+    if isinstance(outcome, Exited) and outcome.status == _COMMAND_NOT_FOUND:
+        return "install the missing program on the host, or add its directory to `PATH`"
+    reason = failure_reason(outcome)
+    if reason.endswith(("Permission denied", "Operation not permitted", "are you root?")):
+        return (
+            "check the permissions on the host. If the task needs root, set `become: true`, "
+            "or `ansible_become: true` in the inventory"
+        )
+    if reason.endswith(("No space left on device", "Disk quota exceeded")):
+        return "free some disk space on the host, then try again"
+    if reason.endswith("Read-only file system"):
+        return "choose another path, or remount the host's file system as writable"
+    return None
+
+
 def failure(outcome: Outcome, message: str, *, hint: str | None = None) -> CommandFailedError:
     """Build the error for a failed command. The error holds the command's rc, stdout and stderr."""
     status = outcome.status if isinstance(outcome, Exited) else 1
     values = {"rc": status, "stdout": outcome.out, "stderr": outcome.err}
-    return CommandFailedError(message, values, hint=hint)
+    return CommandFailedError(message, values, hint=hint or failure_hint(outcome))
 
 
 class OnHost:
@@ -119,10 +138,15 @@ class OnHost:
         if isinstance(outcome, Lost):
             return UnreachableError(
                 f"{name}: the connection was lost ({outcome.reason})",
-                hint="the command may or may not have completed on the host",
+                hint="the command may or may not have completed on the host. Check the host's "
+                "state and its network connection before you run the task again",
             )
         if isinstance(outcome, TimedOut) and not outcome.ended_remote:
-            return UnreachableError(f"{name} did not respond within {round(seconds, 2):g} s")
+            return UnreachableError(
+                f"{name} did not respond within {round(seconds, 2):g} s while it was "
+                "running a command",
+                hint=CONNECTION_HINT,
+            )
         return TaskError(
             f"the command timed out after {limit:g} s and was stopped",
             hint="give the task a longer `timeout:`",
@@ -138,7 +162,9 @@ class OnHost:
         if not outcome.ok:
             raise failure(outcome, f"cannot {what}: {failure_reason(outcome)}")
         if outcome.truncated:
-            raise TaskError(f"cannot {what}: the output is too large")
+            raise TaskError(
+                f"cannot {what}: the output is too large for raftfleet to capture from the host"
+            )
         return outcome.stdout
 
     def path(self, path: str) -> str:

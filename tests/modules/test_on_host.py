@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.errors import UnreachableError
-from raftfleet.modules.on_host import OnHost
+from raftfleet.modules.on_host import OnHost, failure
 from raftfleet.transport import Exited
 
 if TYPE_CHECKING:
@@ -59,3 +59,20 @@ def test_a_task_with_async_goes_on_when_the_connection_breaks(
     (call,) = fake.calls
     assert call.command is not None
     assert (call.command.resumable, call.command.patient) == (True, True)
+
+
+@pytest.mark.parametrize(
+    ("status", "stderr", "hint"),
+    [
+        (1, b"mkdir: cannot create directory '/x': Permission denied", "`become: true`"),
+        (1, b"cat: write error: No space left on device", "free some disk space"),
+        (1, b"rm: cannot remove '/x': Read-only file system", "remount"),
+        (127, b"sh: 1: git: not found", "install the missing program"),
+        (128, b"git@example.org: Permission denied (publickey).", None),
+    ],
+)
+def test_a_failed_command_gets_a_hint_only_for_a_known_cause(
+    status: int, stderr: bytes, hint: str | None
+) -> None:
+    error = failure(Exited(status=status, stderr=stderr), "cannot do it")
+    assert error.hint is None if hint is None else hint in (error.hint or "")

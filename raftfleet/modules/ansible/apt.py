@@ -123,8 +123,8 @@ class Apt(TaskModule):
         "force_apt_get", "update_cache_retries", "update_cache_retry_max_delay", "auto_install_module_deps",
     })  # fmt: skip
     refused = MappingProxyType({
-        "force": "name what is to be allowed: allow_downgrade and the like",
-        "policy_rc_d": "copy, to /usr/sbin/policy-rc.d",
+        "force": "use a specific argument instead, such as `allow_downgrade`",
+        "policy_rc_d": "write /usr/sbin/policy-rc.d with the `copy` module instead",
     })  # fmt: skip
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
@@ -190,7 +190,8 @@ def _deb_files(host: OnHost, deb: str) -> Iterator[list[str]]:
                 result = download.run(download_arguments, replace(host.context, check_mode=False))
                 if result.status is Status.FAILED:
                     raise TaskError(
-                        f"Failure downloading {bare_url(source)}: {result.msg} (status {result.values.get('status_code')})"
+                        f"Failure downloading {bare_url(source)}: {result.msg} (status {result.values.get('status_code')})",
+                        hint="check the URL in `deb`, and that the host can reach that server",
                     )
         yield sources
     finally:

@@ -7,6 +7,7 @@ from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import TaskError
+from raftfleet.modules.ansible.http.request import DOWNLOAD_HINT
 from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.modules.on_host import OnHost
 from raftfleet.playbook.module import Argument, Result, Status
@@ -135,16 +136,24 @@ def _key_data(host: OnHost, arguments: Mapping[str, Any]) -> bytes:
         path = host.path(arguments["file"])
         return host.ask(f"cat -- {quote(path)}", f"read {path}")
     if not arguments["url"]:
-        raise TaskError("there is no key to add", hint="give url, data, file or keyserver")
+        raise TaskError(
+            "there is no key to add",
+            hint="set one of the arguments `url`, `data`, `file` or `keyserver`",
+        )
     shown = bare_url(arguments["url"])
     client = HttpClient.plain(host, arguments["url"], validate_certs=arguments["validate_certs"])
     try:
         with client.request("GET", {}) as response:
             if response.status != _OK:
-                raise TaskError(f"Failed to download key at {shown}: status {response.status}")
+                raise TaskError(
+                    f"Failed to download key at {shown}: status {response.status}",
+                    hint=DOWNLOAD_HINT,
+                )
             return content_of(response, decompress=True, max_bytes=_MAX_KEY_BYTES)
     except NoResponseError as error:
-        raise TaskError(f"Failed to download key at {shown}: {error}") from error
+        raise TaskError(
+            f"Failed to download key at {shown}: {error}", hint=DOWNLOAD_HINT
+        ) from error
 
 
 def _first_key_id(host: OnHost, data: bytes) -> str:
@@ -153,7 +162,8 @@ def _first_key_id(host: OnHost, data: bytes) -> str:
     if not key_ids:
         raise TaskError(
             "the key data contains no GPG key",
-            hint="an armored key starts with BEGIN PGP PUBLIC KEY BLOCK",
+            hint="check `url`, `data` or `file`. An ASCII-armored key starts with BEGIN "
+            "PGP PUBLIC KEY BLOCK",
         )
     return key_ids[0]
 

@@ -52,7 +52,7 @@ class AsyncStatus(TaskModule):
                 return _ansible_job_result(record, values)
             finished = job_result(host, job)
         except LookupError:
-            msg = f"there is no job {job} for {context.become or 'this user'} on the host"
+            msg = f"there is no job {job} for {context.become or 'this user'} on the host. Check `jid`, and use the same `become` as the task that started the job"
             return Result(Status.FAILED, msg, values | {"finished": True})
         if finished is None:
             return Result(values=values)
@@ -71,7 +71,11 @@ class AsyncStatus(TaskModule):
         }
         if status == 0:
             return Result(Status.CHANGED, values=values)
-        message = "did not finish in time" if status == TIMED_OUT else "non-zero return code"
+        message = (
+            "the job did not finish in time and was stopped. Raise its `async` limit"
+            if status == TIMED_OUT
+            else "non-zero return code"
+        )
         return Result(Status.FAILED, message, values | {"changed": True})
 
 

@@ -83,7 +83,7 @@ class Blockinfile(TaskModule):
         if isinstance(original, Result):
             return original
         if not original.exists and not arguments["create"]:
-            return missing(original.path, "create: true creates it")
+            return missing(original.path, "set `create: true` to create it")
         if not original.exists and arguments["state"] == "absent":
             return Result(msg=f"File {original.path} not present")
         if not original.exists and context.check_mode:

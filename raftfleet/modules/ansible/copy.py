@@ -94,7 +94,10 @@ class Copy(TaskModule):
         BackupAndValidate.of(arguments)
         if exactly_one(arguments, "src", "content") == "content":
             if arguments["remote_src"]:
-                raise TaskError("`content` and `remote_src` cannot be used together")
+                raise TaskError(
+                    "`content` and `remote_src` cannot be used together",
+                    hint="remove `remote_src`, which applies only to `src`",
+                )
             preserve = (
                 arguments["mode"] == "preserve"
             )  # there is no source mode, and the content could be secret

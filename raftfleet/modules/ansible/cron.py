@@ -123,7 +123,9 @@ def _check(arguments: Mapping[str, Any]) -> None:
     if arguments["state"] == "absent":
         return
     if arguments["job"] is None:
-        raise TaskError("job is missing", hint="set `job` to the command that cron should run")
+        raise TaskError(
+            "the argument `job` is missing", hint="set `job` to the command that cron should run"
+        )
     if "\n" in arguments["job"].strip("\r\n"):
         raise TaskError("`job` must be a single line", hint="move the commands into a script")
     if arguments["cron_file"] is not None and arguments["user"] is None and not arguments["env"]:
@@ -144,7 +146,10 @@ def _read(host: OnHost, file: str | None, user: str | None) -> str:
     if file is not None:
         return host.ask(f"cat -- {quote(file)} 2>/dev/null || true", f"read {file}").decode()
     if not host.run("command -v crontab").ok:
-        raise TaskError("crontab is not installed on the host", hint="install cron")
+        raise TaskError(
+            "crontab is not installed on the host",
+            hint="install the cron package in an earlier task",
+        )
     lines = host.run(f"{_crontab(user)} -l 2>/dev/null").out.splitlines()
     entries = [
         line for number, line in enumerate(lines) if number > 2 or not _CRONTAB_HEADER.match(line)

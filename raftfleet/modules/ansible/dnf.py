@@ -108,8 +108,8 @@ class Dnf(TaskModule):
     exclusive = (("name", "list"), ("best", "nobest"))
     idle = frozenset({"install_repoquery", "lock_timeout"})
     refused = MappingProxyType({
-        "security": "command: dnf upgrade -y --security",
-        "bugfix": "command: dnf upgrade -y --bugfix",
+        "security": "use `command: dnf upgrade -y --security` instead",
+        "bugfix": "use `command: dnf upgrade -y --bugfix` instead",
     })  # fmt: skip
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:

@@ -64,10 +64,17 @@ class Fetch(TaskModule):
             if remote is None and context.check_mode:  # an earlier task may create it
                 return Result(Status.SKIPPED, reason, {"file": source})
             if arguments["fail_on_missing"]:
-                raise TaskError(reason, hint="fail_on_missing: false ignores it")
+                raise TaskError(
+                    reason,
+                    hint="check `src`, which is a path on the host. To ignore this, set "
+                    "`fail_on_missing: false`",
+                )
             return Result(msg=f"{reason}, ignored", values={"file": source})
         if remote.checksum is None:
-            raise TaskError(f"{source} cannot be read", hint="become: true reads it as root")
+            raise TaskError(
+                f"{source} cannot be read on the host",
+                hint="check its permissions, or set `become: true` to read it as root",
+            )
         values = {"dest": str(target), "remote_checksum": remote.checksum}
         if _digest(target) == remote.checksum:
             return Result(Status.OK, values=values | {"checksum": remote.checksum, "file": source})
@@ -111,13 +118,19 @@ def _digest(path: Path) -> str | None:
     except FileNotFoundError:
         return None
     except OSError as error:
-        raise TaskError(f"cannot read {path}: {error.strerror}") from error
+        raise TaskError(
+            f"cannot read {path} on the controller: {error.strerror}",
+            hint="check `dest` and its permissions",
+        ) from error
 
 
 def _download(host: OnHost, source: str, target: Path) -> None:
     try:
         target.parent.mkdir(parents=True, exist_ok=True)
     except OSError as error:
-        raise TaskError(f"cannot write {target}: {error.strerror}") from error
+        raise TaskError(
+            f"cannot write {target} on the controller: {error.strerror}",
+            hint="check `dest` and its permissions",
+        ) from error
     where, become = PurePosixPath(source), host.context.become
     host.transport.get(where, target, timeout=host.left, become=become)

@@ -81,7 +81,10 @@ class File(TaskModule):
         given = host.path(arguments["path"])
         path, current, state = _target_path(host, given, arguments)
         if arguments["recurse"] and state != "directory":
-            raise TaskError("`recurse` needs `state: directory`")
+            raise TaskError(
+                "`recurse` needs `state: directory`",
+                hint="set `state: directory`, or remove `recurse`",
+            )
         if state == "absent":
             changed = remove(host, path, current)
             return _result(context, current, {"path": given, "state": "absent"}, changed=changed)
@@ -126,7 +129,10 @@ def _create_path(
     if state == "hard":
         return make_hard_link(host, path, current, arguments["src"], force=arguments["force"])
     if current is not None and current.is_directory:
-        raise TaskError(f"{path} is a directory", hint="use state: directory")
+        raise TaskError(
+            f"{path} is a directory, but the task expects a file",
+            hint="use state: directory, or correct `path`",
+        )
     return False, current
 
 
@@ -218,7 +224,10 @@ def _target_path(
         resolved = stat_path(host, path, follow=True) if current.is_link else current
         if resolved is None or not resolved.is_directory:
             if state != "absent":
-                raise TaskError(f"{path} is not a directory", hint="remove the trailing slash")
+                raise TaskError(
+                    f"{path} is not a directory, but `path` ends with a slash",
+                    hint="remove the trailing slash",
+                )
             current = None
     if arguments["src"] and state not in {"link", "hard"}:
         raise TaskError(

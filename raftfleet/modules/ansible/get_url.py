@@ -12,6 +12,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import TaskError
+from raftfleet.modules.ansible.http.request import DOWNLOAD_HINT
 from raftfleet.modules.base import ATTRIBUTES, ATTRIBUTES_NOT_SUPPORTED, TaskModule, arguments
 from raftfleet.modules.on_host import OnHost
 from raftfleet.playbook.module import Argument, Result, Status
@@ -148,7 +149,7 @@ def _download(host: OnHost, arguments: Mapping[str, Any]) -> Result:
                     return Result(Status.CHANGED, response_values["msg"], values)
                 _save(response, local_path, decompress=arguments["decompress"])
         except NoResponseError as error:
-            raise TaskError(f"Request failed: {error}") from error
+            raise TaskError(f"Request failed: {error}", hint=DOWNLOAD_HINT) from error
         require_checksum(local_path, algorithm, digest)
         return _install(
             host, local_path, response, arguments, values | {"msg": response_values["msg"]}
@@ -166,7 +167,11 @@ def _copied(host: OnHost, arguments: Mapping[str, Any], algorithm: str, digest: 
         )
     source = stat_path(host, path, follow=True, checksum="sha1")
     if source is None or source.checksum is None:
-        raise TaskError(f"Request failed: there is no file {path} on the host")
+        raise TaskError(
+            f"Request failed: there is no file {path} on the host",
+            hint="a `file:` URL names a readable file on the host. To send a file from "
+            "the controller, use `copy`",
+        )
     result = write_file(
         host,
         HostFile(path, source.checksum, source.size),

@@ -87,7 +87,7 @@ class Git(TaskModule):
     refused = MappingProxyType(
         dict.fromkeys(
             ("gpg_allowlist", "gpg_whitelist"),
-            "verify_commit, with a keyring that holds these keys only",
+            "use `verify_commit` instead, with a keyring that holds only these keys",
         )
     )
     exclusive = (("separate_git_dir", "bare"), ("accept_hostkey", "accept_newhostkey"))
@@ -96,7 +96,7 @@ class Git(TaskModule):
         """Clone or update the repository, and check out the requested version."""
         if arguments["dest"] is None and arguments["clone"]:
             raise TaskError(
-                "dest is missing",
+                "the argument `dest` is missing",
                 hint="set `dest` to the checkout directory, or set clone: false to only look up the commit",
             )
         host = OnHost(context)
@@ -223,7 +223,11 @@ class _Repository(Record, frozen=True):
                 return references[name]
         if _HASH.fullmatch(version):
             return version
-        raise TaskError(f"{repo} has no branch, tag or commit {version!r}")
+        raise TaskError(
+            f"{repo} has no branch, tag or commit {version!r}",
+            hint="check `version`. To list the branches and tags, run `git ls-remote` on "
+            "the repository",
+        )
 
     def _references(self, repo: str) -> dict[str, str]:
         lines = self.git("ls-remote", repo, inside=False).splitlines()

@@ -123,5 +123,8 @@ def _expression(text: str | None) -> re.Pattern[str] | None:
 def _mapping(file: Path) -> Mapping[str, Any]:
     value = load_variables_file(file)
     if value is not None and not isinstance(value, MarkedDict):
-        raise TaskError(f"{file} must be a mapping of variables")
+        raise TaskError(
+            f"{file} must be a mapping of variables",
+            hint="write `name: value` lines at the top level of the file",
+        )
     return value or {}

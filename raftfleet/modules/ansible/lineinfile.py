@@ -85,7 +85,7 @@ class Lineinfile(TaskModule):
         if not original.exists and not present:
             return Result(msg="file not present", values={"found": 0, "backup": ""})
         if not original.exists and not arguments["create"]:
-            return missing(original.path, "create: true creates it")
+            return missing(original.path, "set `create: true` to create it")
         if not original.exists:
             if context.check_mode:
                 return _predicted(original.path, *edit.present(""))
@@ -243,7 +243,8 @@ class _LineEdit(Record, frozen=True, kw_only=True):
             return self._ended(match.expand(self.line))
         except (re.error, IndexError) as error:
             raise TaskError(
-                f"cannot expand the backreferences in `line` {self.line!r}: {error}"
+                f"cannot expand the backreferences in `line` {self.line!r}: {error}",
+                hint="refer only to groups that `regexp` defines, and write a literal backslash twice",
             ) from error
 
     @staticmethod

@@ -66,7 +66,10 @@ class PackageFacts(TaskModule):
         sources = [_SAME.get(manager, manager) for manager in managers if manager != "auto"]
         sources += _KEYS if "auto" in managers else ()
         if unknown := [manager for manager in sources if manager not in _KEYS]:
-            raise TaskError(f"Unsupported package managers requested: {', '.join(unknown)}")
+            raise TaskError(
+                f"Unsupported package managers requested: {', '.join(unknown)}",
+                hint=f"set `manager` to `auto`, or to one of {', '.join(_KEYS)}",
+            )
         words = f"{quote(' '.join(dict.fromkeys(sources)))} {arguments['strategy']}"
         outcome = OnHost(context).run(f"set -- {words}\n{_QUERY}")
         packages: dict[str, list[dict[str, Any]]] = {}
@@ -77,5 +80,8 @@ class PackageFacts(TaskModule):
                 values["epoch"] = None
             packages.setdefault(values["name"], []).append({**values, "source": source})
         if not packages:
-            raise TaskError(f"Could not detect a supported package manager: {', '.join(sources)}")
+            raise TaskError(
+                f"Could not detect a supported package manager: {', '.join(sources)}",
+                hint="none of them lists any package on the host. Check `manager`, or set it to `auto`",
+            )
         return Result(gathered={"packages": packages})

@@ -120,7 +120,10 @@ def _requirements(arguments: Mapping[str, Any]) -> list[str]:
             hint="to pin several packages, write `name: [a==1, b==2]`",
         )
     if arguments["state"] == "latest":
-        raise TaskError("version is incompatible with state=latest")
+        raise TaskError(
+            "version is incompatible with state=latest",
+            hint="remove `version`, or use `state: present`",
+        )
     version = arguments["version"].strip()
     return [f"{names[0]}{'==' if version[:1].isdigit() else ''}{version}"]
 
@@ -164,7 +167,7 @@ def _virtualenv_command(arguments: Mapping[str, Any]) -> str:
     elif python and re.search(r"\b(py)?venv\b", command):
         raise TaskError(
             "virtualenv_python should not be used when using the venv module as virtualenv_command",
-            hint=f"virtualenv_command: {python} -m venv",
+            hint=f"remove `virtualenv_python`, and write `virtualenv_command: {python} -m venv`",
         )
     elif python:
         command += f" -p {quote(python)}"

@@ -104,5 +104,6 @@ def _substituted(pattern: re.Pattern[str], replacement: str, text: str) -> tuple
         return pattern.subn(replacement, text)
     except (re.error, IndexError) as error:
         raise TaskError(
-            f"cannot expand the backreferences in `replace` {replacement!r}: {error}"
+            f"cannot expand the backreferences in `replace` {replacement!r}: {error}",
+            hint="refer only to groups that `regexp` defines, and write a literal backslash twice",
         ) from error

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import TaskError
 from raftfleet.modules.base import TaskModule, arguments
-from raftfleet.modules.on_host import OnHost, failure_reason
+from raftfleet.modules.on_host import OnHost, failure_hint, failure_reason
 from raftfleet.playbook.module import Argument, Result, Status
 
 from .systemd import UNIT_ARGUMENTS, apply_unit_state, prepared, unit_name
@@ -96,10 +96,14 @@ class Service(TaskModule):
                 )
         if unsupported := next((key for key in _SYSTEMD_ONLY if arguments[key]), None):
             raise TaskError(
-                f"{unsupported} needs systemd, but {host.transport.host} does not run systemd"
+                f"{unsupported} needs systemd, but {host.transport.host} does not run systemd",
+                hint=f"remove `{unsupported}` from the task for this host",
             )
         if arguments["state"] is None and arguments["enabled"] is None:
-            raise TaskError("Neither 'state' nor 'enabled' set")
+            raise TaskError(
+                "Neither 'state' nor 'enabled' set",
+                hint="set `state` (such as `started`), `enabled`, or both",
+            )
         return _by_script(host, name, arguments)
 
 
@@ -112,7 +116,10 @@ def _by_script(host: OnHost, name: str, arguments: Mapping[str, Any]) -> Result:
         )
     lines = outcome.out.split()
     if not outcome.ok or len(lines) < 3:
-        raise TaskError(f"cannot query the service {name}: {failure_reason(outcome)}")
+        raise TaskError(
+            f"cannot query the service {name}: {failure_reason(outcome)}",
+            hint=failure_hint(outcome),
+        )
     tool, enabled, running = lines[0].rpartition("/")[2], lines[-2] == "0", lines[-1] == "0"
     steps = []
     if arguments["enabled"] is not None and arguments["enabled"] != enabled:
@@ -152,7 +159,8 @@ def _action(state: str | None, *, running: bool) -> str | None:
 def _enabling(tool: str, name: str, *, on: bool) -> str:
     if tool not in _ENABLE:
         raise TaskError(
-            f"cannot enable or disable the service {name}: the host has no update-rc.d, chkconfig or rc-update"
+            f"cannot enable or disable the service {name}: the host has no update-rc.d, chkconfig or rc-update",
+            hint="remove `enabled` from the task, or install one of these tools",
         )
     return _ENABLE[tool][0 if on else 1].format(quote(name))
 

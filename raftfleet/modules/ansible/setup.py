@@ -69,7 +69,11 @@ class Setup(TaskModule):
         outcome = OnHost(context).run(line)
         if not outcome.ok or outcome.truncated:
             reason = "the output is too large" if outcome.truncated else failure_reason(outcome)
-            raise TaskError(f"cannot gather facts: {reason}")
+            raise TaskError(
+                f"cannot gather facts: {reason}",
+                hint="check the error on the host, or gather fewer facts with "
+                "`gather_subset`. If the play needs no facts, set `gather_facts: false`",
+            )
         unprefixed = read_facts(outcome.stdout.decode("utf-8", "replace"))
         facts = {_PREFIX + name: value for name, value in unprefixed.items()}
         facts = {name: value for name, value in facts.items() if may_be_fact(name)}

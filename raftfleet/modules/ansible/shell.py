@@ -72,6 +72,8 @@ class Shell(TaskModule):
         result = run_command(OnHost(context), invocation, arguments)
         if result.values.get("rc") == _NOT_FOUND and result.values["stderr"] == _NO_SHELL:
             overrides = {"rc": 2, "stderr": "", "stderr_lines": [], "changed": False}
-            message = f"there is no executable {shell} on the host"
+            message = (
+                f"there is no executable {shell} on the host. Install it, or correct `executable`"
+            )
             return Result(Status.FAILED, message, {**result.values, **overrides})
         return result

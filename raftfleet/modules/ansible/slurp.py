@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import TaskError
 from raftfleet.modules.base import TaskModule, arguments
-from raftfleet.modules.on_host import OnHost, failure_reason, word
+from raftfleet.modules.on_host import OnHost, failure_hint, failure_reason, word
 from raftfleet.playbook.module import Argument, Result
 
 if TYPE_CHECKING:
@@ -40,8 +40,13 @@ class Slurp(TaskModule):
         path = host.path(arguments["src"])
         outcome = host.run(f"export LC_ALL=C; cat -- {word(path)}")
         if not outcome.ok:
-            raise TaskError(f"cannot read {path}: {failure_reason(outcome)}")
+            raise TaskError(
+                f"cannot read {path}: {failure_reason(outcome)}", hint=failure_hint(outcome)
+            )
         if outcome.truncated:
-            raise TaskError(f"{path} is too large for slurp", hint="use fetch")
+            raise TaskError(
+                f"{path} is too large for slurp",
+                hint="use fetch to copy the file to the controller",
+            )
         content = base64.b64encode(outcome.stdout).decode()
         return Result(values={"content": content, "encoding": "base64", "source": path})

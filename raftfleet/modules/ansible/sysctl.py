@@ -62,7 +62,8 @@ class Sysctl(TaskModule):
         name, wanted, state = (arguments[key] for key in ("name", "value", "state"))
         if state == "present" and (wanted is None or not str(wanted).strip()):
             raise TaskError(
-                "value is missing", hint="set `value`, or use state: absent to remove the parameter"
+                "the argument `value` is missing",
+                hint="set `value`, or use state: absent to remove the parameter",
             )
         host = OnHost(context)
         file = host.path(arguments["sysctl_file"])

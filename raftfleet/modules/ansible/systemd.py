@@ -110,7 +110,9 @@ def unit_name(name: str) -> str:
     """Validate and return a unit name. Raise `TaskError` for a glob or an invalid name."""
     if not name or "\0" in name or any(sign in name for sign in "*?["):
         raise TaskError(
-            f"{name!r} is not the name of a single unit", hint="glob patterns are not supported"
+            f"{name!r} is not the name of a single unit",
+            hint="set `name` to one unit, and use `loop` for several. Glob patterns are "
+            "not supported",
         )
     return name
 
@@ -132,7 +134,11 @@ def _manage(manager: Manager, verb: str) -> None:
         return
     if "not been booted with systemd" in error or "not found" in error:
         raise _no_systemd(manager)
-    raise TaskError(f"`systemctl {verb}` failed: {error}")
+    raise TaskError(
+        f"`systemctl {verb}` failed: {error}",
+        hint="check the host's journal (`journalctl -e`). If the task needs root, set "
+        "`become: true`",
+    )
 
 
 def _no_systemd(manager: Manager) -> TaskError:
@@ -204,10 +210,18 @@ class Manager(Record, frozen=True):
         if not outcome.ok:
             if getattr(outcome, "status", None) == _NO_SYSTEMD:
                 return None
-            raise TaskError(f"cannot query systemd for {unit}: {failure_reason(outcome)}")
+            raise TaskError(
+                f"cannot query systemd for {unit}: {failure_reason(outcome)}",
+                hint=f"check that `systemctl status {unit}` works on the host, as the user "
+                "that runs the task",
+            )
         properties, enabled_state, code = outcome.out.split("\1")
         if not properties.strip():
-            raise TaskError(f"cannot query systemd for {unit}: {failure_reason(outcome)}")
+            raise TaskError(
+                f"cannot query systemd for {unit}: {failure_reason(outcome)}",
+                hint=f"check that `systemctl status {unit}` works on the host, as the user "
+                "that runs the task",
+            )
         return Unit(unit, _properties(properties), enabled_state.strip(), int(code))
 
     def do(self, action: str, unit: str | None = None) -> str | None:
@@ -325,8 +339,11 @@ def _require(unit: Unit, manager: Manager) -> None:
     if not unit.exists:
         raise TaskError(
             f"Could not find the requested service {unit.name}: host",
-            hint="if the unit file is new, set daemon_reload: true",
+            hint="check `name`. If the unit file is new, set daemon_reload: true",
         )
     if unit.status.get("LoadState") == "error":
         host = manager.host.transport.host
-        raise TaskError(f"{host} cannot load {unit.name}: {unit.status.get('LoadError', '')}")
+        raise TaskError(
+            f"{host} cannot load {unit.name}: {unit.status.get('LoadError', '')}",
+            hint="correct the unit file, then run the task with `daemon_reload: true`",
+        )

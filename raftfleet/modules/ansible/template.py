@@ -102,14 +102,19 @@ class Template(TaskModule):
         source = context.find("templates", arguments["src"])
         if source.is_dir():
             raise TaskError(
-                f"{source} is a directory", hint="use a loop to render several templates"
+                f"the template {source} is a directory",
+                hint="set `src` to one file, and use a loop to render several templates",
             )
         rendered = _rendered(source, arguments, context)
         encoding = arguments["output_encoding"]
         try:
             content = rendered.encode(encoding, _errors(encoding))
         except (LookupError, UnicodeError) as error:
-            raise TaskError(f"{source} cannot be written in {encoding}: {error}") from error
+            raise TaskError(
+                f"{source} cannot be written in {encoding}: {error}",
+                hint="set `output_encoding` to an encoding that can represent the rendered "
+                "text, such as utf-8",
+            ) from error
         result = write_file(
             OnHost(context),
             Plaintext(content) if is_encrypted_file(source) else content,

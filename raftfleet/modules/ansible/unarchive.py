@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec.structs import replace
 
 from raftfleet.errors import RaftfleetError, TaskError
+from raftfleet.modules.ansible.http.request import DOWNLOAD_HINT
 from raftfleet.modules.base import ATTRIBUTES, ATTRIBUTES_NOT_SUPPORTED, TaskModule, arguments
-from raftfleet.modules.on_host import OnHost, failure_reason, word
+from raftfleet.modules.on_host import OnHost, failure_hint, failure_reason, word
 from raftfleet.playbook.module import Argument, Result, Status
 
 from .archives.archive import Archive, read_archive
@@ -208,7 +209,10 @@ def _matches_archive(host: OnHost, dest: str, archive: Archive) -> bool:
     outcome = host.run("exec sh -s", stdin=f"cd -- {word(dest)} || exit 2\n{archive.test}".encode())
     if outcome.ok or getattr(outcome, "status", None) == 1:
         return outcome.ok
-    raise TaskError(f"cannot compare the archive with {dest}: {failure_reason(outcome)}")
+    raise TaskError(
+        f"cannot compare the archive with {dest}: {failure_reason(outcome)}",
+        hint=failure_hint(outcome),
+    )
 
 
 def _unpack(host: OnHost, dest: str, archive: Archive, wanted: Attributes, owners: str) -> None:
@@ -245,12 +249,15 @@ def _local_archive(host: OnHost, arguments: Mapping[str, Any], directory: Path) 
             with client.request("GET", {}) as response:
                 if response.status != 200:
                     raise TaskError(
-                        f"{bare_url(given)} cannot be downloaded: status {response.status}"
+                        f"{bare_url(given)} cannot be downloaded: status {response.status}",
+                        hint=DOWNLOAD_HINT,
                     )
                 with local_path.open("wb") as file:
                     file.writelines(response.chunks())
         except NoResponseError as error:
-            raise TaskError(f"{bare_url(given)} cannot be downloaded: {error}") from error
+            raise TaskError(
+                f"{bare_url(given)} cannot be downloaded: {error}", hint=DOWNLOAD_HINT
+            ) from error
         return local_path
     if not arguments["remote_src"] and arguments["copy"] is not False:
         source = host.context.find("files", given)

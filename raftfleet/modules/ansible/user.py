@@ -148,11 +148,11 @@ class User(TaskModule):
         ssh_key_comment=Argument(),
     )
     refused = MappingProxyType({
-        "ssh_key_passphrase": "command: ssh-keygen, with creates",
-        "password_expire_account_disable": "command: chage",
+        "ssh_key_passphrase": "run `ssh-keygen` with the `command` module and `creates` instead",
+        "password_expire_account_disable": "run `chage` with the `command` module instead",
         **dict.fromkeys(
             ("local", "seuser", "login_class", "hidden", "profile", "authorization", "role"),
-            "command: useradd or usermod",
+            "run `useradd` or `usermod` with the `command` module instead",
         ),
     })  # fmt: skip
 

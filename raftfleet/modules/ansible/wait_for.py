@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun, TaskError
 from raftfleet.modules.base import TaskModule, arguments
-from raftfleet.modules.on_host import OnHost, failure_reason, word
+from raftfleet.modules.on_host import OnHost, failure_hint, failure_reason, word
 from raftfleet.playbook.module import Argument, Result, Status
 from raftfleet.record import Record
 
@@ -146,7 +146,10 @@ def _expected(arguments: Mapping[str, Any], observation: _Observation) -> str:
 def _check(arguments: Mapping[str, Any]) -> None:
     port, path, state = arguments["port"], arguments["path"], arguments["state"]
     if port is not None and path is not None:
-        raise TaskError("`port` and `path` cannot be used together")
+        raise TaskError(
+            "`port` and `path` cannot be used together",
+            hint="wait for the port and for the path in separate tasks",
+        )
     if path is not None and state == "stopped":
         raise TaskError("`state: stopped` needs `port`", hint="for a path, use `state: absent`")
     if state == "drained" and port is None:
@@ -160,7 +163,9 @@ def _check(arguments: Mapping[str, Any]) -> None:
             hint="a pattern can only be read from an open port",
         )
     if port is not None and not 0 < port < 65536:
-        raise TaskError(f"{port} is not a valid port number")
+        raise TaskError(
+            f"{port} is not a valid port number", hint="set `port` to a number from 1 to 65535"
+        )
 
 
 def _wait(host: OnHost, observe: Callable[[float], _Observation], timeout: float) -> _Observation:
@@ -262,7 +267,10 @@ class Watch(Record, frozen=True):
         line = f"set -- {quote(seen)}\ncheck() {{ {self.check}; }}\n{loop}{self.then}"
         outcome = host.run(line, repeatable=False)
         if not outcome.ok and getattr(outcome, "status", None) != _NOT_YET:
-            raise TaskError(f"cannot poll the port or path on the host: {failure_reason(outcome)}")
+            raise TaskError(
+                f"cannot poll the port or path on the host: {failure_reason(outcome)}",
+                hint=failure_hint(outcome),
+            )
         return outcome
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 from raftfleet.clock import Deadline
 from raftfleet.errors import HostKeyError, InterruptedRun, TaskError, UnreachableError
 from raftfleet.modules.base import TaskModule, arguments
-from raftfleet.modules.on_host import OnHost
+from raftfleet.modules.on_host import OnHost, failure_reason
 from raftfleet.playbook.module import Argument, Result, Status
 
 from .pause import pause_for
@@ -65,7 +65,9 @@ class WaitForConnection(TaskModule):
             if error is None:
                 return Result(values={"elapsed": elapsed})
             if context.stopping():
-                raise InterruptedRun(f"interrupted while waiting; last seen: {error}")
+                raise InterruptedRun(
+                    f"interrupted while waiting for the host to become reachable; last seen: {error}"
+                )
             if end.left <= pause:
                 message = f"not reachable within {arguments['timeout']:g} s: {error}"
                 return Result(Status.FAILED, message, {"elapsed": elapsed, "last_seen": error})
@@ -83,4 +85,6 @@ def _try(context: ModuleContext, seconds: float) -> str | None:
         raise
     except (UnreachableError, TaskError) as error:
         return error.message
-    return None if outcome.ok else f"the host's shell cannot run a command: {outcome.err.strip()}"
+    return (
+        None if outcome.ok else f"the host's shell cannot run a command: {failure_reason(outcome)}"
+    )

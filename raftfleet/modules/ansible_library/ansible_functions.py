@@ -124,7 +124,10 @@ class _Process:
     def __init__(self, environment: Mapping[str, str]) -> None:
         command = ansible_playbook()
         if command is None:
-            raise TaskError("Ansible is not installed", hint=INSTALL)
+            raise TaskError(
+                "this filter, test or lookup needs Ansible, but Ansible is not installed",
+                hint=INSTALL,
+            )
         self._plugins = environment
         scratch = tempfile.TemporaryDirectory(prefix="raftfleet-ansible-")
         self._folder = Path(scratch.name)
@@ -184,7 +187,9 @@ class _Process:
         except TimeoutError:
             self.close()
             raise TaskError(
-                f"Ansible did not evaluate the filter, test or lookup within {_TIMEOUT:g} s"
+                f"Ansible did not evaluate the filter, test or lookup within {_TIMEOUT:g} s",
+                hint="raftfleet passes plugins that it does not implement to the installed "
+                "Ansible. Check whether this one waits for the network or for input",
             ) from None
         except OSError:  # the process has exited
             response = ""
@@ -192,7 +197,11 @@ class _Process:
             return response
         detail = last_line(self._folder)
         self.close()
-        raise TaskError(f"Ansible exited before it evaluated the filter, test or lookup{detail}")
+        raise TaskError(
+            f"Ansible exited before it evaluated the filter, test or lookup{detail}",
+            hint="raftfleet passes plugins that it does not implement to the installed "
+            "Ansible. Check that `ansible-playbook --version` works on the controller",
+        )
 
 
 def _close(

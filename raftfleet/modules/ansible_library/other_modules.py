@@ -83,7 +83,7 @@ class OtherModule(TaskModule):
         """Return an error message and a hint if Ansible or the collection is missing, else None."""
         if ansible_playbook() is None:
             alternative = ALTERNATIVES.get(self.name)
-            hint = f"{INSTALL}; or write {alternative}" if alternative else INSTALL
+            hint = f"{INSTALL}. As an alternative, use {alternative}" if alternative else INSTALL
             return f"the module {self.name} needs Ansible, which is not installed", hint
         collection = missing_collection("modules", self.name, self._plugins.playbook_dir)
         if collection is None:

@@ -151,7 +151,10 @@ class AnsibleRun:
         """
         command = ansible_playbook()
         if command is None:
-            raise TaskError("Ansible is not installed", hint=INSTALL)
+            raise TaskError(
+                "this task's module runs through Ansible, but Ansible is not installed",
+                hint=INSTALL,
+            )
         # Ansible enforces the time limit of an async job itself.
         seconds = min(c.deadline + (c.poll + _ASYNC_GRACE if c.poll else 0) for c in contexts)
         began = contexts[0].clock.monotonic()

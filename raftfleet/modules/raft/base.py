@@ -106,7 +106,11 @@ class RaftModule(TaskModule):
         INCONCLUSIVE. Outside a drill, it raises `TaskError`.
         """
         if problem and not self.control.in_drill:
-            raise TaskError(f"{self.name}: {problem}", hint="the node's log may show the cause")
+            raise TaskError(
+                f"{self.name}: {problem}",
+                hint="the node's log may show the cause. Check the cluster with `raftfleet "
+                "status` before you try again",
+            )
         values = {**values, "met": not problem}
         return Result(
             Status.CHANGED, problem, values, acted_on=tuple(nodes), timed_out=bool(problem)

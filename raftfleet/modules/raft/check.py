@@ -10,6 +10,7 @@ from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.playbook.module import Result
 from raftfleet.systems import needed
 from raftfleet.transport import Lost
+from raftfleet.transport.retry import CONNECTION_HINT
 
 from .base import RaftModule
 
@@ -65,6 +66,8 @@ def _host_problems(control: Control, node: Node, *, running: bool) -> Sequence[P
     outcome = control.transport(node.name).run(command, timeout=_TIMEOUT)
     if isinstance(outcome, Lost):
         raise UnreachableError(
-            f"{node.name}: the connection was lost while checking the host ({outcome.reason})"
+            f"{node.name}: the connection was lost while checking the host for the "
+            f"prerequisites of a node ({outcome.reason})",
+            hint=CONNECTION_HINT,
         )
     return deploy.judge_host(node, outcome.out, running=running)

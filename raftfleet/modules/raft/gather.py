@@ -94,14 +94,19 @@ class RaftGather(RaftModule):
         control = self.control
         if not inject(control, Stop(victim, signal, grace)):
             raise TaskError(
-                f"{victim} is still alive {grace:g} s after SIG{signal}",
+                f"{victim} is still alive {grace:g} s after SIG{signal}. raft_gather was "
+                "restarting it, so that one node becomes leader of every Raft group",
                 hint="give raft_gather a longer `grace`, or set signal: KILL",
             )
         missing = control.waits.failover(victim, None)
         control.start([victim], timeout=None)
         missing = missing or control.waits.converged(None) or control.waits.agreement(None)
         if missing:
-            raise TaskError(f"the cluster did not recover after {victim} was restarted: {missing}")
+            raise TaskError(
+                f"the cluster did not recover after {victim} was restarted: {missing}",
+                hint="raft_gather restarts nodes until one node is leader of every Raft "
+                "group. Check `raftfleet status` and the log of the restarted node",
+            )
 
 
 def _counts(view: RaftView) -> Counter[str]:

@@ -91,7 +91,8 @@ class RaftInstall(RaftModule):
         if not context.check_mode:
             self._fenced(node, context).ask(
                 f'[ ! -d {path} ] || [ -z "$(ls -A {path})" ] || '
-                f"{{ echo 'it exists, is not empty and was not made by raftfleet' >&2; exit 1; }}; "
+                f"{{ echo 'it exists, is not empty and was not made by raftfleet. "
+                "Move its files away, or choose another directory' >&2; exit 1; }; "
                 f"mkdir -p {path} && : > {marker}",
                 f"use {directory}",
             )

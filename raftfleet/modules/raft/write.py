@@ -53,7 +53,9 @@ class RaftWrite(RaftModule):
         if writes is None:
             return self.skip_unsupported("writes")
         if count < 1:
-            raise TaskError(f"`count` must be at least 1, not {count}")
+            raise TaskError(
+                f"`count`, the number of writes to send, must be at least 1, not {count}"
+            )
         view = control.view
         wanted = view.up if arguments["node"] is None else select(view, arguments["node"])
         if not wanted:
@@ -79,6 +81,6 @@ class RaftWrite(RaftModule):
         acknowledged = control.writes.burst(kind, count, wanted)
         values = {"acknowledged": acknowledged}
         if not acknowledged:
-            msg = f"none of {count} writes was acknowledged"
+            msg = f"none of {count} writes was acknowledged by the cluster. Check `raftfleet status` for a leader"
             return Result(Status.FAILED, msg=msg, values=values, acted_on=wanted)
         return Result(Status.CHANGED, values=values, acted_on=wanted)

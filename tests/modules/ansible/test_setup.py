@@ -129,7 +129,7 @@ def test_subsets_mean_what_they_mean_to_ansible(
 def test_an_unknown_subset_is_refused_with_the_nearest(bench: Bench) -> None:
     with pytest.raises(TaskError, match="no subset 'netwrok'") as caught:
         bench.run("setup", gather_subset=["netwrok"])
-    assert caught.value.hint == "network"
+    assert caught.value.hint == "did you mean network?"
 
 
 def test_subsets_may_stand_in_one_text(bench: Bench) -> None:

@@ -201,5 +201,6 @@ def _checked_link_target(name: str, target: str) -> str:
 def _reject_unsupported_name(path: str) -> None:
     if "\n" in path or "\\" in path:
         raise TaskError(
-            f"the name {path!r} in the archive contains a newline or a backslash, which is not supported"
+            f"the name {path!r} in the archive contains a newline or a backslash, which is not supported",
+            hint="rename that file, and rebuild the archive",
         )

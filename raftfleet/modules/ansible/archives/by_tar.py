@@ -14,7 +14,7 @@ from raftfleet.errors import TaskError
 from raftfleet.modules.ansible.files.attributes import Attributes, apply_to_many
 from raftfleet.modules.ansible.files.backup_and_validate import remote_temp_directory
 from raftfleet.modules.ansible.files.write_file import install_file
-from raftfleet.modules.on_host import failure_reason, word
+from raftfleet.modules.on_host import failure_hint, failure_reason, word
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -55,7 +55,10 @@ def _tar(
 ) -> list[str]:
     outcome = host.run(_line(operation, archive, dest, arguments))
     if not outcome.ok:
-        raise TaskError(f"tar cannot read the archive: {failure_reason(outcome)}")
+        raise TaskError(
+            f"tar cannot read the archive: {failure_reason(outcome)}",
+            hint=failure_hint(outcome) or "check `src`, and the tar options in `extra_opts`",
+        )
     return outcome.out.splitlines()
 
 

@@ -76,7 +76,10 @@ def repacked(source: Path, directory: Path, choice: Selection) -> Path:
                 if choice.takes(info.name, zipped=zipped):
                     target.addfile(info, file)
     except (OSError, EOFError, RuntimeError, tarfile.TarError, zipfile.BadZipFile) as error:
-        raise TaskError(f"{source} cannot be read as an archive: {error}") from error
+        raise TaskError(
+            f"{source} cannot be read as an archive: {error}",
+            hint="check that `src` is a complete tar or zip archive without a password",
+        ) from error
     return output
 
 

@@ -244,8 +244,9 @@ def _members(subset: str) -> set[str]:
         }
         raise TaskError(
             f"gather_subset: there is no subset {subset!r}",
-            hint=nearest(subset, known)
-            or "the main subsets are all, min, hardware, network and virtual",
+            hint=f"did you mean {close}?"
+            if (close := nearest(subset, known))
+            else "the main subsets are all, min, hardware, network and virtual",
         )
     return members
 

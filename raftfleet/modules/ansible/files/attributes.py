@@ -177,7 +177,10 @@ def _five_digit_mode(mode: int) -> str:
 def quote_name(name: str) -> str:
     """Quote a user or group name for the shell. Raise `TaskError` if the name is invalid."""
     if not name or not all(letter.isalnum() or letter in "_.-$@+\\" for letter in name):
-        raise TaskError(f"{name!r} is not a valid user or group name")
+        raise TaskError(
+            f"{name!r} is not a valid user or group name",
+            hint="check the task's `owner` and `group`, and the variables that they use",
+        )
     return f"'{name}'"
 
 

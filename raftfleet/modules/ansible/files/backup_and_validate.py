@@ -77,7 +77,8 @@ class BackupAndValidate(Record, frozen=True):
             status = outcome.status if isinstance(outcome, Exited) else outcome.signal
             raise TaskError(
                 f"failed to validate: rc:{status} error:{failure_reason(outcome)}",
-                hint=f"{name} was not changed",
+                hint=f"the `validate` command rejected the new content, so {name} was not "
+                "changed. Correct the content or the command",
             )
 
 

@@ -54,7 +54,7 @@ def digest(content: Content) -> tuple[str, int]:
         info = content.stat()
         return _file_digest(content, info.st_mtime_ns, info.st_ino), info.st_size
     except OSError as error:
-        raise TaskError(f"cannot read {content}: {error.strerror}") from error
+        raise TaskError(f"cannot read {content} on the controller: {error.strerror}") from error
 
 
 @functools.lru_cache(maxsize=64)
@@ -81,7 +81,7 @@ def decrypted(source: Path, *, decrypt: bool) -> Path | bytes:
             return source
         return Plaintext(VAULT.decrypt(source.read_bytes(), str(source)))
     except OSError as error:
-        raise TaskError(f"cannot read {source}: {error.strerror}") from error
+        raise TaskError(f"cannot read {source} on the controller: {error.strerror}") from error
     except UsageError as error:
         raise TaskError(error.message, hint=error.hint) from error
 

@@ -82,13 +82,19 @@ def remote_tree(host: OnHost, top: RemoteFile) -> Tree:
     listing = find_files(host, path, EVERYTHING)
     if listing.skipped:
         skipped_path, reason = next(iter(listing.skipped.items()))
-        raise TaskError(f"cannot copy {path}, because {skipped_path} cannot be read: {reason}")
+        raise TaskError(
+            f"cannot copy {path}, because {skipped_path} cannot be read: {reason}",
+            hint="check its permissions on the host, or set `become: true`",
+        )
     prefix = f"{path.rstrip('/')}/"
     entries = {entry.path.removeprefix(prefix): entry for entry in sorted(listing.files, key=_path)}
     regular = [entry for entry in entries.values() if entry.is_file]
     sums = checksums(host, regular, "sha1")
     if unread := next((entry for entry in regular if entry.path not in sums), None):
-        raise TaskError(f"cannot read {unread.path}")
+        raise TaskError(
+            f"cannot read {unread.path} on the host, so {path} cannot be copied",
+            hint="check its permissions, or set `become: true`",
+        )
     return Tree(
         posixpath.basename(path.rstrip("/")),
         tuple(name for name, entry in entries.items() if entry.is_directory),

@@ -85,7 +85,10 @@ def read_text(host: OnHost, path: str, *, encoding: str = "utf-8") -> Original |
         try:
             text = local_path.read_bytes().decode(encoding, _error_handler(encoding))
         except (LookupError, UnicodeError) as error:
-            raise TaskError(f"{path} is not text in {encoding}: {error}") from error
+            raise TaskError(
+                f"{path} is not text in {encoding}: {error}",
+                hint="set the task's `encoding` to the encoding of the file",
+            ) from error
     return Original(path, text, metadata, encoding)
 
 

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = ["make_hard_link", "make_link"]
 
-_FORCE = "force: true replaces it"
+_FORCE = "set `force: true` to replace it with the link"
 
 
 def make_link(
@@ -39,7 +39,7 @@ def make_link(
     if not force and stat_path(host, target, follow=True) is None:
         raise TaskError(
             f"the link target {source} does not exist",
-            hint="force: true creates the link anyway",
+            hint="correct `src`, or set `force: true` to create the link anyway",
         )
     return _replace(host, path, current, f"ln -s -- {quote(source)}")
 
@@ -58,7 +58,11 @@ def make_hard_link(
     source = host.path(source)
     file = stat_path(host, source)
     if file is None:
-        raise TaskError(f"the link target {source} does not exist")
+        raise TaskError(
+            f"the link target {source} does not exist",
+            hint="set `src` to an existing file on the host. A hard link cannot be "
+            "created without one",
+        )
     if current is not None and (current.inode, current.device) == (file.inode, file.device):
         return False, current
     if current is not None:
@@ -68,7 +72,7 @@ def make_hard_link(
 
 def _require_force(path: str, current: RemoteFile, *, force: bool) -> None:
     if current.is_directory and not force:
-        hint = "force: true replaces it when it is empty"
+        hint = "choose another `path`, or set `force: true` to replace the directory if it is empty"
         raise TaskError(f"{path} is a directory and is not replaced by a link", hint=hint)
     if not force:
         raise TaskError(f"{path} exists and is not a link", hint=_FORCE)

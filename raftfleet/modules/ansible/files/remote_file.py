@@ -7,7 +7,7 @@ import stat
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import TaskError
-from raftfleet.modules.on_host import failure_reason, word
+from raftfleet.modules.on_host import failure_hint, failure_reason, word
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -107,7 +107,7 @@ def stat_path(
     message = failure_reason(outcome)
     if message.endswith(_ABSENT):
         return None
-    raise TaskError(f"cannot stat {path}: {message}")
+    raise TaskError(f"cannot stat {path}: {message}", hint=failure_hint(outcome))
 
 
 def stat_script(*, follow: bool, checksum: str | None) -> str:

@@ -7,7 +7,7 @@ import re
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import TaskError
-from raftfleet.modules.on_host import failure_reason, word
+from raftfleet.modules.on_host import failure_hint, failure_reason, word
 
 if TYPE_CHECKING:
     from raftfleet.modules.on_host import OnHost
@@ -70,14 +70,17 @@ def remove(host: OnHost, path: str, current: RemoteFile | None) -> bool:
     if not host.context.check_mode:
         outcome = host.run(f"export LC_ALL=C; rm -rf -- {word(path)}")
         if not outcome.ok:
-            raise TaskError(f"cannot remove {path}: {failure_reason(outcome)}")
+            raise TaskError(
+                f"cannot remove {path}: {failure_reason(outcome)}", hint=failure_hint(outcome)
+            )
     return True
 
 
 def _refuse(path: str) -> TaskError:
     return TaskError(
         f"{path} is a system directory and is not removed",
-        hint="give a more specific path",
+        hint="raftfleet refuses to delete system directories. Give a more specific "
+        "path, and check that no variable in `path` is empty",
     )
 
 

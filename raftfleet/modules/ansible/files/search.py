@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec import field
 
 from raftfleet.errors import TaskError
-from raftfleet.modules.on_host import failure_reason, word
+from raftfleet.modules.on_host import failure_hint, failure_reason, word
 from raftfleet.record import Record
 
 from . import attributes
@@ -77,7 +77,9 @@ def find_files(host: OnHost, path: str, criteria: Filter) -> FoundFiles:
             hint="narrow the search with the arguments `patterns`, `depth` or `hidden`",
         )
     if mark.encode() not in outcome.stdout:
-        raise TaskError(f"cannot search {path}: {failure_reason(outcome)}")
+        raise TaskError(
+            f"cannot search {path}: {failure_reason(outcome)}", hint=failure_hint(outcome)
+        )
     return _read(outcome.stdout.decode("utf-8", "surrogateescape"), mark, outcome.err, path)
 
 
@@ -159,7 +161,9 @@ class Filter(Record, frozen=True, kw_only=True):
         globs = [] if regex else [str(pattern) for pattern in arguments["patterns"]]
         limit, depth = arguments["limit"], arguments["depth"]
         if limit is not None and limit <= 0:
-            raise TaskError("`limit` must be a number above 0")
+            raise TaskError(
+                "`limit`, the maximum number of files to find, must be a number above 0"
+            )
         return cls(
             patterns=_patterns(arguments["patterns"], "patterns", regex=regex),
             excludes=_patterns(arguments["excludes"], "excludes", regex=regex),
@@ -295,7 +299,7 @@ class Contents(Record, frozen=True):
                 return self._in(local_path)
             except LookupError as error:
                 raise TaskError(
-                    f"encoding: {error}",
+                    f"cannot search the content of files with this `encoding`: {error}",
                     hint="set `encoding` to a Python codec name such as utf-8",
                 ) from error
 

@@ -9,7 +9,7 @@ from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import TaskError
-from raftfleet.modules.on_host import failure_reason, word
+from raftfleet.modules.on_host import failure_hint, failure_reason, word
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -48,12 +48,16 @@ def _file(arguments: Mapping[str, Any], host: OnHost) -> bytes:
         try:
             return source.read_bytes()
         except OSError as error:
-            raise TaskError(f"cannot read {source}: {error.strerror}") from error
+            raise TaskError(
+                f"cannot read {source} (`src`) on the controller: {error.strerror}"
+            ) from error
     path = host.path(arguments["src"])
     outcome = host.run(f"export LC_ALL=C; cat -- {word(path)}")
     if not outcome.ok or outcome.truncated:
         reason = "it is too large" if outcome.truncated else failure_reason(outcome)
-        raise TaskError(f"cannot read {path}: {reason}")
+        raise TaskError(
+            f"cannot read {path} (`src`) on the host: {reason}", hint=failure_hint(outcome)
+        )
     return outcome.stdout
 
 

@@ -202,5 +202,9 @@ def _digest_authorization(request: Request, challenge: str, user: tuple[str, str
     handler = urllib.request.AbstractDigestAuthHandler(passwords)
     proof = handler.get_authorization(urllib_request, parameters)
     if not proof:
-        raise NoResponseError("the server requires an authentication method that is not supported")
+        raise NoResponseError(
+            "the server requires an authentication method that is not supported. "
+            "Only Basic and Digest are; for another method, set `Authorization` in "
+            "`headers`"
+        )
     return f"Digest {proof}"

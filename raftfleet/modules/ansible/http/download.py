@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import TaskError
 from raftfleet.modules.ansible.files.remote_file import SUMS
+from raftfleet.modules.ansible.http.request import DOWNLOAD_HINT
 
 from .client import HttpClient
 from .request import NoResponseError, bare_url, content_of
@@ -42,7 +43,8 @@ def require_checksum(local_path: Path, algorithm: str, digest: str) -> None:
     if actual != digest:
         raise TaskError(
             f"The checksum of the download did not match {algorithm}:{digest}; it was {actual}",
-            hint="nothing on the host was changed",
+            hint="check `url` and `checksum`. The download was discarded, and nothing on "
+            "the host was changed",
         )
 
 
@@ -79,12 +81,17 @@ def _digest_from_file(client: HttpClient, url: str, name: str) -> str:
     try:
         with checksum_client.request("GET", {}) as response:
             if response.status != _OK:
-                raise TaskError(f"{bare_url(url)} cannot be downloaded: status {response.status}")
+                raise TaskError(
+                    f"the checksum file {bare_url(url)} cannot be downloaded: status {response.status}",
+                    hint=DOWNLOAD_HINT,
+                )
             text = content_of(response, decompress=True, max_bytes=_MAX_CHECKSUM_FILE_BYTES).decode(
                 "utf-8", "replace"
             )
     except NoResponseError as error:
-        raise TaskError(f"{bare_url(url)} cannot be downloaded: {error}") from error
+        raise TaskError(
+            f"the checksum file {bare_url(url)} cannot be downloaded: {error}", hint=DOWNLOAD_HINT
+        ) from error
     lines = text.splitlines()
     if len(lines) == 1 and len(lines[0].split()) == 1:
         return lines[0]

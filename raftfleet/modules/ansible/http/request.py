@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     from .connection import Proxies
 
 __all__ = [
+    "DOWNLOAD_HINT",
     "HttpResponse",
     "NoResponseError",
     "Request",
@@ -44,6 +45,11 @@ __all__ = [
     "values_of",
 ]
 
+DOWNLOAD_HINT: Final = (
+    "check the URL, and that the task's host can reach that server. The request is sent from the "
+    "host, not from the controller"
+)
+"""The next action if a download fails."""
 
 _PORTS: Final = {"http": 80, "https": 443}
 _BLOCK: Final = 256 * 1024
@@ -204,8 +210,9 @@ def content_of(response: HttpResponse, *, decompress: bool, max_bytes: int) -> b
         size += len(chunk)
         if size > max_bytes:
             raise TaskError(
-                f"the response is larger than {max_bytes} bytes",
-                hint="use get_url, or uri with dest",
+                f"the HTTP response is larger than {max_bytes} bytes, which is the limit "
+                "for a response that is kept in memory",
+                hint="save it to a file instead: use get_url, or uri with dest",
             )
         chunks.append(chunk)
     content = b"".join(chunks)

@@ -57,7 +57,7 @@ class Packages:
         arguments = self.arguments
         if arguments["conf_file"]:
             if not os.access(arguments["conf_file"], os.R_OK):
-                raise FailedError("cannot read configuration file")
+                raise FailedError("cannot read configuration file " + arguments["conf_file"])
             conf.config_file_path = arguments["conf_file"]
         conf.read()
         conf.debuglevel = 0
