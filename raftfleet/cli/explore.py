@@ -156,7 +156,8 @@ def command(
         folder = continue_series(options.runs, request, "the same command, but without --continue")
     else:
         raise UsageError(
-            "--continue uses the seed of the exploration that it resumes", hint="leave out --seed"
+            "--seed cannot be used with --continue, which uses the seed of the exploration that it resumes",
+            hint="leave out --seed",
         )
     given = [("-i", str(inventory)) for inventory in shared.inventories]
     given += [("--cluster", shared.cluster)] if shared.cluster else []

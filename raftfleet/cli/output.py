@@ -135,7 +135,10 @@ def _remove_old(path: Path) -> None:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.unlink(missing_ok=True)
     except OSError as error:
-        raise UsageError(f"--junit: cannot write {path}: {error.strerror}") from None
+        raise UsageError(
+            f"--junit: cannot write {path}: {error.strerror}",
+            hint="pass a file in a directory that exists and is writable",
+        ) from None
 
 
 def _json_lines() -> JsonLines:

@@ -77,7 +77,7 @@ def _tls_mismatch(
     if port.name in settings.tls_ports([port.name]):
         if "CERTIFICATE_VERIFY_FAILED" in reason:
             return AuthenticationError(
-                f"{node.name}: its certificate is not trusted: {reason}",
+                f"{node.name}: its API's TLS certificate is not trusted: {reason}",
                 hint="set `api_ca_file` to the issuing CA, and `api_server_name` to a name in the certificate",
             )
         if _CLIENT_CERTIFICATE.search(reason):
@@ -87,13 +87,13 @@ def _tls_mismatch(
             )
         if "WRONG_VERSION_NUMBER" not in reason:
             return None
-        text = f"{node.name}: port {port.number} does not use TLS, but api_scheme is https"
-        return AuthenticationError(text, hint="set api_scheme: http in the inventory")
+        text = f"{node.name}: port {port.number} does not use TLS, but `api_scheme` is https"
+        return AuthenticationError(text, hint="set `api_scheme: http` in the inventory")
     if "refused" in reason or not uses_tls(node, port, transport):
         return None
     return AuthenticationError(
-        f"{node.name}: port {port.number} uses TLS, but api_scheme is not https",
-        hint=f"set api_scheme: {{{port.name}: https}}, and api_ca_file for the CA that signed its certificate",
+        f"{node.name}: port {port.number} uses TLS, but `api_scheme` is not https",
+        hint=f"in the inventory, set `api_scheme: {{{port.name}: https}}`, and set `api_ca_file` to the CA that signed its certificate",
     )
 
 

@@ -143,7 +143,8 @@ class Control:
         """
         if self._stop_dcs_members is None:
             raise UsageError(
-                f"no DCS (external configuration store) is configured for the cluster {self.cluster.name}"
+                f"cannot stop DCS members: no DCS (external configuration store) is configured for the cluster {self.cluster.name}",
+                hint="add the DCS hosts to an inventory group named `store`, or set `store_group` to their group",
             )
         return self._stop_dcs_members(self, members, seconds)
 
@@ -378,7 +379,7 @@ class Control:
         if reason := no_failover(self.recorder.cluster_state):
             raise TaskError(
                 f"{self.cluster.display_name} would not fail over: {reason}",
-                hint="fix that first: if the leader failed now, it would not be replaced",
+                hint="fix that with the product's own tools, and run the drill again. If the leader failed now, no node would replace it",
             )
 
     def check_restart(self) -> None:

@@ -38,7 +38,8 @@ def stop_store_members(
     count = breaks_quorum if count is None else count
     if not 0 < count <= len(members):
         raise TaskError(
-            f"cannot stop {count} members of the DCS (configuration store): the number must be between 1 and {len(members)}"
+            f"cannot stop {count} members of the DCS (configuration store): the number must be between 1 and {len(members)}",
+            hint="correct `members`, or omit it to stop just enough members to break the quorum of the DCS",
         )
     chosen, fault = members[:count], f"{_KIND}-{token_hex(4)}"
     store.dependent_nodes.check(dict.fromkeys(chosen, "TERM"))

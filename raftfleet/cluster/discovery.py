@@ -184,8 +184,8 @@ def _check_program(
     raise UsageError(
         f"{source} runs {plain(program_name(process_name, arguments))}, not {programs[0]}, "
         "so it does not appear to be the node",
-        hint="set raft_service, raft_container or raft_commands to the unit, container or commands of the node itself. "
-        "If a unit runs a container, set both raft_service and raft_container",
+        hint="set `raft_service`, `raft_container` or `raft_commands` to the unit, container or commands of the node itself. "
+        "If a unit runs a container, set both `raft_service` and `raft_container`",
     )
 
 
@@ -205,7 +205,7 @@ def _no_such(node: Node, reply: Reply) -> UsageError:
 def _hidden(node: str, path: str) -> UsageError:
     return UsageError(
         f"{node}: cannot read the node's configuration file {path}",
-        hint=f"allow `cat -- {path}` in sudoers (docs/attach.md), or set raft_node_id and all "
+        hint=f"allow `cat -- {path}` in sudoers (docs/attach.md), or set `raft_node_id` and all "
         "non-default settings in the inventory",
     )
 

@@ -206,7 +206,7 @@ class DrillWrites:
         if kind not in kinds:
             raise TaskError(
                 f"the write workload for {system.name} does not support the kind of write `{kind}`",
-                hint=f"supported kinds: {', '.join(kinds)}",
+                hint=f"set the task's `kind` to one of the supported kinds: {', '.join(kinds)}",
             )
         vias = [name for name in names if name in traffic.vias]
         if not vias:
@@ -249,7 +249,7 @@ class DrillWrites:
     def _writing(self) -> Traffic:
         if self.traffic is None:
             raise TaskError(
-                "this task needs a drill with a write workload",
+                "this task needs a drill with a write workload, but no workload is running",
                 hint="to start the workload, add `expects: [writes-survive]` or "
                 "`evidence: {acknowledged_writes: 1}` under `drill:`",
             )

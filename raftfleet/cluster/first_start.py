@@ -45,8 +45,8 @@ def bootstrap_node(system: System, accesses: Mapping[str, Access], wanted: Seque
     first = max(positions, key=positions.__getitem__, default="")
     if first and first not in wanted:
         raise NodeError(
-            f"{first} has to start first: no node runs, and it has the latest data, "
+            f"{first} has to start first: no node is running, and it has the latest data, "
             "so it must bootstrap the cluster",
-            hint=f"start it too: --limit {','.join([first, *wanted])}",
+            hint=f"include it in the nodes to start: `--limit {','.join([first, *wanted])}`",
         )
     return first

@@ -237,7 +237,8 @@ class HostFaults:
             replies = self._on_each(plan, "inject", fault, moments)
             if not_set := [node for node, reply in replies.items() if "set" not in reply]:
                 raise NodeError(
-                    f"{', '.join(not_set)}: the host refused to be reset (a forced reboot)"
+                    f"{', '.join(not_set)}: the host refused to be reset (a forced reboot)",
+                    hint="the host no longer meets a prerequisite of the reset. Run the drill again to see which one",
                 )
             return await_boots(self._cluster, scheduled)
         finally:
@@ -314,7 +315,7 @@ class HostFaults:
             n for n, reply in replies.items() if not ("undone" in reply or "before" in reply)
         ]:
             raise NodeError(
-                f"{fault} could not be undone on {', '.join(left)}",
+                f"the fault {fault} could not be undone on {', '.join(left)}",
                 hint="the host keeps retrying. To retry now, run `raftfleet heal`",
             )
         by_host = any("before" in reply for reply in replies.values())

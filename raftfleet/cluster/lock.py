@@ -408,7 +408,7 @@ class LockHosts:
         errors = [result for result in seen.values() if isinstance(result, RaftfleetError)]
         kind = UnreachableError if isinstance(errors[0], UnreachableError) else TaskError
         return kind(
-            f"no cluster lock: {len(errors)} of {len(self)} hosts did not answer: "
+            f"cannot acquire the cluster lock, which needs a majority of the hosts: {len(errors)} of {len(self)} hosts did not answer: "
             f"{errors[0].message}",
             hint=errors[0].hint,
         )

@@ -385,7 +385,8 @@ class NodeLogs:
             )
             if not target.is_file():
                 raise TaskError(
-                    f"{self._shell.host}: the log file {source} could not be copied to the controller"
+                    f"{self._shell.host}: the log file {source} could not be copied to the controller",
+                    hint="check that the file still exists on the host, and that the login user can read it",
                 )
             return target.read_bytes()
 

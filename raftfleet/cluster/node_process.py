@@ -274,7 +274,12 @@ class NodeProcess:
         if process is None:
             raise NodeError(
                 f"{self.name} was not started: {plain(reply.last('refused', reply.text))}",
-                hint=plain(reply.last("hint", "deploy it first, and check for a full disk")),
+                hint=plain(
+                    reply.last(
+                        "hint",
+                        "deploy the node with `raftfleet up`, and check that its disk is not full",
+                    )
+                ),
             )
         return process, reply
 
@@ -341,7 +346,7 @@ class NodeProcess:
             raise NodeError(
                 f"{self.name} does not run what was deployed: {program} has the digest "
                 f"{program.digest[:12]}, but the digest last deployed was {wanted[:12]}",
-                hint="stop the node, deploy, and start it again",
+                hint=f"stop the node with `raftfleet down --limit {self.name}`, then deploy and start it with `raftfleet up`",
             )
 
     # --- output ----------------------------------------------------------------------------
@@ -493,7 +498,10 @@ class NodeProcess:
                     hint=f"if it belongs to the node, allow raftfleet to wipe it: touch {path}/{MARKER}",
                 )
             if "refused" in reply:
-                raise NodeError(f"{self.name} was not wiped: {reply.last('refused')}")
+                raise NodeError(
+                    f"{self.name} was not wiped: {reply.last('refused')}",
+                    hint="raftfleet deletes a node's data only while the node is stopped, and never through a symbolic link",
+                )
             wiped = tuple(reply.all("wiped"))
             self._recorder.record(ev.NodeWiped(node=self.name, paths=wiped))
             return wiped

@@ -29,7 +29,10 @@ def make_nodes(system: System, hosts: Mapping[str, Mapping[str, object]]) -> tup
     Raises `UsageError` if there are no hosts, or if ``raft_node_id`` is missing or not unique.
     """
     if not hosts:
-        raise UsageError("the cluster has no nodes", hint="name an inventory group that has hosts")
+        raise UsageError(
+            "the cluster has no nodes",
+            hint="add its hosts to the inventory group `raft`, or select a cluster with `--cluster NAME`",
+        )
     deploy = system.deploy
     nodes = tuple(
         Node(
@@ -51,7 +54,7 @@ def identity_of(name: str, variables: Mapping[str, object], node_id: str = "") -
     if not node_id:
         raise UsageError(
             f"{name}: raft_node_id is not set",
-            hint="every node of a cluster needs its own id, 1 to the number of nodes",
+            hint="set `raft_node_id` on each host in the inventory. Every node needs its own id, from 1 to the number of nodes",
         )
     local = _text(variables, "ansible_connection").removeprefix("ansible.builtin.") == "local"
     host = _text(variables, "ansible_host") or (_LOOPBACK if local else name)
@@ -84,5 +87,5 @@ def _check_ids(nodes: Sequence[Node]) -> None:
         if other != node.name:
             raise UsageError(
                 f"{other} and {node.name} have the same raft_node_id {node.identity.id}",
-                hint="every node of a cluster needs its own id",
+                hint="every node of a cluster needs its own id: change `raft_node_id` of one of them in the inventory",
             )

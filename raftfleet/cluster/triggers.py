@@ -155,8 +155,8 @@ class Triggers:
         """
         if not self._in_drill:
             raise TaskError(
-                "a fault can wait in the background only during a drill",
-                hint="remove `poll`, so that the task itself waits",
+                "the task sets `poll: 0`, but a fault can wait in the background only during a drill",
+                hint="remove `poll`, so that the task itself waits, or add `drill:` to the play",
             )
         result: futures.Future[Any] = futures.Future()
 

@@ -52,7 +52,7 @@ def unsupervised_commands(transport: Transport, pid: str) -> dict[str, str]:
     if not (folder.startswith("/") and "PATH" in environment):
         raise TaskError("the login user cannot read that process's environment variables")
     if not arguments or " " in arguments[0] or "" in arguments:
-        raise TaskError("it has overwritten its command line")
+        raise TaskError("it has overwritten its command line, which hides how it was started")
     options = [word.lstrip("-").partition("=")[0] for word in arguments if word.startswith("-")]
     if secrets := [
         name for name in (*options, *environment) if name != "PWD" and is_secret_name(name)
@@ -60,7 +60,9 @@ def unsupervised_commands(transport: Transport, pid: str) -> dict[str, str]:
         raise TaskError(f"its start command would put `{plain(secrets[0])}` into the inventory")
     start = _start_command(reply, arguments, environment)
     if _UNSAFE.search(start):
-        raise TaskError("it was started with credentials or special characters")
+        raise TaskError(
+            "it was started with credentials or special characters, which cannot be copied into the inventory"
+        )
     pattern = shlex.quote(re.sub(r"[][.^$*+?(){}|\\]", r"\\\g<0>", " ".join(arguments)))
     # The pattern must select only this process, or a drill could kill another instance.
     if transport.run(Command(f"pgrep -xf {pattern}"), timeout=_TIMEOUT).out.split() != [pid]:

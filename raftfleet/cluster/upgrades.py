@@ -138,7 +138,8 @@ class Upgrades:
                 self._waits.raise_if_interrupted()
             raise NodeError(
                 f"cannot roll back: the cluster does not accept nodes of version {version}: "
-                f"{reasons}"
+                f"{reasons}",
+                hint="check in the product's documentation whether this downgrade is supported, or keep the new version",
             )
 
     def _refusals(self, version: str) -> Iterator[str]:
@@ -164,7 +165,8 @@ class Upgrades:
         if missing := self._waits.converged(None, [name]) or self._waits.agreement():
             raise NodeError(
                 f"{name} is up, but has not converged with the cluster after its version change: "
-                f"{missing}"
+                f"{missing}",
+                hint=f"read the log of {name}, and check with `raftfleet status` whether it catches up",
             )
         version = self._cluster.read_versions([name]).get(name, "")
         self._files(name, "end")
@@ -200,4 +202,7 @@ class Upgrades:
             "files_before.sh", *words, timeout=_TIMEOUT, home=home, step=step, **more
         )
         if "refused" in reply:
-            raise NodeError(f"{name} cannot be rolled back: {reply.last('refused')}")
+            raise NodeError(
+                f"{name} cannot be rolled back: {reply.last('refused')}",
+                hint="reinstall the previous version on that node, or keep the new version",
+            )

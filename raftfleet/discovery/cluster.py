@@ -208,7 +208,7 @@ def check_one_cluster(cluster: FoundCluster) -> None:
         if not voters & known:
             hint = f"raft_node_id in the inventory ({', '.join(sorted(known))}) must match the member names"
         elif cluster.without:
-            hint = f"no node runs on {', '.join(cluster.without)}: start it"
+            hint = f"no node runs on {', '.join(cluster.without)}: start it, and run `raftfleet init` again"
         raise TaskError(
             f"the cluster has members that run on none of these hosts: {', '.join(missing)}",
             hint=hint,

@@ -91,7 +91,10 @@ def _missing_logs(control: Control) -> Iterator[str]:
 def _log_in(control: Control) -> None:
     def log_in(name: str) -> None:
         if not control.transport(name).run(Command("true"), timeout=_TIMEOUT).ok:
-            raise UnreachableError(f"{name}: the login works, but the host did not run a command")
+            raise UnreachableError(
+                f"{name}: the login works, but the host did not run a command",
+                hint="check that the login user has a shell, and that `ssh HOST true` succeeds",
+            )
 
     if failed := on_each(control.cluster.names, log_in):
         raise unreachable([*failed.values()])

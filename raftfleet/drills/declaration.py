@@ -199,7 +199,9 @@ def _checks(value: Mapping[str, Any], key: str) -> tuple[str, ...]:
     names = value.get(key) or ()
     if not isinstance(names, list | tuple):
         raise SourceError(
-            f"`{key}` must be a list of check names", mark_of(names) or mark_of(value)
+            f"`{key}` must be a list of check names",
+            mark_of(names) or mark_of(value),
+            hint=f"for example `{key}: [writes-survive]`",
         )
     for name in names:
         _check_word(str(name), [*CHECKS, *ALIASES], "check", mark_of(name) or mark_of(value))

@@ -48,7 +48,7 @@ def limit(value: Any, source: str) -> TimeLimit:
             )
         raise UsageError(
             f"{source}: a percentile limit needs repeated runs and must be set on the command line",
-            hint=f'raftfleet drill --repeat 50 --max-failover "{value}"',
+            hint=f'for example: raftfleet drill --repeat 50 --max-failover "{value}"',
         )
     seconds = seconds_in(f"{value}s" if _NUMBER.fullmatch(str(value)) else value)
     if seconds is None or not 0 < seconds < math.inf:

@@ -51,7 +51,7 @@ def exploration_limits(
     if nodes > MAX_NODES:
         raise UsageError(
             f"explore supports at most {MAX_NODES} nodes, but the cluster has {nodes}",
-            hint="use a smaller cluster",
+            hint="explore a smaller cluster of the same product, or use `raftfleet drill` on this one",
         )
     votes = control.system.votes(control.nodes[0])
     # Stay within a minority even if a coordinator elects the leader, because the coordinator's

@@ -103,7 +103,8 @@ class AcrossClusters:
         for cluster, nodes in (*self.nodes.items(), *outside.items()):
             for node in filter(runs_on_controller, map(others.control(cluster).node, nodes)):
                 raise PrerequisiteError(
-                    f"raftfleet runs on the host of {node.name}, so the fault would also affect the controller"
+                    f"raftfleet runs on the host of {node.name}, so the fault would also affect the controller",
+                    hint="run raftfleet on a machine that is not one of the nodes' hosts",
                 )
         ends = [
             end

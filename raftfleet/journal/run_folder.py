@@ -120,7 +120,11 @@ def find_run(name: str | Path, runs: Path) -> Path:
             return folder
     known = [folder.name for folder in folders]
     close = nearest(str(name), known)
-    hint = f"did you mean {close}?" if close else f"there are {len(known)} runs in {runs}"
+    hint = (
+        f"did you mean {close}?"
+        if close
+        else f"there are {len(known)} runs in {runs}; `raftfleet runs` lists them"
+    )
     raise JournalError(f"there is no run {str(name)!r}", hint=hint)
 
 

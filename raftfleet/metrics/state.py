@@ -56,7 +56,8 @@ def single_run(judgement: Judgement, journal: Journal) -> StateFile:
     described = journal.of(ClusterDescribed)
     if not described or not judgement.run:
         raise UsageError(
-            "cannot add this run to the metrics: its journal does not record the run's name or the cluster under test"
+            "cannot add this run to the metrics: its journal does not record the run's name or the cluster under test",
+            hint="export a run that reached the cluster: `raftfleet runs` lists the runs",
         )
     cluster, nodes = cluster_of(journal), tuple(node.name for node in described[-1].nodes)
     run = run_metrics(judgement, journal)
@@ -151,7 +152,8 @@ class MetricsState:
             return StateFile()
         except OSError as error:
             raise UsageError(
-                f"cannot read the metrics state file {self.path}: {error.strerror}"
+                f"cannot read the metrics state file {self.path}: {error.strerror}",
+                hint="check its permissions. To restart all counters from zero, move the file away",
             ) from None
         return self._seen[1]
 
@@ -173,7 +175,8 @@ class MetricsState:
             held = os.open(lock, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
         except OSError as error:
             raise UsageError(
-                f"cannot lock the metrics state file {self.path}: {error.strerror}"
+                f"cannot lock the metrics state file {self.path}: {error.strerror}",
+                hint="make its directory writable, then record the metrics with `raftfleet export RUN`",
             ) from None
         try:
             self._wait_for(held)

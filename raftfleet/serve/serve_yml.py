@@ -152,7 +152,9 @@ class _Reader:
         """Return the names of the drills to run."""
         if "drill" not in self.given:
             raise SourceError(
-                "a schedule needs a drill", self._mark, hint="add a key such as drill: a-remove"
+                "a schedule needs a drill",
+                self._mark,
+                hint="add a key such as `drill: crash`. `raftfleet drill --list` shows the drills",
             )
         given = self.given["drill"]
         names = [given] if isinstance(given, str) else given

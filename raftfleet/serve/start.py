@@ -92,7 +92,10 @@ def serve(options: ServeOptions) -> ExitCode:
 
 def _address(options: ServeOptions) -> Address:
     if options.run.limit:
-        raise UsageError("serve monitors the whole cluster, so --limit cannot be used with it")
+        raise UsageError(
+            "serve monitors the whole cluster, so --limit cannot be used with it",
+            hint="leave out --limit. To select one of several clusters, use --cluster NAME",
+        )
     return Address.of(options.listen)
 
 

@@ -395,7 +395,7 @@ def _find_config_file(environment: Mapping[str, str], notices: list[str]) -> Pat
         named = named / _FILE if named.is_dir() else named
         if os.access(named, os.R_OK):
             return named
-        notices.append(f"ANSIBLE_CONFIG names {named}, which cannot be read")
+        notices.append(f"ANSIBLE_CONFIG names {named}, which cannot be read, so it is ignored")
     if here.exists() and here.parent.stat().st_mode & stat.S_IWOTH:
         notices.append(f"{here} is not read: its directory is world-writable")
         paths.remove(here)

@@ -87,7 +87,8 @@ class Connections:
         before = attempts.count
         if not attempts.lock.acquire(timeout=min(deadline.left, threading.TIMEOUT_MAX)):
             raise UnreachableError(
-                f"{host.name}: timed out while waiting for the connection to this host to open"
+                f"{host.name}: timed out while waiting for the connection to this host to open",
+                hint="check with `raftfleet ping` that the host is reachable over SSH",
             )
         try:
             if transport not in self._connected:

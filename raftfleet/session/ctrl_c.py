@@ -91,7 +91,7 @@ class SignalHandler:
         drill = self._recorder.cluster_state.drill
         heals = drill is not None and drill.leaves == "running"
         more = "; restarting the nodes that the drill stopped" if heals else ""
-        say(f"{name}: no new actions{more} (repeat to exit immediately)")
+        say(f"{name}: stopping the run{more} (repeat to exit immediately)")
         # The handler runs on the main thread, which may hold the journal's lock right now.
         threading.Thread(target=self._recorder.wake, daemon=True).start()
 

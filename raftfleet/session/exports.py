@@ -274,4 +274,7 @@ def _write_xml(text: str, path: Path) -> None:
     try:
         path.write_text(text, encoding="utf-8")
     except OSError as error:
-        raise UsageError(f"--junit: cannot write {path}: {error.strerror}") from None
+        raise UsageError(
+            f"--junit: cannot write {path}: {error.strerror}",
+            hint="pass a file in a directory that exists and is writable",
+        ) from None

@@ -49,7 +49,11 @@ def _variables(text: str) -> dict[str, Any]:
         return _pairs(text)
     if not isinstance(loaded, dict):
         mark = mark_of(loaded) or Mark(text.removeprefix("@"), 1, 1)
-        raise SourceError(f"-e {text}: must be a mapping of variables", mark)
+        raise SourceError(
+            f"-e {text}: must be a mapping of variables",
+            mark,
+            hint="write each variable as `name: value`",
+        )
     return dict(loaded)
 
 

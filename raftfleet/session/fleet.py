@@ -346,7 +346,7 @@ class Fleet:
             warn(
                 f"the inventory groups {', '.join(cluster.name for cluster in self.clusters)} run the "
                 "same product, so they are treated as one cluster. If they are separate clusters, "
-                "select one with `--cluster NAME`. Set `raft_cluster` on the groups to settle this"
+                "select one with `--cluster NAME`. To silence this warning, set `raft_cluster` on the groups"
             )
         if self.assumes_system:
             warn(
@@ -465,7 +465,10 @@ def check_connection(host: Host, variables: Mapping[str, object], known_hosts: P
 def _check_method(host: Host, variables: Mapping[str, object]) -> None:
     method = str(variables.get(_METHOD) or "sudo").removeprefix("ansible.builtin.")
     if method != "sudo":
-        raise UsageError(f"{host.name}: {_METHOD}: {method} is not supported", hint="use sudo")
+        raise UsageError(
+            f"{host.name}: {_METHOD}: {method} is not supported",
+            hint=f"raftfleet can only use sudo: set `{_METHOD}: sudo`, or log in as a user that needs no `become`",
+        )
 
 
 def variable_warnings(variables: Mapping[str, object]) -> Iterator[str]:

@@ -52,7 +52,7 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
     undo_residue(control, left, report)
     unready = _finish_starts(control, report)
     for error in failed.values():
-        say(f"could not be checked: {error.message}")
+        say(f"a host could not be checked for faults that are still active: {error.message}")
     codes = [error.exit_code for error in failed.values()]
     nodes = [node.identity for node in session.fleet.nodes]
     residual_keys = list(find_residual_keys(session.options.runs, nodes))

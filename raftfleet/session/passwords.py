@@ -147,7 +147,9 @@ def _configured(kind: str, ask: object, file: str | None, default: str | None = 
     """Read the SSH or sudo password that Ansible's settings name, or warn if that is impossible."""
     prompt = bool(ask) and _has_terminal()
     if ask and not prompt and not file:
-        warn(f"Ansible's settings ask for the {kind} password, but there is no terminal to read it")
+        warn(
+            f"Ansible's settings ask for the {kind} password, but there is no terminal to read it. Continuing without it"
+        )
     try:
         return _login_password(kind, ask=prompt, file=None if prompt else file, default=default)
     except UsageError as error:

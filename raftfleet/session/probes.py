@@ -60,7 +60,7 @@ class RunProbes:
             for probe in read_probes(value, self._has_host, fleet.system_folders):
                 if by_name.setdefault(probe.name, probe) != probe:
                     raise UsageError(
-                        f"`{VARIABLE}.{probe.name}` has other settings on {name} than on the previous nodes",
+                        f"the health probe `{VARIABLE}.{probe.name}` has other settings on {name} than on the other nodes that define it",
                         hint="define the probe once for the cluster's inventory group, or give each node's probe its own name",
                     )
         return tuple(by_name.values())

@@ -104,7 +104,9 @@ def project_settings(folder: Path) -> Settings:
         raise _syntax_error(error, path, text) from None
     except RecursionError:
         raise SourceError(
-            "arrays or tables are nested too deeply to parse", mark_at(str(path), text, 0)
+            f"the arrays or tables in {path.name} are nested too deeply to parse",
+            mark_at(str(path), text, 0),
+            hint="look for repeated `[` or `{` characters",
         ) from None
     _refuse_unknown(settings, Settings.__struct_fields__, path, text)
     return Settings(
@@ -159,7 +161,7 @@ def _refuse_writable_by_others(path: Path) -> None:
         if writable or status.st_uid not in {0, os.geteuid()}:
             raise UsageError(
                 f"{path} is not used: {checked} is world-writable or belongs to another user",
-                hint=f"the file can specify code to run; check the owner and run chmod o-w {checked}",
+                hint=f"another user could make raftfleet run their code through this file. Check the owner, and run `chmod o-w {checked}`",
             )
 
 
@@ -205,7 +207,7 @@ def _inventory(value: object, folder: Path, path: Path, text: str) -> tuple[Path
         raise SourceError(
             "inventory must be a file or a list of files",
             _mark(path, text, "inventory"),
-            hint='inventory = "hosts.yml"',
+            hint='write it like this: inventory = "hosts.yml"',
         )
     return tuple(Path(item) if "," in item else folder / item for item in named)  # `a,b`: host list
 
@@ -215,7 +217,9 @@ def _runs(value: object, folder: Path, path: Path, text: str) -> Path | None:
         return None
     if not isinstance(value, str) or not value:
         raise SourceError(
-            "runs must be a directory", _mark(path, text, "runs"), hint='runs = "runs"'
+            "runs must be a directory",
+            _mark(path, text, "runs"),
+            hint='give the path under which runs are stored, like this: runs = "runs"',
         )
     return folder / value
 
@@ -225,7 +229,7 @@ def _folders(value: object, folder: Path, path: Path, text: str) -> tuple[Path, 
         raise SourceError(
             "modules must be a list of directories",
             _mark(path, text, "modules"),
-            hint='modules = ["modules/"]',
+            hint='write it like this: modules = ["modules/"]',
         )
     directories = []
     for part in value:

@@ -80,7 +80,7 @@ class RelatedClusters:
         if group not in self._selected.inventory.groups:
             raise UsageError(
                 f"the inventory has no group {group!r}, so the DCS of {self._selected.group} is unknown",
-                hint="add the DCS hosts to an inventory group named store, or set store_group to their group",
+                hint="add the hosts of the DCS (the configuration store) to an inventory group named `store`, or set `store_group` to their group",
             )
         return self.control(group)
 

@@ -240,7 +240,8 @@ class Session:
         """
         if self._codes:
             raise UsageError(
-                "this session has already run", hint="create a new Session for each run"
+                "this Session object has already run its playbooks, and cannot run again",
+                hint="create a new Session for each run",
             )
         memory = FactCache() if remember else None
         playbooks = [playbook for _, playbook in prepared]

@@ -105,7 +105,11 @@ def system_named(name: str, folders: Iterable[Path] = ()) -> System:
     if adapter is None:
         known = system_names(folders)
         close = nearest(name, known)
-        hint = f"did you mean {close}?" if close else f"known: {', '.join(known)}"
+        hint = (
+            f"did you mean {close}?"
+            if close
+            else f"known: {', '.join(known)}. docs/any-system.md explains how to add a product"
+        )
         raise UsageError(f"there is no adapter for a system named {name!r}", hint=hint)
     return adapter
 
@@ -136,7 +140,8 @@ def read_recording(folder: Path) -> Recording:
     """
     if not folder.is_dir():
         raise UsageError(
-            f"directory {folder} does not exist", hint="give the directory of a recording"
+            f"directory {folder} does not exist",
+            hint="pass the directory of a recorded drill, which contains events.jsonl and drill.json",
         )
     broken = []
     for name in system_names():

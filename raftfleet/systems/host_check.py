@@ -150,7 +150,7 @@ def _program(needs: Needs, facts: _HostFacts, program: Artifact) -> Iterator[Pro
     if program.interpreted and "python3" not in facts.all("tool"):
         yield Problem(
             f"{name}: the executable is a Python script, but its host has no python3",
-            "apt-get install python3-minimal",
+            "install Python on the host, for example with `apt-get install python3-minimal`",
         )
 
 
@@ -164,7 +164,7 @@ def _directories(needs: Needs, facts: _HostFacts) -> Iterator[Problem]:
     for path in facts.all("file"):
         yield Problem(
             f"{name}: {path} is not a directory, but the node needs a directory at that path",
-            "choose another directory",
+            "remove that file, or choose another directory for the node in the inventory",
         )
     for path in facts.all("readonly"):
         yield Problem(

@@ -46,7 +46,11 @@ def read_log_rules(path: Path) -> tuple[LogRule, ...]:
     """Read a YAML file of rules that classify log lines. Raises `SourceError` if invalid."""
     loaded = load_yaml(path=path)
     if not isinstance(loaded, list) or not loaded:
-        raise SourceError(f"{path}: must contain a list of log rules", mark_of(loaded))
+        raise SourceError(
+            f"{path}: must contain a list of log rules",
+            mark_of(loaded),
+            hint=f"each rule is a mapping with the keys {', '.join(_KEYS)}",
+        )
     rules: dict[str, LogRule] = {}
     for entry in loaded:
         rule = _rule(entry)

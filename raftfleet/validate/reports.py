@@ -51,7 +51,7 @@ def write_reports(result: Result, folder: Path, copies: Mapping[str, Path | None
         except OSError as error:
             raise UsageError(
                 f"`{option}`: cannot write {path}: {error.strerror}",
-                hint=f"the result is stored in {folder}",
+                hint=f"the validation itself finished, and its result is stored in {folder}",
             ) from None
 
 

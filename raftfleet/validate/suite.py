@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from raftfleet.drills.declaration import parse_declaration
-from raftfleet.drills.suite import LEVELS
+from raftfleet.drills.suite import LEVELS, OPT_INS
 from raftfleet.errors import UsageError
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.yaml_loader import load_yaml
@@ -102,7 +102,7 @@ def select_drills(
     if only and needs_opt_in:
         name, missing = next(iter(needs_opt_in.items()))
         raise UsageError(
-            f"the drill {name} runs only with an explicit opt-in",
+            f"the drill {name} runs only with an explicit opt-in, because it {' and '.join(OPT_INS[word] for word in missing)}",
             hint=f"add `--allow {','.join(missing)}`",
         )
     chosen = [drill for drill in candidates if drill.name not in needs_opt_in]

@@ -41,4 +41,4 @@ def test_an_unreachable_node_blocks_the_bootstrap_as_it_may_have_later_data() ->
 def test_other_nodes_are_not_started_without_the_bootstrap_node() -> None:
     with pytest.raises(NodeError, match="n2 has to start first") as caught:
         first("saved: 5", "saved: 9", "", wanted=("n1", "n3"))
-    assert caught.value.hint == "start it too: --limit n2,n1,n3"
+    assert caught.value.hint == "include it in the nodes to start: `--limit n2,n1,n3`"

@@ -70,7 +70,7 @@ def test_the_shipped_serve_yml_schedules_nothing() -> None:
         ("- a", "1:1", "the settings must be a mapping", "poll_interval"),
         ("drills: {a: b}", "1:9", "drills: must be a list", None),
         ("drills:\n  - b-rejoin", "2:5", "a schedule must be a mapping", "name, drill"),
-        ("drills:\n  - {every: 1h}", "2:5", "a schedule needs a drill", "drill: a-remove"),
+        ("drills:\n  - {every: 1h}", "2:5", "a schedule needs a drill", "drill: crash"),
         ("drills: [{drill: a, evry: 1h}]", "1:21", "'evry' is not a key", "did you mean every?"),
         ("drills: [{drill: a}]", "1:10", "needs either `cron` or `every`", "every: 6h"),
         ("drills: [{drill: a, cron: '* * * * *', every: 1h}]", "1:10", "either", "cron"),

@@ -40,6 +40,6 @@ def test_a_node_that_may_still_be_up_is_not_called_stopped(
     finally:
         handler.disarm()
     first, second, hint = capsys.readouterr().err.splitlines()
-    assert first == "SIGTERM: no new actions (repeat to exit immediately)"
+    assert first == "SIGTERM: stopping the run (repeat to exit immediately)"
     assert re.search(r"still stopped: n2; [^;]*possibly still up: n1$", second)
     assert "raftfleet heal" in hint

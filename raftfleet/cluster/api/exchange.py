@@ -80,7 +80,9 @@ def exchange(tunnel: Tunnel, sent: bytes, until: float, before: Exchanged | None
             parser.feed_data(data)
         except (httptools.HttpParserError, httptools.HttpParserUpgrade):
             line = first.partition(b"\n")[0].strip()[:100]
-            raise HttpExchangeError(f"invalid response: {line.decode(errors='replace')}") from None
+            raise HttpExchangeError(
+                f"invalid response: it cannot be parsed as HTTP, and begins with {line.decode(errors='replace')!r}"
+            ) from None
         if max(response.size, response.length or 0) > _MAX_RESPONSE_SIZE:
             raise HttpExchangeError(f"invalid response: larger than {_MAX_RESPONSE_SIZE} bytes")
         if response.complete:

@@ -116,7 +116,7 @@ class Watch:
             responses = self._rounds.get(timeout=timeout)
         except queue.Empty:
             raise AccessError(
-                f"the node's host sent no query results for {timeout:.1f} s"
+                f"raftfleet's helper process on the node's host sent no status for {timeout:.1f} s; the host may be overloaded or unreachable"
             ) from None
         if isinstance(responses, str) or responses[0].error:
             raise AccessError(responses if isinstance(responses, str) else responses[0].error)

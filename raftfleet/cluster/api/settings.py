@@ -141,7 +141,7 @@ def check_api_settings(system: System, nodes: Sequence[Node]) -> list[str]:
             tls_context(node, settings)
         if tls and not settings.verify:
             warnings.append(
-                f"{node.name}: api_verify is off: an answer from another server would be trusted"
+                f"{node.name}: `api_verify` is off, so its TLS certificate is not checked and another server could impersonate it. Set `api_ca_file` instead"
             )
     return warnings
 
@@ -257,7 +257,9 @@ def _load_client_certificate(context: ssl.SSLContext, node: Node, settings: ApiS
         )
 
     if not settings.cert_file:
-        raise fail("api_key_file", "there is no certificate for this key", "set api_cert_file too")
+        raise fail(
+            "api_key_file", "there is no certificate for this key", "set `api_cert_file` too"
+        )
     certificate = Path(settings.cert_file).expanduser()
     key = Path(settings.key_file).expanduser() if settings.key_file else certificate
     for name, path in (("api_cert_file", certificate), ("api_key_file", key)):
@@ -273,7 +275,11 @@ def _load_client_certificate(context: ssl.SSLContext, node: Node, settings: ApiS
         context.load_cert_chain(certificate, key, ask_passphrase)
     except ssl.SSLError as error:
         if error.reason == "KEY_VALUES_MISMATCH":
-            raise fail("api_key_file", f"{key} is not the key of {certificate}", "") from None
+            raise fail(
+                "api_key_file",
+                f"{key} is not the key of {certificate}",
+                "set `api_key_file` to the private key of that certificate",
+            ) from None
         raise fail(
             "api_cert_file",
             f"{certificate} and {key} do not contain a certificate and its private key",

@@ -50,7 +50,9 @@ class HttpStream:
         until = time.monotonic() + timeout
         while b"\n" not in self._body:
             if self._ended or len(self._body) > _LONGEST_LINE:
-                raise AccessError("the response has ended")
+                raise AccessError(
+                    "the node's streaming response has ended, or has a line that is too long"
+                )
             try:
                 data = self._tunnel.recv(_READ_SIZE, timeout=max(0.001, until - time.monotonic()))
                 self._parser.feed_data(data)

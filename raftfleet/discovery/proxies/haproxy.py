@@ -85,7 +85,7 @@ def _configuration(arguments: Sequence[str], read: Files) -> str:
     for path in (posixpath.join(folder, path) for path in paths):
         files = read(path)
         if not files and path.endswith(".cfg"):  # a directory is allowed to be empty
-            raise ConfigError(f"{path} was not found")
+            raise ConfigError(f"its configuration file {path} was not found")
         texts += [text for _, text in files]
     if not texts:
         raise ConfigError("no configuration was found in the paths of its command line")

@@ -90,7 +90,9 @@ def _run(transport: Transport, act: str, *words: str, become: str | None = None)
     script = f"act={act}; set -- {join(words)}\n{host_script('proxies.sh')}"
     outcome = transport.run(Command(script, become=become, label="proxies.sh"), timeout=_TIMEOUT)
     if not (isinstance(outcome, Exited) and outcome.ok):
-        raise UnreachableError(f"{transport.host}: the search for proxies did not finish")
+        raise UnreachableError(
+            f"{transport.host}: the search for proxies did not finish. If applications connect through a proxy on this host, add its address to `raft_endpoints`"
+        )
     return Reply.of(outcome)
 
 

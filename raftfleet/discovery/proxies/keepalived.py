@@ -47,7 +47,7 @@ def listeners(arguments: Sequence[str], read: Files) -> Iterator[Listener]:
     paths = _FILE_OPTION.findall("\0".join(arguments)) or _DEFAULT_PATHS
     files = next(filter(None, map(read, paths)), None)
     if not files:
-        raise ConfigError(f"{paths[0]} was not found")
+        raise ConfigError(f"its configuration file {paths[0]} was not found")
     config = _parsed(_lines(files, read, {}))
     for instance in config.all("vrrp_instance"):
         for addresses in instance.all("virtual_ipaddress", "virtual_ipaddress_excluded"):
@@ -66,7 +66,7 @@ def _lines(
     """Yield the words of each line, with comments removed, and includes and variables expanded."""
     for path, text in files:
         if depth > _DEEPEST_INCLUDE:
-            raise ConfigError(f"{path} includes itself")
+            raise ConfigError(f"its configuration file {path} includes itself")
         for raw in text.splitlines():
             if definition := re.match(r"\s*\$(\w+)\s*=\s*(.*)", raw):
                 variables[definition[1]] = definition[2]

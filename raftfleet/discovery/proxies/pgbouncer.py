@@ -55,7 +55,9 @@ def listeners(arguments: Sequence[str], read: Files) -> Iterator[Listener]:
 def _lines(path: str, read: Files, depth: int = 0) -> Iterator[str]:
     files = read(path)
     if not files or depth > _DEEPEST_INCLUDE:
-        raise ConfigError(f"{path} includes itself" if files else f"{path} was not found")
+        raise ConfigError(
+            f"its configuration file {path} {'includes itself' if files else 'was not found'}"
+        )
     for line in map(str.strip, files[0][1].splitlines()):
         if line.startswith("%include"):
             yield from _lines(line.removeprefix("%include").strip(), read, depth + 1)

@@ -102,7 +102,7 @@ class ClientWrites:
             loaded = load_client(self._part.client, Path(mark.file).parent if mark else Path())
             if loaded.delete is Client.delete:
                 raise UsageError(
-                    f"{loaded.__name__} does not implement `delete`",
+                    f"the client class {loaded.__name__} in `writes.client` does not implement `delete`",
                     hint="add a method `delete(keys)`, with which drills remove their keys",
                 )
             self._class = loaded
@@ -146,7 +146,9 @@ class ClientWrites:
         def read(client: Client) -> Mapping[str, str | None]:
             values = client.read(keys)
             if not all(isinstance(values.get(key), str | None) for key in keys):
-                raise TypeError("the client's `read` must return values of type str")
+                raise TypeError(
+                    "the client's `read` must return values of type str: decode bytes and convert numbers in that method"
+                )
             return {key: values.get(key) for key in keys}
 
         if self._idle.get(at):  # an idle connection is broken if the node has restarted

@@ -100,7 +100,9 @@ class DescribedCodec:
             return None
         if (value := result.value(read.value)) is not None:
             return str(value)
-        raise AccessError(f"unexpected response to a read: {text!r}")
+        raise AccessError(
+            f"unexpected response to a read: {text!r}. Check `writes.read` in the YAML system description"
+        )
 
 
 class DescribedFastWrites:

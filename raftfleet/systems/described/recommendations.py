@@ -78,7 +78,9 @@ def _rule(name: str, rule: Section, names: Collection[str]) -> Rule:
     rule.need(*_REQUIRED)
     if "symptom" not in rule and "risk" not in rule:
         hint = "add `symptom` (a result of a drill), `risk` (a text for `--plan`), or both"
-        raise SourceError(f"{rule} has no evidence", rule.mark, hint=hint)
+        raise SourceError(
+            f"{rule} has no evidence, so it would never be recommended", rule.mark, hint=hint
+        )
     return Rule(
         name=name,
         setting=str(rule.text("setting")),

@@ -68,7 +68,11 @@ class DescribedTimings:
         first, last = (self._seconds(node, duration) for duration in given)
         if first > last:
             text = f"{node.name}: {given[0].name} is {first:g} s, later than {given[1].name}, {last:g} s"
-            raise setting_error(text, given[0].mark)
+            raise setting_error(
+                text,
+                given[0].mark,
+                "the lower bound must not exceed the upper bound: correct the variables that these two values use",
+            )
         return first, last
 
     def _seconds(self, node: Node, given: Seconds) -> float:

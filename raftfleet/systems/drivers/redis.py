@@ -67,7 +67,11 @@ class RedisClient(LibraryClient[_Connection]):
                 "add the name after the hosts, as in redis+sentinel://HOST:26379,HOST:26379/mymaster",
             )
         if not (db or "0").isdecimal():
-            raise invalid(target, f"`address` ends in {db!r}", "end it with a database number")
+            raise invalid(
+                target,
+                f"`address` ends in {db!r}, which is not a database number",
+                "end it with a database number, as in redis://HOST:6379/0",
+            )
         self._db = settings.number("db", int(db or 0))
 
     def connect(self, server: Server, timeout: float) -> _Connection:

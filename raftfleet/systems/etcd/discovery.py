@@ -108,7 +108,10 @@ def _options(process: RunningProcess) -> dict[str, str]:
     try:
         config = yaml.safe_load(process.files[path]) or {}
     except yaml.YAMLError as error:
-        raise UsageError(f"cannot parse etcd's configuration file {path}: {error}") from None
+        raise UsageError(
+            f"cannot parse etcd's configuration file {path}: {error}",
+            hint="correct the YAML syntax of that file on the host",
+        ) from None
     security = config.get(_SECURITY)
     config = {**config, **(security if isinstance(security, dict) else {})}
     return _DEFAULTS | {name: _text(value) for name, value in config.items() if value is not None}

@@ -65,7 +65,9 @@ def call(at: Access, path: str, body: Mapping[str, object], kind: type[T], *, ti
         message = msgspec.convert(text, _Error).message
     except (msgspec.MsgspecError, ValueError, RecursionError):
         shown = response.body[:80].decode("utf-8", "replace")
-        raise AccessError(f"{path} returned HTTP status {response.status} with {shown!r}") from None
+        raise AccessError(
+            f"etcd's {path} returned HTTP status {response.status} with {repr(shown) if shown else 'an empty body'}"
+        ) from None
     if message == _NO_USER and not at.node.variables.get(USER):
         raise AuthenticationError(
             f"{at.node.name}: etcd requires authentication, but {USER} is not set",
@@ -75,7 +77,7 @@ def call(at: Access, path: str, body: Mapping[str, object], kind: type[T], *, ti
         raise AuthenticationError(
             f"{at.node.name}: etcd denied {_PUT if path == 'kv/txn' else path} to user "
             f"{at.node.variables.get(USER)!r}",
-            hint="grant the user readwrite on the key prefix raftfleet-; membership changes need the root role",
+            hint="grant the user `readwrite` on the key prefix `raftfleet-` (`etcdctl role grant-permission`). Membership changes need the root role",
         )
     raise GatewayError(message)
 

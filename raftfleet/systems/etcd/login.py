@@ -78,7 +78,7 @@ class _Session:
         # A learner accepts a token only after it has replicated the login, which can take a while.
         if time.monotonic() < self._next_for_learner:
             raise AccessError(
-                "cannot authenticate: the learner has not replicated the authentication data yet"
+                "cannot authenticate: the node is a learner and has not replicated the authentication data yet"
             )
         self._next_for_learner = time.monotonic() + _LEARNER_LOGIN_INTERVAL
         for peer in _logged_in_peers(at):
@@ -177,7 +177,9 @@ def _log_in(at: Access, until: float) -> str | None:
         return msgspec.json.decode(response.body, type=_Granted).token
     except (msgspec.MsgspecError, RecursionError):
         # Do not show the response, because it may contain a token.
-        raise AccessError(f"the login returned no token (HTTP status {response.status})") from None
+        raise AccessError(
+            f"etcd's response to the login returned no token (HTTP status {response.status}); check the node's log"
+        ) from None
 
 
 def _left(until: float) -> float:

@@ -110,7 +110,9 @@ class _Snapshot(MaintenanceOperation):
             messages = []
         if response.status != HTTPStatus.OK or not messages:
             ending = response.body[-200:].decode("utf-8", "replace").strip()
-            raise AccessError(f"the snapshot ended with HTTP status {response.status}: {ending!r}")
+            raise AccessError(
+                f"the snapshot ended with HTTP status {response.status}: {repr(ending) if ending else 'etcd sent no data'}"
+            )
         *chunks, checksum = (message.result.blob for message in messages)
         if hashlib.sha256(b"".join(chunks)).digest() != checksum:
             return Refused("the snapshot does not match its SHA-256 checksum")

@@ -154,7 +154,7 @@ def _check(node: Node, variables: Variables) -> None:
             f"{node.name}: {PREFIX}election_timeout {variables.election_timeout} is less than five "
             f"times {PREFIX}heartbeat_interval {variables.heartbeat_interval}, which etcd refuses",
             mark_at(node.variables, f"{PREFIX}election_timeout", of_value=True),
-            "etcd recommends ten times the heartbeat",
+            f"raise {PREFIX}election_timeout: etcd recommends ten times the heartbeat",
         )
 
 
@@ -165,7 +165,7 @@ def _option(node: Node, config: Mapping[str, object], name: str) -> str:
         raise setting_error(
             f"{node.name}: {_CONFIG}: {name} cannot be set directly",
             mark,
-            f"it is derived from {_DERIVED_OPTIONS[name]}",
+            f"remove it: it is derived from {_DERIVED_OPTIONS[name]}",
         )
     if name not in known_options():
         raise setting_error(

@@ -139,7 +139,9 @@ def _read_at_peer_port(at: Access, *, timeout: float) -> Sequence[Member]:
     try:
         return msgspec.json.decode(listed, type=list[_PeerMember])
     except (msgspec.MsgspecError, RecursionError) as error:
-        raise AccessError(f"cannot parse /members from the peer port: {error}") from None
+        raise AccessError(
+            f"cannot parse /members, etcd's member list, from the peer port: {error}. Check that `etcd_peer_port` is correct"
+        ) from None
 
 
 class NodeView:
@@ -253,7 +255,7 @@ class Leadership:
             status = msgspec.json.decode(response.text, type=_Status, strict=False)
         except (msgspec.MsgspecError, RecursionError):
             raise AccessError(
-                f"the status request returned HTTP status {response.status}"
+                f"the status request returned HTTP status {response.status} and no valid etcd status; check that `etcd_client_port` is correct"
             ) from None
         return (GROUP,) if status.leader == status.header.member_id else ()
 
@@ -266,7 +268,7 @@ def _read_raft(at: Access, *, timeout: float) -> _Raft:
         raft = None
     if raft is None or raft.state not in _ROLES:
         raise AccessError(
-            f"/debug/vars does not contain the Raft term (HTTP status {response.status})"
+            f"etcd's page /debug/vars does not contain the Raft term (HTTP status {response.status}), so the node's role and term are unknown"
         )
     if int(raft.id, 16) == 0:
         raise AccessError("cannot read the Raft status: the member is shutting down")

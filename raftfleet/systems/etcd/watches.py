@@ -88,7 +88,9 @@ class _Subscription:
         self._stream = stream
         self._lines = [*stream.lines(timeout=_left(until))]
         if not self._lines:
-            raise AccessError("etcd did not confirm the watch in time")
+            raise AccessError(
+                "etcd did not confirm the watch in time, so raftfleet's watch client is not subscribed on this node"
+            )
         self.revision = _result(self._lines.pop(0)).header.revision
 
     def receive(self, *, timeout: float) -> list[Change]:
@@ -130,7 +132,9 @@ def _result(line: bytes) -> _Result:
     if result is None:
         raise AccessError(f"etcd ended the watch with {line[:200].decode('utf-8', 'replace')}")
     if result.compact_revision:
-        raise CompactedError(f"etcd has compacted the revisions below {result.compact_revision}")
+        raise CompactedError(
+            f"the watch cannot resume, because etcd has compacted the revisions below {result.compact_revision}"
+        )
     if result.canceled:
         raise AccessError(f"etcd cancelled the watch: {result.cancel_reason or 'no reason given'}")
     return result
@@ -140,7 +144,9 @@ def _decoded(text: str) -> str:
     try:
         return b64decode(text).decode("utf-8", "replace")
     except ValueError:
-        raise AccessError(f"a watch event contains invalid Base64: {text[:80]!r}") from None
+        raise AccessError(
+            f"etcd sent a watch event that contains invalid Base64 in its key or value: {text[:80]!r}"
+        ) from None
 
 
 def _left(until: float) -> float:

@@ -236,4 +236,6 @@ def _decoded(data: msgspec.Raw, kind: type[T], path: str) -> T:
     try:
         return msgspec.json.decode(data, type=kind)
     except (msgspec.MsgspecError, RecursionError) as error:
-        raise AccessError(f"cannot parse the response of {path}: {error}") from None
+        raise AccessError(
+            f"cannot parse the response of {path} from RobustMQ's admin API: {error}"
+        ) from None

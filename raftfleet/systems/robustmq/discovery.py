@@ -47,7 +47,8 @@ class Discovery:
             server_toml = tomllib.loads(process.files[path])
         except tomllib.TOMLDecodeError as error:
             raise UsageError(
-                f"cannot parse the node's configuration file {path}: {error}"
+                f"cannot parse the node's configuration file {path}: {error}",
+                hint="correct the TOML syntax of that file on the host",
             ) from None
         known = {
             "raft_node_id": server_toml.get("broker_id"),

@@ -81,7 +81,9 @@ def _messages_in(body: bytes, *, has_status: bool) -> tuple[bytes, ...]:
         else:
             payloads.append(payload)
     if trailers is None and not has_status:
-        raise AccessError(f"the gRPC-web response ends without trailers: {_shown(body)}")
+        raise AccessError(
+            f"the gRPC-web response ends without trailers, so it was cut off before its result code: {_shown(body)}"
+        )
     if trailers is not None:
         _raise_for(trailers.get("grpc-status"), trailers.get("grpc-message", ""))
     return tuple(payloads)
@@ -114,7 +116,9 @@ def _raise_for(status: str | None, message: str) -> None:
     if status is None:
         return
     if not status.isdecimal():
-        raise AccessError(f"the gRPC status is not a number: {status[:40]!r}")
+        raise AccessError(
+            f"the node's response is malformed: its gRPC status is not a number: {status[:40]!r}"
+        )
     if int(status):
         raise GrpcError(int(status), unquote(message))
 
@@ -151,7 +155,9 @@ def string_field(message: bytes, number: int) -> str:
     try:
         return content.decode("utf-8")
     except UnicodeDecodeError:
-        raise AccessError(f"field {number} is not valid UTF-8: {_shown(content)}") from None
+        raise AccessError(
+            f"the node's gRPC response is malformed: its protobuf field {number} is not valid UTF-8: {_shown(content)}"
+        ) from None
 
 
 def _fields(message: bytes) -> Iterator[tuple[int, bytes | int]]:
@@ -169,9 +175,13 @@ def _fields(message: bytes) -> Iterator[tuple[int, bytes | int]]:
         elif wire in (1, 5):
             size = 8 if wire == 1 else 4
         else:
-            raise AccessError(f"invalid protobuf wire type {wire}: {_shown(message)}")
+            raise AccessError(
+                f"the node's gRPC response is malformed: invalid protobuf wire type {wire}: {_shown(message)}"
+            )
         if at + size > len(message):
-            raise AccessError(f"a protobuf message is truncated: {_shown(message)}")
+            raise AccessError(
+                f"the node's gRPC response is malformed: a protobuf message is truncated: {_shown(message)}"
+            )
         yield tag >> 3, message[at : at + size]
         at += size
 
@@ -186,7 +196,9 @@ def _varint(message: bytes, at: int) -> tuple[int, int]:
         value |= (byte & 0x7F) << shift
         if byte < 0x80:
             return value, at
-    raise AccessError(f"unterminated protobuf varint: {_shown(message)}")
+    raise AccessError(
+        f"the node's gRPC response is malformed: unterminated protobuf varint: {_shown(message)}"
+    )
 
 
 def _shown(data: bytes, most: int = 60) -> str:

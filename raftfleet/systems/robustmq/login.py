@@ -104,7 +104,7 @@ class Login:
         if not _sendable(granted.token):
             # Do not show the response, because it may contain a token.
             raise AccessError(
-                f"{name}: the login returned no token (HTTP status {response.status})"
+                f"{name}: the admin API's login returned no token (HTTP status {response.status}); check the node's log"
             )
         self._token = granted.token
         self._until = sent + granted.expires_in * (1 - _RENEW_EARLY)

@@ -41,7 +41,7 @@ def server_keys_data() -> dict[str, dict[str, object]]:
     if not isinstance(loaded, dict) or not all(isinstance(v, dict) for v in loaded.values()):
         raise UsageError(
             f"{path}: must map keys to their attributes",
-            hint="this file is part of raftfleet; reinstall the package",
+            hint=_REINSTALL,
         )
     return {str(key): dict(value) for key, value in loaded.items()}
 
@@ -52,6 +52,7 @@ Value: TypeAlias = str | int | float | bool | list[str] | dict[str, str]
 _MAXIMUM = {"port": 0xFFFF, "u16": 0xFFFF, "u32": 0xFFFF_FFFF, "u64": 2**63 - 1}
 _TEXTS = ("text", "directory", "file")
 _LISTS = ("texts", "directories")
+_REINSTALL = "this file is part of raftfleet; reinstall the package"
 _KINDS = (*_MAXIMUM, *_TEXTS, *_LISTS, "bool", "float")
 
 
@@ -89,9 +90,9 @@ def server_keys() -> dict[str, Key]:
         try:
             key = msgspec.convert({"name": name, **attributes}, Key)
         except msgspec.ValidationError as error:
-            raise UsageError(f"server-keys.yml: {name}: {error}") from None
+            raise UsageError(f"server-keys.yml: {name}: {error}", hint=_REINSTALL) from None
         if key.kind not in _KINDS:
-            raise UsageError(f"server-keys.yml: {name}: unknown kind {key.kind!r}")
+            raise UsageError(f"server-keys.yml: {name}: unknown kind {key.kind!r}", hint=_REINSTALL)
         keys[name] = key
     return keys
 

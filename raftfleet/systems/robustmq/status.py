@@ -120,14 +120,18 @@ def _without_cluster_status(
             return view
     view = metrics_view(at.request("http", "GET", "/metrics", timeout=_left(until)))
     if not view:
-        raise AccessError("cannot read the node's status: /metrics lists no Raft group")
+        raise AccessError(
+            "cannot read the node's status: /metrics lists no Raft group; the node may still be starting"
+        )
     return view
 
 
 def _left(until: float) -> float:
     left = until - time.monotonic()
     if left <= 0:
-        raise AccessError("timed out before the status could be requested from a fallback endpoint")
+        raise AccessError(
+            "the node's status request failed, and it timed out before the status could be requested from a fallback endpoint"
+        )
     return left
 
 
@@ -141,7 +145,9 @@ def cluster_status(at: Access, *, timeout: float) -> dict[str, GroupStatus]:
     )
     payloads = messages(response)
     if len(payloads) != 1:
-        raise AccessError(f"expected one message from ClusterStatus, but received {len(payloads)}")
+        raise AccessError(
+            f"the node's status response is malformed: expected one message from ClusterStatus, but received {len(payloads)}"
+        )
     return dict(_status_in(payloads[0], at.node.identity.id))
 
 
@@ -166,7 +172,9 @@ class Leadership:
         try:
             _, end = json.JSONDecoder().raw_decode(response.text, start)
         except (ValueError, RecursionError):
-            raise AccessError("the node's response to ClusterStatus contains no status") from None
+            raise AccessError(
+                "the node's response to ClusterStatus, RobustMQ's status request, contains no status"
+            ) from None
         groups = _decoded(response.text[start:end])
         return [name for name, metrics in groups.items() if _status(metrics).role is Role.LEADER]
 
@@ -175,7 +183,9 @@ class Leadership:
 def _status_in(message: bytes, node_id: str) -> Mapping[str, GroupStatus]:
     groups = _decoded(string_field(message, 1))
     if not groups:
-        raise AccessError("the node's response to ClusterStatus lists no Raft group")
+        raise AccessError(
+            "the node's response to ClusterStatus lists no Raft group; the node may still be starting"
+        )
     return _status_of_node(groups, node_id)
 
 
@@ -183,7 +193,9 @@ def _decoded(text: str) -> dict[str, _RaftMetrics]:
     try:
         return _METRICS.decode(text)
     except (msgspec.MsgspecError, RecursionError) as error:
-        raise AccessError(f"cannot parse ClusterStatus ({error}): {text[:80]!r}") from None
+        raise AccessError(
+            f"cannot parse ClusterStatus, the node's status response ({error}): {text[:80]!r}"
+        ) from None
 
 
 def _status_of_node(groups: dict[str, _RaftMetrics], node_id: str) -> dict[str, GroupStatus]:
@@ -200,7 +212,7 @@ def _status(metrics: _RaftMetrics) -> GroupStatus:
     role = _ROLES.get(metrics.state)
     if role is None:
         raise AccessError(
-            f"{metrics.state!r} is not a known Raft state, such as Leader or Follower"
+            f"the node's status is invalid: {metrics.state!r} is not a known Raft state, such as Leader or Follower"
         )
     if "Err" in metrics.running_state:
         role = Role.STOPPED
@@ -249,7 +261,9 @@ def metrics_view(response: Answer) -> dict[str, GroupStatus]:
     The values are up to a second old, and include neither term nor role.
     """
     if response.status != 200:
-        raise AccessError(f"/metrics returned HTTP status {response.status}")
+        raise AccessError(
+            f"the node's page /metrics returned HTTP status {response.status} instead of its Raft metrics"
+        )
     indices: dict[str, dict[str, int]] = {}
     for name, group, number in _INDEX.findall(response.body.decode("utf-8", "replace")):
         indices.setdefault(group, {})[name] = int(number)

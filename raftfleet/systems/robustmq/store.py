@@ -93,7 +93,9 @@ def _tenant_name(message: bytes) -> str:
     content = bytes_field(message, 1)
     size = int.from_bytes(content[:8], "little")
     if len(content) < 8 + size or size > _LONGEST_NAME:
-        raise AccessError(f"ListTenant returned a malformed tenant: {content[:40]!r}")
+        raise AccessError(
+            f"cannot read back the drill's writes: RobustMQ's ListTenant returned a malformed tenant: {content[:40]!r}"
+        )
     return content[8 : 8 + size].decode("utf-8", "replace")
 
 

@@ -123,7 +123,9 @@ class _ClientThread:
 
     def __init__(self, connector: Connector, target: Target) -> None:
         if not connector.capacity.acquire(blocking=False):
-            raise ClientError(f"{_MOST_CONNECTIONS} earlier calls of the client have not returned")
+            raise ClientError(
+                f"no new connection was opened, because {_MOST_CONNECTIONS} earlier calls of the client have not returned"
+            )
         self._calls: SimpleQueue[tuple[Callable[[Client], Any], Future[Any]] | None] = SimpleQueue()
         self.via = Via(connector.transport, target.timeout) if connector.transport else None
         if self.via:

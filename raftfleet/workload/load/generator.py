@@ -154,9 +154,11 @@ class Generator:
 
             async def read(lo: int, hi: int) -> None:
                 if self._interrupted:
-                    raise AccessError("the run was interrupted")
+                    raise AccessError("the run was interrupted before all keys were read back")
                 if seconds and time.monotonic() - began > seconds:
-                    raise AccessError(f"`read_back_timeout` ({seconds:g} s) was reached")
+                    raise AccessError(
+                        f"`read_back_timeout` ({seconds:g} s) was reached before all keys were read back"
+                    )
                 batch = keys[lo:hi]
                 losses.compare(batch, await self._values(node, [key.name for key in batch]))
 

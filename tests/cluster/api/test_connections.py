@@ -294,10 +294,13 @@ def test_a_chunked_response_is_read(serve: Serve) -> None:
     ("response", "reason"),
     [
         (b"", "the connection was closed without an answer"),
-        (b"SSH-2.0-OpenSSH\r\n\r\n", "invalid response: SSH-2.0-OpenSSH"),
+        (
+            b"SSH-2.0-OpenSSH\r\n\r\n",
+            "it cannot be parsed as HTTP, and begins with 'SSH-2.0-OpenSSH",
+        ),
         (
             b"HTTP/1.1 101 Switching\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n",
-            "invalid response: HTTP/1.1 101 Switching",
+            "it cannot be parsed as HTTP, and begins with 'HTTP/1.1 101 Switching",
         ),
         (
             b"HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nabc",

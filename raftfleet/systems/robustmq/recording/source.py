@@ -178,7 +178,11 @@ def _bytes(path: Path, read: Callable[[Path], bytes]) -> bytes:
         text = f"{path.parent} is not a recording: {path.name} is missing"
         raise SourceError(text, None, hint=_HINT) from None
     except (OSError, EOFError, zlib.error) as error:
-        raise SourceError(f"{path} cannot be read: {error}", None) from None
+        raise SourceError(
+            f"{path} cannot be read: {error}",
+            None,
+            hint="check its permissions, or copy the recording again",
+        ) from None
 
 
 def _number(text: str) -> float:
