@@ -186,5 +186,5 @@ def test_every_concern_is_a_sentence_with_its_consequence() -> None:
     printed = list(concerns(health))
     assert "97 ms" in printed[0]
     assert "~/.bashrc" in printed[0]
-    assert "the wall clock is 3.0 s behind the controller's" in printed
+    assert "the wall clock is 3.0 s behind the controller's: check NTP on both" in printed
     assert len(printed) == 9
