@@ -55,6 +55,8 @@ _POINTS, _WRITES_PER_POINT = 3000, 4
 _SHORTEST_STEP, _SUMMARISED_STEP = 0.05, 0.5
 _OFFSETS = tuple((part + 0.5) / 20 - 0.5 for part in range(20))
 """Writes that were recorded as a total are spread evenly over these fractions of their interval."""
+_SLOT = 0.0125
+"""The spread writes are counted in slots of this many seconds, which limits the memory they need."""
 _NO_ERROR = frozenset({"ok", "skipped"})
 _SCHEDULED, _ENDED = attrgetter("scheduled"), attrgetter("ended")
 _WRITES, _SPREAD = attrgetter("writes"), attrgetter("spread")
@@ -262,10 +264,13 @@ class _Tally:
         totals: dict[tuple[float, float], int] = defaultdict(int)
         for sample in filter(_SPREAD, samples):
             totals[round(time(sample), 2), sample.spread] += sample.writes
+        slots: dict[int, float] = defaultdict(float)
         for (t, spread), count in totals.items():
-            times += [t + spread * offset for offset in _OFFSETS]
-            weights += [count / len(_OFFSETS)] * len(_OFFSETS)
-        self._times, self._totals = _cumulative(times, weights)
+            share = count / len(_OFFSETS)
+            for offset in _OFFSETS:
+                slots[int((t + spread * offset) / _SLOT)] += share
+        times += [(slot + 0.5) * _SLOT for slot in slots]
+        self._times, self._totals = _cumulative(times, [*weights, *slots.values()])
         self.total = self._totals[-1]
 
     def between(self, start: float, end: float) -> int:
