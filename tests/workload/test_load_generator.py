@@ -75,13 +75,13 @@ def test_the_writes_that_a_failover_loses_are_counted_exactly(scene: Scene) -> N
     n1, n2, generator = scene.n1, scene.n2, scene.generator
 
     async def test() -> None:
-        await scene.write_until(lambda: n1.writes > 30)
+        await scene.write_until(lambda: n1.writes > 30 and len(n1.data) == 4)
         with n1.lock:
             n1.replicas, replicated = [n1.data], n1.writes
         await scene.write_until(lambda: n1.writes > replicated + 30)
         with n1.lock:
             n1.mode, n1.data, n2.replicas, n2.mode = "follower", n2.data, [n2.data], "leader"
-        await scene.write_until(lambda: n2.writes > 30)
+        await scene.write_until(lambda: n2.writes > 30 and len(n2.data) == 8)
         await generator.set_rate(0)
         assert await scene.lost() == [n1.writes - replicated] * 2
         assert scene.count("ok") == n1.writes + n2.writes

@@ -33,7 +33,7 @@ __all__ = ["MAX_IN_FLIGHT", "Generator"]
 
 MAX_IN_FLIGHT = 128
 """The maximum number of concurrent writes through one node. Each takes a connection."""
-_TICK = 0.01
+_TICK = 0.02
 """Writes are scheduled in groups at this interval, because each wake-up costs CPU time."""
 _SAMPLE = 0.25
 _MAX_DELAY = 1.0
