@@ -113,7 +113,9 @@ def missing_privileges(
         missing.append(MissingPrivilege(node.name, "ask", f"there is {NO_PYTHON}", INSTALL_PYTHON))
     printed = system.logs is not None and OUTPUT in system.logs.files(node)
     if printed and "blind" in reply and not supervisor.output_file:
-        message = f"the output of {supervisor} cannot be read: the drill could not judge its log"
+        message = (
+            f"the output of {supervisor} cannot be read: the drill would be unable to judge its log"
+        )
         missing.append(MissingPrivilege(node.name, "read", message, supervisor.no_output))
     missing += _closed_logs(system, node, shell)
     if "root" in reply or not ("sudo" in reply or supervisor.only_root):
@@ -122,7 +124,9 @@ def missing_privileges(
     for number, (use, command) in enumerate(commands.items()):
         if _refused(reply, number) and (use != "fill" or _refused(reply, len(commands))):
             words = plain(reply.last(f"command.{number}")) or " ".join(shlex.split(command))
-            message = f"{reason} `{words}`: the drill could not {_COSTS[use].format(node.name)}"
+            message = (
+                f"{reason} `{words}`: the drill would be unable to {_COSTS[use].format(node.name)}"
+            )
             line = _sudoers_line(reply, number, words)
             grants = _broad_grant(use, words)
             missing.append(MissingPrivilege(node.name, use, message, hint, line, grants))
@@ -156,7 +160,9 @@ def _for_dependents(
         if _refused(reply, number):
             words = plain(reply.last(f"command.{number}")) or command
             line = _sudoers_line(reply, number, words)
-            message = f"{reason} `{words}`: the drill could not {cost}. Add to sudoers: {line}"
+            message = (
+                f"{reason} `{words}`: the drill would be unable to {cost}. Add to sudoers: {line}"
+            )
             yield MissingPrivilege(node, use, message, hint, line)
 
 
@@ -166,7 +172,7 @@ def _closed_logs(system: System, node: Node, shell: HostShell) -> Iterator[Missi
     reply = shell.ask("logs.sh", *files, timeout=_TIMEOUT, home=str(node.home)) if files else None
     for line in dict.fromkeys(reply.all("closed")) if reply else ():
         path, why, hint = parse_unreadable_log(plain(line))
-        text = f"its log {path} cannot be read, as {why}: the drill could not judge it"
+        text = f"its log {path} cannot be read, as {why}: the drill would be unable to judge it"
         yield MissingPrivilege(node.name, "read", text, hint)
 
 

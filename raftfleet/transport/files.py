@@ -249,7 +249,10 @@ def remedy(message: str) -> str | None:
         "No space left": "the host's disk is full. Free some space; the partial file was removed",
         "Disk quota": "the disk quota is exceeded. Free some space; the partial file was removed",
         "nonexistent": "create the parent directory first",
-        "Directory": "create the parent directory first",
+        "No such file": "check the path. To write a file, create its parent directory first",
+        "overwrite directory": "give the path of a file instead",
+        "Is a directory": "give the path of a file instead",
+        "Not a directory": "check the path: one of its parent directories is a file",
         "Permission denied": "connect as a user with the required permissions (ansible_user)",
         "Read-only": "the file system is mounted read-only. Choose another path, or remount it",
     }.items():

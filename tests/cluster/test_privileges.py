@@ -73,7 +73,7 @@ def test_a_missing_privilege_is_reported_with_its_consequence() -> None:
     assert problems["stop"].startswith("n1: sudo ")
     assert f"`{STOP}`" in problems["stop"]
     assert problems["stop"].endswith("stop or kill n1")
-    assert problems["start"].endswith("the drill could not start n1 again")
+    assert problems["start"].endswith("the drill would be unable to start n1 again")
 
 
 def test_a_host_without_python_cannot_query_its_node() -> None:

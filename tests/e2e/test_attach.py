@@ -172,8 +172,8 @@ def test_a_missing_privilege_is_reported_by_the_plan_and_blocks_the_drill(attach
     before = on(attached, "n1", "systemctl show -P MainPID etcd")
     drill = ("drill", "a-remove", "-i", attached.inventory)
     message = (
-        "n1: sudo does not allow `systemctl start --no-block etcd.service`: the drill could not "
-        "start n1 again"
+        "n1: sudo does not allow `systemctl start --no-block etcd.service`: the drill would be "
+        "unable to start n1 again"
     )
     for words in ((*drill, "--plan"), (*drill, "--rehearse"), drill):
         output = attached.run(*words)

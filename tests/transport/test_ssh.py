@@ -308,8 +308,9 @@ def test_a_folder_that_is_missing_or_in_the_way_is_named(ssh: MakeTransport, fol
     with pytest.raises(TaskError, match=f"h1: cannot send {folder}/no/file") as info:
         transport.put(b"x", PurePosixPath(folder / "no/file"), mode=0o644, timeout=TIMEOUT)
     assert info.value.hint == "create the parent directory first"
-    with pytest.raises(TaskError, match=f"h1: cannot send {folder} .*overwrite directory"):
+    with pytest.raises(TaskError, match=f"h1: cannot send {folder} .*overwrite directory") as info:
         transport.put(b"x", PurePosixPath(folder), mode=0o644, timeout=TIMEOUT)
+    assert info.value.hint == "give the path of a file instead"
     assert list(folder.iterdir()) == []
     assert [path.name for path in folder.parent.glob("another*")] == ["another"]
 
