@@ -64,6 +64,8 @@ class ProgramQuery:
             the program print the constant `MARK` on a line of its own.
         user: The user who runs the program, by default the SSH login user.
         login: Text that is sent once, when the program starts.
+        timeout: The minimum seconds that the program is given to start and respond before it is
+            killed, even if the caller stops waiting sooner.
     """
 
     program: tuple[str, ...]
@@ -71,6 +73,7 @@ class ProgramQuery:
     mark: str
     user: str = ""
     login: str = ""
+    timeout: float = 0.0
 
 
 Query: TypeAlias = HttpQuery | TcpQuery | ProgramQuery

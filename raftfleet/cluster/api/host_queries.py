@@ -171,6 +171,7 @@ class HostQueries:
                     "at": question.program,
                     "send": question.send,
                     "mark": question.mark,
+                    "timeout": question.timeout,
                     "login": question.login,
                 }
 

@@ -513,7 +513,7 @@ class Node:
         the node.
         """
         began = now()
-        until = began + within
+        until = began + max(within, question.get("timeout", 0))
         connection, generation = None, self.generation
         try:
             connection = self.take(question) or CONNECTION_TYPES[question["way"]](question, until)

@@ -173,6 +173,7 @@ class NodeClient:
             self._render(way.mark, {"mark": MARK}),
             self._render(way.user),
             self._render(way.login),
+            way.timeout,
         )
 
     def _request(self, ask: QueryTemplate, values: Values) -> HttpQuery:
@@ -215,8 +216,11 @@ class NodeClient:
     ) -> Expressions:
         """Return an object that evaluates Jinja expressions against a node's response.
 
-        The expressions can also use the node's variables and those in ``more``.
+        The expressions can also use the node's variables and those in ``more``. Raises
+        `AccessError` if the response is the error message of a client program.
         """
+        if ask.way.error and (error := re.match(ask.way.error, response.text)):
+            raise AccessError(response.text[error.end() :].strip() or error[0])
         return Expressions((response_variables(ask, response), more or {}, self._variables))
 
     def check_allowed(

@@ -80,6 +80,8 @@ class ConnectionMethod(Record, frozen=True):
         greeting: A pattern for the end of the banner that the server sends before TLS starts.
         denied: Maps each pattern for an "access denied" response to a hint for the user.
         hosts: The inventory variable that lists hosts to query in place of the node, if any.
+        timeout: The minimum seconds that a client program is given to start and respond.
+        error: A pattern for the start of a client program's output if it cannot query the node.
     """
 
     name: str
@@ -94,6 +96,8 @@ class ConnectionMethod(Record, frozen=True):
     greeting: str = ""
     denied: Mapping[str, str] = field(default_factory=dict)
     hosts: str = ""
+    timeout: float = 0.0
+    error: str = ""
 
 
 class QueryTemplate(Record, frozen=True):

@@ -93,6 +93,8 @@ _WAY_KEYS: Final = (
     "program",
     "user",
     "mark",
+    "timeout",
+    "error",
     "http",
     "tcp",
     "until",
@@ -259,8 +261,8 @@ class _Reader:
         kind = kinds[0]
         unsupported = {
             "program": ("until", "greeting", "hosts"),
-            "http": ("until", "login", "greeting", "mark", "user", "hosts"),
-            "tcp": ("mark", "user"),
+            "http": ("until", "login", "greeting", "mark", "user", "hosts", "timeout", "error"),
+            "tcp": ("mark", "user", "timeout", "error"),
         }
         for key in unsupported[kind]:
             if key in section:
@@ -296,7 +298,11 @@ class _Reader:
         way = ConnectionMethod(
             name, kind, program=program, user=user, mark=mark, quotes=quotes, denied=denied
         )
-        return replace(way, login=section.template("login", self._known))
+        timeout = section.given.get("timeout", 0)
+        if isinstance(timeout, bool) or not isinstance(timeout, int | float) or timeout < 0:
+            raise section.error("timeout", "must be a number of seconds")
+        login, error = section.template("login", self._known), section.pattern("error")
+        return replace(way, login=login, timeout=float(timeout), error=error)
 
     def _denied(self, way: Section) -> dict[str, str]:
         denied = way.names("denied")
