@@ -37,7 +37,7 @@ __all__ = [
 HIDDEN: Final = "********"
 _WORDS: Final = (
     r"pass(?:word|wd|phrase)?|passwords|secrets?|tokens?|credentials?|(?:private|api|access|secret|"
-    r"signing|encryption|ssh|unseal)[_-]?keys?"
+    r"signing|encryption|ssh|unseal)[_-]?keys?|erlang[_-]?cookie"
 )
 _NAME: Final = re.compile(rf"(?:^|[_\-.]|(?<=[a-z])(?=[A-Z]))(?i:{_WORDS})(?:[_\-.]\w*)?$")
 _NO_SECRET: Final = re.compile(
