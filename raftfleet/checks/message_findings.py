@@ -11,17 +11,17 @@ if TYPE_CHECKING:
 
     from .finding import Severity
 
-__all__ = ["MESSAGING_CHECKS", "count_of", "messaging_finding"]
+__all__ = ["INTEGRITY_CHECKS", "MESSAGING_CHECKS", "count_of", "messaging_finding"]
 
-MESSAGING_CHECKS: Final = (
-    "message-flow",
-    "messages-delivered",
+INTEGRITY_CHECKS: Final = (
     "message-offsets",
     "no-phantom-messages",
     "no-duplicate-messages",
     "message-order",
 )
-"""The names of the checks that examine a drill's producers and consumers."""
+"""The names of the checks that no message is overwritten, invented, stored twice or reordered."""
+MESSAGING_CHECKS: Final = ("message-flow", "messages-delivered", *INTEGRITY_CHECKS)
+"""The names of all checks that examine a drill's producers and consumers."""
 
 
 def messaging_finding(

@@ -44,7 +44,11 @@ def _were(anomalies: Sequence[Anomaly]) -> str:
 
 def _versus_settings(result: MessagingResult, *, guaranteed: bool) -> str:
     settings = result.described.settings
-    return f"although {settings} rules that out" if guaranteed else f"as {settings} allows"
+    return (
+        f"although the settings rule that out ({settings})"
+        if guaranteed
+        else f"as the settings allow ({settings})"
+    )
 
 
 def _phantoms(window: DrillFacts) -> Iterator[Finding]:

@@ -34,8 +34,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         losses = result.losses
         if losses.lost.count:
             text = (
-                f"{_lost(result, losses.lost)}, although {result.described.settings} guarantees "
-                f"delivery ({_details(result, losses.lost)})"
+                f"{_lost(result, losses.lost)} ({_details(result, losses.lost)}), although the "
+                f"settings guarantee delivery: {result.described.settings}"
             )
             yield messaging_finding(_NAME, result, Severity.VIOLATION, text, t=losses.lost.t)
         if losses.as_configured.count:
@@ -70,7 +70,7 @@ def _allowed_loss(window: DrillFacts, result: MessagingResult) -> Finding:
         why = f"as the configuration allows: {window.allowed_losses.why_forgotten}"
         remedy = "configure the system to sync each message before it acknowledges it"
     else:
-        why = f"as {described.settings} allows"
+        why = f"as the settings allow: {described.settings}"
         remedy = f"use {described.lossless or 'settings that guarantee delivery'}"
         remedy += " in your application, and test it with `raft_messaging`"
     severity = Severity.VIOLATION if "writes-survive" in drill.forbids else Severity.WARNING
@@ -79,7 +79,7 @@ def _allowed_loss(window: DrillFacts, result: MessagingResult) -> Finding:
         source = drill.stated.get("data_loss", f"budget {limit:g} s")
         severity = Severity.VIOLATION
         why = f"which is {missing.seconds:.1f} s of data and exceeds the limit ({source})"
-    text = f"{_lost(result, missing)}, {why} ({_details(result, missing)})"
+    text = f"{_lost(result, missing)} ({_details(result, missing)}), {why}"
     hint = f"to prevent this loss, {remedy}"
     return messaging_finding(_NAME, result, severity, text, hint, t=missing.t)
 

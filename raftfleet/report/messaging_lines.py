@@ -97,27 +97,42 @@ def faulty_node_text(results: Sequence[MessagingResult]) -> str:
 
 
 def lost_text(results: Sequence[MessagingResult]) -> tuple[str, Verdict]:
-    """Describe how many acknowledged messages were lost, as the verdict's `lost` line does."""
+    """Return the verdict's `lost` line for a product without key-value writes."""
     acknowledged = sum(result.acknowledged for result in results)
     lost, allowed, undelivered = _missing(results)
-    of = f"of {acknowledged} acknowledged messages"
-    more = f"; {undelivered} more were not delivered" if undelivered else ""
     if lost:
-        configured = f"; {allowed} more were lost as configured" if allowed else ""
-        return f"YES: {lost} {of}{configured}{more}", Verdict.FAIL
+        return f"YES: {_count_lost(results)}", Verdict.FAIL
     if allowed:
-        described = next(r.described for r in results if r.losses.as_configured.count)
-        text = f"yes, as configured: {allowed} {of}"
-        if not described.no_loss:
-            text += f" ({one_line(described.settings)})"
-            text += f"; {one_line(described.lossless)} prevents that" if described.lossless else ""
-        return f"{text}{more}", Verdict.INCONCLUSIVE
+        return f"yes, as configured: {_count_lost(results)}", Verdict.INCONCLUSIVE
+    if undelivered or not acknowledged:
+        return f"not known: {_losses(results)}", Verdict.INCONCLUSIVE
+    return _count_lost(results), Verdict.PASS
+
+
+def _losses(results: Sequence[MessagingResult]) -> str:
+    """Describe the lost or undelivered messages in a phrase that needs no label."""
+    acknowledged = sum(result.acknowledged for result in results)
+    lost, allowed, undelivered = _missing(results)
+    if lost or allowed:
+        return f"{'LOST' if lost else 'lost as configured:'} {_count_lost(results)}"
     if undelivered:
-        return f"not known: {undelivered} {of} were not delivered", Verdict.INCONCLUSIVE
-    if not acknowledged:
-        why = "no message was acknowledged" if results else "no messages were sent"
-        return f"not known: {why}", Verdict.INCONCLUSIVE
-    return f"none {of}", Verdict.PASS
+        return f"{undelivered} of {acknowledged} acknowledged messages were not delivered"
+    return f"lost {_count_lost(results)}" if acknowledged else "no message was acknowledged"
+
+
+def _count_lost(results: Sequence[MessagingResult]) -> str:
+    """Return a text such as "3 of 80 acknowledged messages", with the remedy for an allowed loss."""
+    acknowledged = sum(result.acknowledged for result in results)
+    lost, allowed, undelivered = _missing(results)
+    parts = [f"{lost or allowed or 'none'} of {acknowledged} acknowledged messages"]
+    if lost and allowed:
+        parts.append(f"{allowed} more were lost as configured")
+    lossy = [r.described for r in results if r.losses.as_configured.count]
+    if remedy := next((each.lossless for each in lossy if not each.no_loss), ""):
+        parts.append(f"to prevent that, use {one_line(remedy)}")
+    if undelivered:
+        parts.append(f"{undelivered} more were not delivered")
+    return "; ".join(parts)
 
 
 def _missing(results: Sequence[MessagingResult]) -> tuple[int, int, int]:
@@ -158,16 +173,12 @@ def messaging_text(
 
     A ``brief`` text leaves out the stalls and losses, for a verdict that has lines for them.
     """
-    name, acknowledged = results[0].name, sum(result.acknowledged for result in results)
+    name = results[0].name
     if why := _why_unmeasured(results):
-        undelivered = _missing(results)[2]
-        missing = f" ({undelivered} of {acknowledged} acknowledged messages never arrived)"
-        return f"{name}: {why}{missing if undelivered else ''}"
+        return f"{name}: {why}" if brief else f"{name}: {why}; {_losses(results)}"
     if brief:
-        return f"{name} ({one_line(results[0].described.settings)}): {_anomalies(results)}"
-    lost = lost_text(results)[0].replace("YES:", "LOST").replace("yes, as", "lost as")
-    lost = lost.replace("not known: ", "").replace("none of", "lost none of")
-    parts = [lost, stall_text(results)[0]]
+        return f"{name}: {_anomalies(results)} ({one_line(results[0].described.settings)})"
+    parts = [_losses(results), stall_text(results)[0]]
     if limit is not None and (counted := longest_of(result.counted for result in results)):
         how = "is met" if counted.hi <= limit else "could not be checked"
         parts.append(f"your limit of {limit:g} s {'is EXCEEDED' if counted.lo > limit else how}")

@@ -10,7 +10,7 @@ from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
 from raftfleet.analysis.outages import longest_bounds
 from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import ExitClass, Outcome, Verdict
-from raftfleet.checks.message_findings import count_of
+from raftfleet.checks.message_findings import INTEGRITY_CHECKS, count_of
 from raftfleet.errors import ExitCode
 
 from .endpoint_lines import endpoint_text, scope_text
@@ -334,7 +334,9 @@ def _messages(drill: DrillSummary) -> Iterator[ResultRow]:
     brief = drill.messaging_scope.only_messages and len(workloads) == 1
     for results in workloads:
         verdicts = [Verdict.of_messaging(result, drill.look_at) for result in results]
-        verdict = Verdict.worst([*verdicts, Verdict.PASS if brief else lost_text(results)[1]])
+        verdict = Verdict.worst([*verdicts, lost_text(results)[1]])
+        if brief:  # stalls and losses have their own lines
+            verdict = Verdict.of(f for f in drill.look_at if f.check in INTEGRITY_CHECKS)
         yield ResultRow("messages", messaging_text(results, limit, brief=brief), verdict)
 
 

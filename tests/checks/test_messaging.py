@@ -64,8 +64,8 @@ def test_a_product_whose_only_workload_could_not_run_is_inconclusive() -> None:
 def test_an_acknowledged_message_that_is_never_delivered_fails() -> None:
     journal = MessagingStory().works().run(1, losing={"p1"}).end("exhausted")
     assert only(journal, "messages-delivered") == (
-        "bus: 10 of 100 acknowledged messages were lost, although acks=all guarantees delivery "
-        "(the first is p1 #21 in orders-0)"
+        "bus: 10 of 100 acknowledged messages were lost (the first is p1 #21 in orders-0), "
+        "although the settings guarantee delivery: acks=all"
     )
 
 

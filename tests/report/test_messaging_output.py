@@ -48,7 +48,7 @@ def test_without_key_value_writes_the_verdict_describes_the_messages(journal: Jo
         "producers stalled 1.9-2.1 s, consumers 1.9-2.1 s; your limit of 5 s is met"
     )
     assert lines["lost"] == (
-        "yes, as configured: 10 of 100 acknowledged messages (acks=1); acks=all prevents that"
+        "yes, as configured: 10 of 100 acknowledged messages; to prevent that, use acks=all"
     )
     assert lines["measured"] == "with bus producers and consumers"
     assert not [text for text in lines.values() if "write" in text]

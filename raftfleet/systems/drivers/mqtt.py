@@ -71,6 +71,7 @@ class MqttClient(MessagingClient):
             no_duplicates=self._qos == 0,
             ordered=True,
             settings=f"QoS {self._qos}, {'durable' if self._durable else 'clean'} sessions",
+            lossless="QoS 1 and durable sessions",
         )
 
     def partitions(self) -> Sequence[str]:
