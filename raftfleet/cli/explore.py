@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from raftfleet.clock import SystemClock
 from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, nearest
 
+from .messaging_options import messaging_options
 from .options import shared_options
 from .output import output_options
 from .password_options import password_arguments
@@ -75,6 +76,7 @@ def _named(text: str | None, known: Collection[str], refusal: str) -> tuple[str,
 
 @click.command("explore")
 @shared_options
+@messaging_options
 @click.option(
     "--for",
     "seconds",

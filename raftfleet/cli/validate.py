@@ -12,6 +12,7 @@ from raftfleet.drills.suite import LEVELS, OPT_INS
 from raftfleet.errors import ExitCode, UsageError, nearest
 
 from .completion import drill_names
+from .messaging_options import messaging_options
 from .options import export_options, limit_options, shared_options
 from .output import output_options
 
@@ -55,6 +56,7 @@ def _report_file(_: click.Context, option: click.Parameter, path: Path | None) -
 
 @click.command("validate")
 @shared_options
+@messaging_options
 @click.option(
     "--level",
     type=click.Choice(LEVELS),
@@ -167,7 +169,7 @@ def command(
             )
     if plan and resume:
         raise UsageError("`--plan` cannot be used with `--continue`", hint="leave out one of them")
-    options = shared.for_session("validate", exports=exports, limits=limits)
+    options = shared.for_session("validate", exports=exports, limits=limits, all_messaging=True)
     show_notices(options)
     request = Request(
         level=level,

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.clock import Deadline
 from raftfleet.cluster.api.direct_address import direct_address
 from raftfleet.cluster.concurrently import on_each
+from raftfleet.cluster.drill_messaging import DrillMessaging
 from raftfleet.cluster.selection import view_of
 from raftfleet.errors import TaskError
 from raftfleet.journal import phrases
@@ -45,6 +46,7 @@ class DrillWrites:
         self.traffic: Traffic | None = None
         self.endpoints: Callable[[], Sequence[Endpoint]] = tuple
         """Returns the client endpoints through which each drill also writes."""
+        self.messaging = DrillMessaging(cluster, stop)
         self._through: dict[str, EndpointTraffic] = {}
         self._cluster = cluster
         self._waits = waits
@@ -77,6 +79,22 @@ class DrillWrites:
         missing = self.traffic.await_acknowledged(_BEFORE, _FIRST_WRITES)
         return missing or self._begin_endpoints(self.traffic)
 
+    def begin_messaging(self, *, needed: bool) -> str | None:
+        """Start the messaging workloads. Return a message if the drill then has no workload that works.
+
+        If the drill has not ``needed`` any workload, they run only at the user's request.
+        """
+        problem = self.messaging.begin(needed=needed)
+        if self.messaging.is_running:
+            self._waits.raise_if_interrupted()
+            self._waits.agreement(None)  # the new partitions can be Raft groups
+        return problem if self.traffic is None else None
+
+    @property
+    def only_messages(self) -> bool:
+        """Whether the current drill sends messages, on a product that has no key-value writes."""
+        return self.messaging.is_running and self._cluster.system.writes is None
+
     def _begin_endpoints(self, traffic: Traffic) -> str | None:
         """Start writing through each client endpoint. Return a message if one does not work."""
         cluster = self._cluster
@@ -97,10 +115,14 @@ class DrillWrites:
             for name, through in self._through.items()  # in turn, as they may create the same table
             if (problem := through.begin())
         ]
-        traffic.on_pause = lambda paused: self._on_endpoints(lambda each: each.set_paused(paused))
+        traffic.on_pause = self._set_paused
         if self._through:
             self._waits.raise_if_interrupted()
         return "; ".join(problems) or None
+
+    def _set_paused(self, paused: bool) -> None:  # noqa: FBT001 - a callback
+        self._on_endpoints(lambda each: each.set_paused(paused))
+        self.messaging.set_paused(paused)
 
     def _on_endpoints(self, act: Callable[[EndpointTraffic], None]) -> None:
         """Call ``act`` for the workloads of all client endpoints in parallel."""
@@ -125,6 +147,8 @@ class DrillWrites:
                 self.traffic.await_acknowledged(_BASELINE, _LAST_WRITES, before)
             if self._through and self._has_quorum():
                 self._await_endpoints()
+        if self.messaging.is_running and self._has_quorum():
+            self.messaging.await_delivery()
         self._waits.raise_if_interrupted()
 
     def await_writes_without(self, victim: str, timeout: float | None) -> str | None:
@@ -132,8 +156,17 @@ class DrillWrites:
 
         Returns None on success, or a message on timeout. In a leader-based system, one acknowledged
         write is enough. In a leaderless system, every remaining node has to acknowledge writes.
-        Client endpoints are awaited too, because the target's return would hide a missing failover.
+        Client endpoints and messages are awaited too, because the target's return would hide a
+        missing failover.
         """
+        missing = self._await_writes_without(victim, timeout)
+        if not missing and self.messaging.is_running and self._has_quorum():
+            undelivered = self.messaging.await_delivery(victim)
+            self._waits.raise_if_interrupted()
+            missing = undelivered if self.only_messages else None
+        return missing
+
+    def _await_writes_without(self, victim: str, timeout: float | None) -> str | None:
         traffic, cluster_state = self.traffic, self._cluster.recorder.cluster_state
         others = [
             node
@@ -166,11 +199,20 @@ class DrillWrites:
 
     def end(self) -> None:
         """Stop writing, and wait for writes in flight."""
+        self.messaging.end()
         if self.traffic is not None and self.traffic.under_way:
             self.traffic.end()
 
+    def drain_messages(self) -> None:
+        """Wait until each acknowledged message has arrived or is certainly lost, and disconnect."""
+        if self.messaging.is_running:
+            self.messaging.drain(has_quorum=self._has_quorum())
+            self.messaging.disconnect()
+
     def forget(self, *, keep_data: bool) -> None:
         """Discard the finished workload, and delete its keys unless ``keep_data`` is set."""
+        if self.messaging.is_running:
+            self.messaging.forget(keep_data=keep_data, has_quorum=self._has_quorum())
         self._on_endpoints(lambda each: each.close(keep_data=keep_data))
         traffic, self.traffic, self._through = self.traffic, None, {}
         if traffic is not None:
@@ -192,6 +234,11 @@ class DrillWrites:
             self._waits.raise_if_interrupted()
             if missing:
                 return missing
+        if self.only_messages:
+            missing = self.messaging.await_delivery(judged=False)
+            self._waits.raise_if_interrupted()
+            if missing:
+                return missing
         return self._waits.converged(deadline.left, [node]) or self._waits.agreement(deadline.left)
 
     def burst(self, kind: str, count: int, names: Sequence[str]) -> int:
@@ -201,6 +248,10 @@ class DrillWrites:
         ``kind`` of write.
         """
         self._waits.raise_if_interrupted()
+        if self.only_messages:
+            acknowledged = self.messaging.burst(count, names)
+            self._waits.raise_if_interrupted()
+            return acknowledged
         traffic, system = self._writing(), self._cluster.system
         kinds = needed(system.writes, "writes", system).kinds
         if kind not in kinds:
@@ -225,18 +276,25 @@ class DrillWrites:
         the leader. Returns a pair: the number of missing writes per node, and a warning if the data
         may be outdated (otherwise None).
         """
+        if self.only_messages:  # a replica's messages cannot be read without consuming them
+            self.messaging.set_paused(True)
+            try:
+                return {}, self._await_rest(timeout)
+            finally:
+                self.messaging.set_paused(False)
         traffic = self._writing()
         with traffic.paused():
-            if alone := self.without_quorum():
-                problem: str | None = (
-                    f"read without a quorum, possibly outdated: local data of {' and '.join(alone)}"
-                )
-            else:
-                problem = self._waits.agreement(timeout) or self._waits.converged(timeout)
+            problem = self._await_rest(timeout)
             if self._through and not traffic.under_way and self._has_quorum():
                 self._on_endpoints(EndpointTraffic.read_back)
             down = view_of(self._cluster).down
             return traffic.read_back([n for n in self._cluster.names if n not in down]), problem
+
+    def _await_rest(self, timeout: float | None) -> str | None:
+        """Wait until all live nodes have caught up. Return a warning if their data may be outdated."""
+        if alone := self.without_quorum():
+            return f"read without a quorum, possibly outdated: local data of {' and '.join(alone)}"
+        return self._waits.agreement(timeout) or self._waits.converged(timeout)
 
     def without_quorum(self) -> list[str]:
         """Return the live nodes whose Raft groups have too few running voters for a quorum."""

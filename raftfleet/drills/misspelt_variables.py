@@ -55,6 +55,8 @@ _CLUSTER: Final = (
     "raft_container_engine",
     "raft_endpoints",
     "raft_group",
+    "raft_messaging",
+    "raft_messaging_clients",
     "raft_node_id",
     "raft_output_file",
     "raft_port_offset",

@@ -141,6 +141,8 @@ def _write_and_run(
         error = control.writes.begin(declaration.rates, declaration.verification)
         if error:
             return f"the initial writes failed: {error}"
+    if error := control.writes.begin_messaging(needed=declaration.writes):
+        return f"the initial writes failed: {error}"
     with control.drill_safety(
         guarded=not declaration.allow_quorum_loss, undoes_faults=declaration.leaves != "down"
     ):
@@ -197,7 +199,9 @@ def _read_back(control: Control, *, at_rest: bool) -> str:
     """
     try:
         control.writes.end()
-        if at_rest and control.writes.traffic is not None:
+        if at_rest:
+            control.writes.drain_messages()
+        if at_rest and (control.writes.traffic is not None or control.writes.only_messages):
             control.writes.read_back(None)
     except RaftfleetError as error:
         return f"reading back failed: {error.message}"

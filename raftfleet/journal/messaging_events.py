@@ -70,6 +70,7 @@ class MessagingDescribed(Event, frozen=True, kw_only=True, tag="messaging.descri
         settings: The settings that decide these guarantees, as text, such as ``acks=all``.
         lossless: The settings that would prevent loss, as text, if ``no_loss`` is false.
         timeout: The number of seconds after which a client gives up on one operation.
+        addresses: The addresses that the clients connect to.
     """
 
     workload: str
@@ -86,12 +87,14 @@ class MessagingDescribed(Event, frozen=True, kw_only=True, tag="messaging.descri
     settings: str
     lossless: str = ""
     timeout: float = 0.0
+    addresses: tuple[str, ...] = ()
 
 
 class MessagingOmitted(Event, frozen=True, kw_only=True, tag="messaging.omitted"):
     """The product has the messaging clients ``workloads``, but this drill did not run them.
 
-    ``reason`` is "" if they were not selected. Otherwise it explains why they could not run.
+    ``reason`` is "" if they were not selected. Otherwise it explains why they could not run. If this
+    event follows a workload's `MessagingDescribed`, the drill gave that workload up before any fault.
     ``covered`` names the part of the product that the drill's key-value writes reach, if known.
     """
 

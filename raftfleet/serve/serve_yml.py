@@ -28,7 +28,17 @@ if TYPE_CHECKING:
 __all__ = ["Schedule", "Settings", "read_settings"]
 
 _KEYS = ("cluster", "poll_interval", "time_zone", "drills")
-_DRILL_KEYS = ("name", "drill", "cron", "every", "time_zone", "jitter", "rounds", "vars")
+_DRILL_KEYS = (
+    "name",
+    "drill",
+    "cron",
+    "every",
+    "time_zone",
+    "jitter",
+    "rounds",
+    "messaging",
+    "vars",
+)
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._+-]{0,62}")
 _SHORTEST_POLL = 0.1
 _SHORTEST_EVERY = 1.0
@@ -234,8 +244,12 @@ class _Reader:
         return int(given)
 
     def variables(self) -> Mapping[str, Any]:
-        """Return the extra variables from `vars:`."""
+        """Return the extra variables from `vars:`, with the one that `messaging:` stands for."""
         given = self.given.get("vars") or {}
         if not isinstance(given, dict):
             raise self.wrong("vars", "a mapping of variables")
-        return given
+        if (clients := self.given.get("messaging")) is None:
+            return given
+        if not isinstance(clients, bool | str | list):
+            raise self.wrong("messaging", "true, false or a list of messaging clients")
+        return {**given, "raft_messaging_clients": clients}

@@ -117,6 +117,8 @@ def _why_unverifiable(system: System, drill: Declaration) -> str:
     """Return why a product's adapter cannot supply the data for a drill's checks, or "" if it can."""
     for check in (*drill.expects, *drill.forbids):
         part = NEEDS.get(check, "")
+        if part == "writes" and system.messaging:  # its messages are judged instead
+            continue
         if part in PARTS and getattr(system, part) is None and part not in system.inapplicable:
             missing = f"the adapter of {system.name} does not support {part}"
             return f"{missing}: {why}" if (why := system.why_lacking.get(part)) else missing

@@ -5,9 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from raftfleet.errors import UsageError
-from raftfleet.inventory import mark_of
-from raftfleet.unavailable import Unavailable
+from .cluster_variables import cluster_variable
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -27,23 +25,11 @@ def endpoints_of(fleet: Fleet, connections: Connections) -> tuple[Endpoint, ...]
 
     Raises `UsageError` if `raft_endpoints` is invalid, or differs between the nodes.
     """
-    values = {
-        name: value
-        for name, host in fleet.hosts.items()
-        if (value := fleet.variables(host).get(_VARIABLE)) is not None
-    }
-    if not values:
+    value, mark = cluster_variable(fleet, _VARIABLE)
+    if value is None:
         return ()
     from raftfleet.workload.endpoints.settings import parse_endpoints  # noqa: PLC0415 - only for endpoints
 
-    (first, value), *others = values.items()
-    for other, other_value in others:
-        if other_value != value and not isinstance(value, Unavailable):
-            raise UsageError(
-                f"`{_VARIABLE}` differs between the nodes {first} and {other}",
-                hint=f"set it once, in the variables of the inventory group {fleet.group}",
-            )
-    mark = mark_of(fleet.hosts[first].variables.get(_VARIABLE))
     endpoints = parse_endpoints(
         value, fleet.system, fleet.inventory.hosts, fleet.system_folders[0], mark
     )

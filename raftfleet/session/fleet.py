@@ -101,10 +101,10 @@ class Fleet:
             options.extra_vars,
             *(h.variables for h in self.inventory.hosts.values()),
         ):
-            if "raft_endpoints" in variables:
-                from raftfleet.workload.endpoints.credentials import conceal_passwords  # noqa: PLC0415 - only for endpoints
+            for name in variables.keys() & {"raft_endpoints", "raft_messaging"}:
+                from raftfleet.workload.credentials import conceal_passwords  # noqa: PLC0415 - rarely needed
 
-                conceal_passwords(variables["raft_endpoints"])
+                conceal_passwords(variables[name])
         self._finder = ClusterFinder(self._loaded, self._setting, self._has_coordinator)
         self.inventory = self._for_selected(self._loaded)
         self._check_connections()

@@ -56,14 +56,15 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
     codes = [error.exit_code for error in failed.values()]
     nodes = [node.identity for node in session.fleet.nodes]
     residual_keys = list(find_residual_keys(session.options.runs, nodes))
-    endpoint_codes = list(_remove_endpoint_keys(session, report))
-    codes += endpoint_codes
+    client_codes = list(_remove_endpoint_keys(session, report))
+    client_codes += session.messaging.remove_residue(session.recorder, session.clock, report)
+    codes += client_codes
     codes += [_remove_keys(control, keys, report) for keys in residual_keys]
     control.waits.disagreement()
     stuck = list(advice_for_stuck_nodes(control, before, session.options))
     for line in stuck:
         report(line)
-    if not (dead or left or unready or failed or residual_keys or endpoint_codes or stuck):
+    if not (dead or left or unready or failed or residual_keys or client_codes or stuck):
         report("nothing to heal")
     cluster_state = session.recorder.cluster_state
     if cluster_state.live() and len(cluster_state.leaders()) < len(cluster_state.groups):

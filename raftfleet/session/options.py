@@ -68,6 +68,8 @@ class RunOptions:
     exports: ExportOptions = field(default_factory=ExportOptions)
     limits: Mapping[str, TimeLimit] = field(default_factory=dict)
     """Time limits for drills, keyed by variable name, such as `max_failover` or `max_latency`."""
+    all_messaging: bool = False
+    """Whether drills also try the messaging clients that are off by default, as `validate` does."""
     junit: Path | None = None
     """The file that receives the result as JUnit XML."""
     ansible: AnsibleSettings = field(default_factory=ansible_settings)

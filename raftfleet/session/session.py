@@ -75,6 +75,7 @@ if TYPE_CHECKING:
     from raftfleet.systems import Node
 
     from .fleet import Variables
+    from .messaging import SessionMessaging
     from .options import RunOptions
     from .shipped_drills import Step
 
@@ -501,6 +502,13 @@ class Session:
         return self._control.cluster.settings.nodes if asked else self.fleet.nodes
 
     @cached_property
+    def messaging(self) -> SessionMessaging:
+        """The messaging workloads of the cluster."""
+        from .messaging import SessionMessaging  # noqa: PLC0415 - only for a cluster
+
+        return SessionMessaging(self.fleet, self.connections, self.options)
+
+    @cached_property
     def _control(self) -> Control:
         from raftfleet.cluster import Control  # noqa: PLC0415
         from raftfleet.cluster.coordinator_members import stop_store_members  # noqa: PLC0415 - only for a cluster
@@ -521,6 +529,7 @@ class Session:
             watch_dcs=(lambda control: watching_dcs(control, dcs)) if uses_dcs else None,
         )
         control.writes.endpoints = lambda: endpoints_of(self.fleet, self.connections)
+        control.writes.messaging.selection = lambda: self.messaging.selection(self.nodes_as_started)
         control.other_clusters = OtherClusters(
             control, related.selected_name, related.topology, related.control_named
         )
@@ -667,6 +676,7 @@ class Session:
             return
         self.probes.check()
         endpoints_of(self.fleet, self.connections)  # rejects invalid settings early
+        self.messaging.selection()
         warnings = refuse_misspelt(
             given,
             drills,

@@ -18,7 +18,7 @@ from raftfleet.report import LiveConsole, Terminal
 from raftfleet.session import ExportOptions, Session, Step
 from raftfleet.session.applicability import assess
 from raftfleet.session.heal import heal
-from raftfleet.session.messages import say
+from raftfleet.session.messages import say, warn
 from raftfleet.session.shipped_drills import drills
 from raftfleet.shipped import shipped
 
@@ -73,7 +73,7 @@ class Survey(Record, frozen=True):
                 product=self.cluster.system,
                 machines=self.cluster.hosts,
                 depends_on=self.cluster.depends_on,
-                holds_data=session.fleet.system.writes is not None,
+                holds_data=bool(session.fleet.system.writes or session.fleet.system.messaging),
                 limits=limits_of(session),
                 accepted=accepted_failures(session, sorted(known)),
                 drills=[
@@ -95,6 +95,9 @@ class Survey(Record, frozen=True):
         prepared = session.prepare(
             [drill.step(session.options.extra_vars) for drill in self.drills]
         )
+        for omitted in session.messaging.selection().omitted:
+            if omitted.reason:
+                warn(f"{plan.name}: message delivery will not be tested: {omitted.reason}")
         plan.machines = tuple(dict.fromkeys([*plan.machines, *_addresses(session)]))
         for refusal in session.refusals():
             raise refusal
@@ -156,10 +159,18 @@ class Recover(Record, frozen=True):
             if down:
                 with _unsaved_session(options) as session:
                     session.run(session.prepare([Step(shipped("playbooks", "start.yml"))]))
+                with _unsaved_session(options) as session:
+                    _remove_messaging_residue(session)
             with _unsaved_session(options) as session:
                 return _why_unhealthy(session)
         except RaftfleetError as error:
             return _described(error)
+
+
+def _remove_messaging_residue(session: Session) -> None:
+    """Delete the topics and queues that a drill could not delete, because it left the nodes down."""
+    if session.fleet.system.messaging:
+        heal(session, lambda _: None)
 
 
 def _unsaved_session(options: RunOptions) -> Session:

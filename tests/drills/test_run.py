@@ -32,6 +32,7 @@ class Scene:
     nodes = ()
     reaction = 7.0
     unobservable = ""
+    only_messages = False
 
     def __init__(
         self,
@@ -56,6 +57,7 @@ class Scene:
             check=lambda _: self.did.append("check"),
             writes=("register",),
             setup=None,
+            messaging={},
             forwards_reads=False,
         )
         self.cluster = SimpleNamespace(
@@ -96,6 +98,12 @@ class Scene:
         self.did.append(f"write {rates.total:g}")
         self.traffic = object()
         return self._refused
+
+    def begin_messaging(self, *, needed: bool) -> None:
+        del needed
+
+    def drain_messages(self) -> None:
+        pass
 
     def end(self) -> None:
         self.did.append("write no more")

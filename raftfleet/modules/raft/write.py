@@ -23,7 +23,7 @@ class RaftWrite(RaftModule):
     """Send writes as fast as the cluster accepts them, round-robin through several nodes.
 
     The drill records these writes like those of its continuous workload. It later checks that they
-    were not lost, and deletes the keys.
+    were not lost, and deletes the keys. On a product that has only messaging, the writes are messages.
 
     Arguments:
         count: The number of writes (required).
@@ -50,7 +50,7 @@ class RaftWrite(RaftModule):
         """Send `count` writes to the cluster. The task fails if none of them is acknowledged."""
         control, count = self.checked_control(context), arguments["count"]
         writes = control.system.writes
-        if writes is None:
+        if writes is None and not control.system.messaging:
             return self.skip_unsupported("writes")
         if count < 1:
             raise TaskError(
@@ -77,7 +77,7 @@ class RaftWrite(RaftModule):
                     "`exceed_budget: true` to allow log compaction",
                 )
         context.progress(f"writing {count} times through {', '.join(wanted)}")
-        kind = arguments["kind"] or min(writes.kinds)
+        kind = arguments["kind"] or (min(writes.kinds) if writes else "create")
         acknowledged = control.writes.burst(kind, count, wanted)
         values = {"acknowledged": acknowledged}
         if not acknowledged:

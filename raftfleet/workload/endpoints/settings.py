@@ -8,18 +8,15 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
 
-from msgspec.structs import replace
-
 from raftfleet.clock import seconds_in
 from raftfleet.errors import UsageError
 from raftfleet.inventory.marked import plain
 from raftfleet.systems.client import Target
 from raftfleet.systems.drivers import client_class
-from raftfleet.systems.setting_errors import mark_at, nearest_hint, setting_error
+from raftfleet.systems.setting_errors import mark_at, nearest_hint
 from raftfleet.unavailable import Unavailable
-
-from .connection import describe_error
-from .credentials import conceal_passwords, without_login
+from raftfleet.workload.connection import describe_error
+from raftfleet.workload.credentials import conceal_passwords, secret_setting_error, without_login
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -89,8 +86,7 @@ def parse_endpoints(
 
 
 def _reject(message: str, mark: Mark | None, hint: str | None) -> NoReturn:
-    # The error must not quote the file, because neighbouring lines can hold a password.
-    raise setting_error(message, mark and replace(mark, source=None), hint) from None
+    raise secret_setting_error(message, mark, hint) from None
 
 
 class _Settings:

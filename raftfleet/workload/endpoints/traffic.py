@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.analysis.endpoints import IN_A_ROW, works_since
 from raftfleet.clock import Deadline
 from raftfleet.journal import endpoint_events as ev
+from raftfleet.workload.connection import ClientError, Connector
 
-from .connection import ClientError, Connection, Connector
+from .connection import Connection
 from .writer import CONNECTIONS, EndpointWriter
 
 if TYPE_CHECKING:

@@ -6,10 +6,11 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal import endpoint_events as ev
 from raftfleet.systems.protocol import Ack, Refused
+from raftfleet.workload.connection import ClientError
 from raftfleet.workload.keys import Creates
 from raftfleet.workload.writer import Writer, outcome_name
 
-from .connection import ClientError, Connection
+from .connection import Connection
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -18,9 +19,8 @@ if TYPE_CHECKING:
     from raftfleet.journal import Recorder
     from raftfleet.systems.client import Target
     from raftfleet.systems.protocol import WriteOutcome
+    from raftfleet.workload.connection import Connector
     from raftfleet.workload.writer import Missed, Write
-
-    from .connection import Connector
 
 __all__ = ["CONNECTIONS", "EndpointWriter", "possible_keys"]
 

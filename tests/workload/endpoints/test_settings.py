@@ -10,7 +10,7 @@ from raftfleet import redaction
 from raftfleet.errors import UsageError
 from raftfleet.inventory import load_inventory
 from raftfleet.systems import system_named
-from raftfleet.workload.endpoints.credentials import conceal_passwords, without_login
+from raftfleet.workload.credentials import conceal_passwords, without_login
 from raftfleet.workload.endpoints.settings import parse_endpoints
 
 if TYPE_CHECKING:

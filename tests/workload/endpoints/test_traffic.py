@@ -19,8 +19,9 @@ from raftfleet.journal import endpoint_events as ev
 from raftfleet.journal.events import DrillStarted
 from raftfleet.systems.drivers import load_client
 from raftfleet.workload import Ack, Client, Refused, Target, Unknown
+from raftfleet.workload.connection import Connector
 from raftfleet.workload.endpoints import traffic
-from raftfleet.workload.endpoints.connection import Connection, Connector
+from raftfleet.workload.endpoints.connection import Connection
 from raftfleet.workload.endpoints.residue import find_endpoint_residue
 from raftfleet.workload.endpoints.settings import Endpoint
 

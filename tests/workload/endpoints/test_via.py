@@ -7,7 +7,8 @@ from contextlib import closing
 from typing import TYPE_CHECKING
 
 from raftfleet.workload import Ack, Client, Refused, Target, Unknown
-from raftfleet.workload.endpoints.connection import Connection, Connector
+from raftfleet.workload.connection import Connector
+from raftfleet.workload.endpoints.connection import Connection
 from tests.transport.conftest import ssh, sshd  # noqa: F401 - fixtures
 from tests.transport.sshd import free_port
 

@@ -1,14 +1,20 @@
-"""Keeps the credentials in a client endpoint's address and options out of all output."""
+"""Keeps the credentials in a workload client's address and options out of all output."""
 
 from __future__ import annotations
 
 import re
-from typing import Final
+from typing import TYPE_CHECKING, Final
 from urllib.parse import unquote
 
-from raftfleet.redaction import HIDDEN, conceal, secrets_in
+from msgspec.structs import replace
 
-__all__ = ["conceal_passwords", "without_login"]
+from raftfleet.redaction import HIDDEN, conceal, secrets_in
+from raftfleet.systems.setting_errors import setting_error
+
+if TYPE_CHECKING:
+    from raftfleet.errors import Mark, UsageError
+
+__all__ = ["conceal_passwords", "secret_setting_error", "without_login"]
 
 _LOGIN: Final = re.compile(r"(?P<before>^|://|,)(?P<login>(?:(?!://).)*)@(?=[^@]*(?:://|$))")
 """Matches USER:PASSWORD@ in each URL of an address. The password may contain any character."""
@@ -22,13 +28,18 @@ def without_login(address: str) -> str:
     return _LOGIN.sub(r"\g<before>", _PARAMETER.sub(rf"\1{HIDDEN}", address))
 
 
-def conceal_passwords(endpoints: object) -> None:
-    """Mask the passwords in a value of `raft_endpoints` in all later journal events and logs.
+def conceal_passwords(settings: object) -> None:
+    """Mask the passwords in `raft_endpoints` or `raft_messaging` in all later events and logs.
 
     The value does not have to be valid, so that this can run before any error is reported.
     """
-    conceal(secrets_in(endpoints, secret=False))
-    for text in secrets_in(endpoints, secret=True):
+    conceal(secrets_in(settings, secret=False))
+    for text in secrets_in(settings, secret=True):
         passwords = [match[2].strip("'") for match in _PARAMETER.finditer(text)]
         passwords += [match["login"].partition(":")[2] for match in _LOGIN.finditer(text)]
         conceal([*passwords, *map(unquote, passwords)])
+
+
+def secret_setting_error(message: str, mark: Mark | None, hint: str | None) -> UsageError:
+    """Return an error that gives a setting's position, but quotes no lines that may hold a password."""
+    return setting_error(message, mark and replace(mark, source=None), hint)

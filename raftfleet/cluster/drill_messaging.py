@@ -1,0 +1,122 @@
+"""Starts, drains and removes the messaging workloads of each drill."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING
+
+from raftfleet.cluster.concurrently import on_each
+from raftfleet.journal.messaging_events import MessagingOmitted
+from raftfleet.workload.messaging.settings import Selection
+from raftfleet.workload.messaging.traffic import MessagingTraffic
+
+if TYPE_CHECKING:
+    import threading
+    from collections.abc import Callable, Sequence
+
+    from raftfleet.cluster.cluster import Cluster
+
+__all__ = ["DrillMessaging"]
+
+
+class DrillMessaging:
+    """Runs the producers and consumers of successive drills, for all messaging clients in parallel."""
+
+    def __init__(self, cluster: Cluster, stop: threading.Event) -> None:
+        self.selection: Callable[[], Selection] = Selection
+        """Returns the messaging workloads that each drill runs."""
+        self._cluster = cluster
+        self._stop = stop
+        self._token = os.urandom(3).hex()
+        self._started = 0
+        self._traffic: dict[str, MessagingTraffic] = {}
+
+    @property
+    def is_running(self) -> bool:
+        """Whether the current drill has a messaging workload."""
+        return bool(self._traffic)
+
+    def begin(self, *, needed: bool) -> str | None:
+        """Start the workloads, and wait until each delivers messages or its deadline passes.
+
+        If the drill has not ``needed`` any workload, they run only at the user's request. Returns
+        a message if no workload had any message acknowledged, and otherwise None.
+        """
+        selection, cluster = self.selection(), self._cluster
+        if not (needed or selection.requested):
+            return None
+        for omitted in selection.omitted:
+            cluster.recorder.record(omitted)
+        for workload in selection.workloads:
+            self._started += 1
+            self._traffic[workload.name] = MessagingTraffic(
+                workload,
+                cluster.recorder,
+                cluster.clock,
+                prefix=f"raftfleet-{self._token}-m{self._started}-",
+                wait_timeout=cluster.settings.wait_timeout,
+                stop=self._stop,
+            )
+        problems = self._on_each(MessagingTraffic.begin)
+        usable = any(traffic.can_send for traffic in self._traffic.values())
+        for name, problem in problems.items():
+            traffic = self._traffic[name]
+            if traffic.workload.optional and not (traffic.can_send or self._stop.is_set()):
+                traffic.disconnect()
+                traffic.remove(has_quorum=True)
+                cluster.recorder.record(MessagingOmitted(workloads=(name,), reason=problem))
+                del self._traffic[name]
+        return None if usable else _joined(problems)
+
+    def _on_each(self, act: Callable[[MessagingTraffic], str | None]) -> dict[str, str]:
+        """Call ``act`` for all workloads in parallel, and return the problems that it returns."""
+        results: dict[str, str | None] = dict.fromkeys(self._traffic)
+
+        def run(name: str) -> None:
+            results[name] = act(self._traffic[name])
+
+        for error in on_each(self._traffic, run).values() if self._traffic else ():
+            raise error
+        return {name: problem for name, problem in results.items() if problem}
+
+    def set_paused(self, paused: bool) -> None:  # noqa: FBT001 - a callback
+        """Stop all producers and wait for their messages in flight, or start them again."""
+        self._on_each(lambda traffic: traffic.set_paused(paused))
+
+    def await_delivery(self, without: str = "", *, judged: bool = True) -> str | None:
+        """Wait until new messages are delivered on all healthy nodes. Return a message on timeout.
+
+        ``without`` names a node that is still unavailable. If ``judged`` is true, the wait is
+        recorded for the checks.
+        """
+        return _joined(self._on_each(lambda each: each.await_delivery(without, judged=judged)))
+
+    def burst(self, count: int, nodes: Sequence[str]) -> int:
+        """Send ``count`` extra messages with the first client; return how many were acknowledged."""
+        usable = (traffic for traffic in self._traffic.values() if traffic.can_send)
+        return next((traffic.burst(count, nodes) for traffic in usable), 0)
+
+    def end(self) -> None:
+        """Stop all producers for the rest of the drill."""
+        self._on_each(MessagingTraffic.end)
+
+    def drain(self, *, has_quorum: bool) -> None:
+        """Wait until every acknowledged message has arrived or is certainly lost."""
+        self._on_each(lambda traffic: traffic.drain(has_quorum=has_quorum))
+
+    def disconnect(self) -> None:
+        """Stop all producers and consumers, and close their connections."""
+        self._on_each(MessagingTraffic.disconnect)
+
+    def forget(self, *, keep_data: bool, has_quorum: bool) -> None:
+        """Discard the workloads, and delete their topics and queues unless ``keep_data`` is set."""
+        try:
+            self.disconnect()
+        finally:
+            if not keep_data:
+                self._on_each(lambda traffic: traffic.remove(has_quorum=has_quorum))
+            self._traffic = {}
+
+
+def _joined(problems: dict[str, str]) -> str | None:
+    return "; ".join(f"{name}: {problem}" for name, problem in problems.items()) or None

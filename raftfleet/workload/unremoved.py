@@ -1,0 +1,63 @@
+"""Finds the test data that earlier runs created through a client class and did not delete."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, TypeVar
+
+from raftfleet.errors import JournalError
+from raftfleet.journal import list_runs, runs_of
+from raftfleet.journal.endpoint_events import EndpointDescribed
+from raftfleet.journal.events import DrillStarted
+from raftfleet.journal.messaging_events import MessagingDescribed
+from raftfleet.journal.reader import journal_of, parse_journal, unpacked
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from raftfleet.journal import Journal
+    from raftfleet.journal.endpoint_events import EndpointKeysRemoved
+    from raftfleet.journal.events import Event
+    from raftfleet.journal.messaging_events import MessagingRemoved
+
+__all__ = ["unremoved"]
+
+E = TypeVar("E", EndpointDescribed, MessagingDescribed)
+
+
+def unremoved(
+    runs: Path, created: type[E], removed: type[EndpointKeysRemoved | MessagingRemoved]
+) -> Iterator[tuple[str, Journal, E]]:
+    """Yield (run name, journal, event) for each ``created`` event without a ``removed`` event.
+
+    ``runs`` is the directory that contains the run directories. Data that a run kept on purpose, or
+    that a later run deleted, is omitted.
+    """
+    journals = dict(_journals(runs, _tag(created), _tag(removed)))
+    gone = {
+        event.prefix
+        for journal in journals.values()
+        for event in journal.of(removed)
+        if not event.reason
+    }
+    for run, journal in journals.items():
+        for event in journal.of(created):
+            drills = [drill for drill in journal.of(DrillStarted) if drill.seq < event.seq]
+            if drills and not drills[-1].keep_data and event.prefix not in gone:
+                yield run, journal, event
+
+
+def _tag(kind: type[Event]) -> bytes:
+    return f'"{kind.__struct_config__.tag}"'.encode()
+
+
+def _journals(runs: Path, created: bytes, removed: bytes) -> Iterator[tuple[str, Journal]]:
+    """Yield (run name, journal) for each run in which the counts of two kinds of events differ."""
+    for directory in (run for entry in list_runs(runs) for run in runs_of(entry)):
+        with suppress(JournalError, OSError):  # a corrupt journal cannot identify its data
+            file = journal_of(directory)
+            raw = unpacked(file.read_bytes(), file)
+            removals = [part.partition(b"\n")[0] for part in raw.split(removed)[1:]]
+            if raw.count(created) != sum(b'"reason"' not in line for line in removals):
+                yield directory.name, parse_journal(raw, file, live=True)

@@ -1,0 +1,119 @@
+"""A session selects a cluster's messaging clients, and rejects bad settings before a drill starts."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING, Any
+
+import pytest
+import yaml
+
+from raftfleet import redaction
+from raftfleet.errors import UsageError
+from raftfleet.session import RunOptions, Session
+from raftfleet.session.shipped_drills import Step
+from raftfleet.shipped import shipped
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+FAKE = "tests.workload.messaging.fake_broker"
+CRASH = Step(shipped("playbooks", "crash.yml"))
+
+
+@pytest.fixture(autouse=True)
+def _isolated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(redaction, "_concealed", set())
+    monkeypatch.chdir(tmp_path)
+
+
+def session_with(directory: Path, *, all_messaging: bool = False, **variables: Any) -> Session:
+    hosts = {f"n{n}": {"ansible_host": f"127.0.0.{n}", "ansible_port": 1} for n in (1, 2, 3)}
+    inventory = {"raft": {"hosts": hosts, "vars": {"raft_system": "nats", **variables}}}
+    (file := directory / "hosts.yml").write_text(yaml.safe_dump(inventory))
+    return Session(RunOptions(inventories=[file], keep=False, all_messaging=all_messaging))
+
+
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        ({}, []),
+        ({"raft_messaging_clients": True}, [("jetstream", False)]),
+        ({"raft_messaging_clients": "jetstream"}, [("jetstream", False)]),
+        ({"all_messaging": True}, [("jetstream", True)]),
+        ({"all_messaging": True, "raft_messaging_clients": "false"}, []),
+        ({"raft_messaging": {"kafka": {"acks": 1}}}, []),
+        (
+            {"raft_messaging": {"own": {"port": 9, "client": f"{FAKE}:FakeClient"}}},
+            [("own", False)],
+        ),
+    ],
+)
+def test_the_selected_clients(tmp_path: Path, settings: Any, expected: object) -> None:
+    with session_with(tmp_path, **settings) as session:
+        selection = session.messaging.selection()
+    assert [(workload.name, workload.optional) for workload in selection.workloads] == expected
+    omitted = [name for event in selection.omitted for name in event.workloads]
+    assert omitted == ([] if "jetstream" in str(expected) else ["jetstream"])
+
+
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        ("jetstream", "must map the name of each messaging client"),
+        ({"jetstrem": {}}, "did you mean jetstream?"),
+        ({"jetstream": {"replica": 1}}, "messaging client jetstream: there is no option `replica`"),
+        ({"jetstream": {"replicas": 9}}, "use a number from 1 to 5"),
+        ({"jetstream": {"rate": 0}}, "`rate` must be a positive number"),
+        ({"jetstream": {"timeout": "soon"}}, "`timeout` must be a positive duration"),
+        ({"jetstream": {"port": 70000}}, "`port` is 70000"),
+        ({"jetstream": {"client": f"{FAKE}:Broker"}}, "derive the class from"),
+    ],
+)
+def test_a_bad_setting_is_rejected_when_a_drill_is_loaded(
+    tmp_path: Path, settings: object, expected: str
+) -> None:
+    session = session_with(tmp_path, raft_messaging=settings, raft_messaging_clients=True)
+    with session, pytest.raises(UsageError) as raised:
+        session.prepare([CRASH])
+    assert expected in f"{raised.value} {raised.value.hint}"
+
+
+def test_a_missing_extra_stops_a_drill_but_not_a_validation(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(sys.modules, "nats", None)
+    with session_with(tmp_path, all_messaging=True) as session:
+        (omitted,) = session.messaging.selection().omitted
+    assert "pip install 'raftfleet[nats]'" in omitted.reason
+    session = session_with(tmp_path, raft_messaging_clients="all")
+    with session, pytest.raises(UsageError, match="needs the Python library nats"):
+        session.prepare([CRASH])
+
+
+def test_the_plan_lists_the_workload_and_its_password_is_concealed(tmp_path: Path) -> None:
+    settings = {"jetstream": {"user": "u", "password": "hunter22", "partitions": 2, "rate": 5}}
+    lines: list[str] = []
+    with session_with(tmp_path, raft_messaging=settings, raft_messaging_clients=True) as session:
+        assert redaction.mask_concealed("hunter22") == redaction.HIDDEN
+        session.messaging.report(lines.append)
+    assert "".join(lines) == (
+        "messaging jetstream: 5 messages a second through 127.0.0.1:4222, 127.0.0.2:4222, "
+        "127.0.0.3:4222; partitions: 2; replicas=3, deduplication=true"
+    )
+
+
+def test_clients_follow_the_ssh_and_tls_settings_of_the_nodes(tmp_path: Path) -> None:
+    routing = {"own": {"port": 9, "client": f"{FAKE}:RoutingClient"}}
+    variables: Any = {
+        "api_via": "ssh",
+        "api_scheme": {"client": "https"},
+        "raft_messaging": routing,
+    }
+    with session_with(tmp_path, raft_messaging_clients=True, **variables) as session:
+        jetstream, own = session.messaging.selection().workloads
+    address = jetstream.addresses["n2"]
+    assert address.transport is not None
+    assert (address.target.address, address.target.options["tls"]) == ("127.0.0.1:4222", True)
+    assert address.target.options["server_name"] == "127.0.0.2"
+    assert own.servers == ("127.0.0.1:9,127.0.0.2:9,127.0.0.3:9",)
