@@ -65,7 +65,8 @@ def stall_subject(stall: Stall) -> str:
     client = f"{stall.client} (on {stall.node})" if stall.node else stall.client
     if stall.side == "producer":
         return f"the producer {client} had no message acknowledged in {stall.partition}"
-    return f"the subscription {client} received no message from {stall.partition}"
+    reader = f"the consumer on {stall.node}" if stall.node else f"the subscription {stall.client}"
+    return f"{reader} received no message from {stall.partition}"
 
 
 def _recovery(window: DrillFacts, result: MessagingResult) -> Iterator[Finding]:
@@ -79,7 +80,7 @@ def _recovery(window: DrillFacts, result: MessagingResult) -> Iterator[Finding]:
             yield _gap(result, f"{text}, but much of that time was not observed", HINT_GAP)
     if result.failed_waits or result.recovered or window.cut or window.drill.leaves == "down":
         return
-    lasting = [stall for stall in result.stalls if not stall.ended]
+    lasting = [stall for stall in result.stalls if not stall.ended and stall.counted.lo]
     if stall := max(lasting, key=lambda stall: stall.counted.lo, default=None):
         text = f"{stall_subject(stall)} for the last {stall.bounds.lo:.1f} s of the drill"
         text += f"; last error: {stall.error}" if stall.error else ""

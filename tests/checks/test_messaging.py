@@ -302,6 +302,16 @@ def test_clients_of_a_partitioned_node_do_not_count_against_the_limits() -> None
     assert (stall.node, stall.on_faulty_node, stall.cause) == ("n1", True, "partition of n1")
 
 
+def test_a_competing_consumer_may_stay_idle_after_its_node_has_returned() -> None:
+    bus = MessagingStory(pinned=True).works()
+    bus.receive(bus.send(), "c1").story.fault("partition", "n1")
+    bus.run(1).story.undo("partition", "n1")
+    journal = bus.run(3).end()
+    assert problems(journal) == {}
+    (stall,) = result(journal).stalls
+    assert (stall.client, stall.bounds.lo) == ("c1", pytest.approx(1, abs=0.01))
+
+
 def test_time_without_a_quorum_does_not_count_against_the_limit() -> None:
     bus = MessagingStory(drill(outage=1), pinned=True).works()
     bus.story.fault("partition", "n1").fault("partition", "n2")

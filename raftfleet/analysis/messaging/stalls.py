@@ -13,6 +13,8 @@ from itertools import pairwise
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
+from msgspec.structs import replace
+
 from raftfleet.analysis.outages import Outage, outage_cause
 from raftfleet.analysis.spans import joined, longer, total, within, without
 from raftfleet.journal.values import Interval
@@ -112,9 +114,21 @@ def measure_stalls(
         cut_off = [(stall.start, stall.end) for stall in stalls if stall.on_faulty_node]
         supplied[stream.partition] += without(stream.active, cut_off)
     for stream in _consumer_streams(history, supplied):
-        shares = stream.client not in history.described.subscriptions
-        # A consumer that shares a subscription is also idle if the others receive its messages.
-        yield from (stall for stall in meter.stalls(stream) if stall.on_faulty_node or not shares)
+        stalls = meter.stalls(stream)
+        if stream.client in history.described.subscriptions:
+            yield from stalls
+        else:
+            yield from (_while_absent(history, stall) for stall in stalls if stall.on_faulty_node)
+
+
+def _while_absent(history: History, stall: Stall) -> Stall:
+    """Limit the stall of a competing consumer to the time in which its node was unavailable.
+
+    At other times it can be idle only because the other consumers receive all messages.
+    """
+    absent = total(within(history.absent(stall.node), stall.start, stall.end))
+    bounds = Interval(min(absent, stall.bounds.lo), stall.bounds.hi)
+    return replace(stall, bounds=bounds, counted=Interval(0.0, 0.0))
 
 
 def _producer_streams(history: History) -> Iterator[_Stream]:
