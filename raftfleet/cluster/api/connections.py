@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import threading
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import CertificateError, ForwardingError, UnreachableError
@@ -18,13 +18,15 @@ from raftfleet.systems.queries import HttpQuery
 from raftfleet.transport.deadline_socket import left
 
 from .exchange import HttpExchangeError, exchange, request
+from .frames import exchange_frames
 from .routes import DirectRoute
 from .streams import HttpStream
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
     from raftfleet.journal.values import Port
+    from raftfleet.systems.frames import Exchange
     from raftfleet.systems.protocol import Node
     from raftfleet.systems.queries import Query, Response
     from raftfleet.transport.protocol import Transport, Tunnel
@@ -91,9 +93,26 @@ class NodeAccess:
             response = self._on_host.ask(query, timeout=timeout)
             return Answer(response.status, {}, response.text.encode())
         until = time.monotonic() + timeout
+        with self._connection(port, timeout) as connection:
+            return connection.exchange(method, path, body, headers or {}, until)
+
+    def exchange(
+        self, port: str, message: bytes, *, timeout: float, login: Callable[[Exchange], None]
+    ) -> bytes:
+        """Send a length-prefixed binary message, and return the response. Errors are as in `request`.
+
+        ``login`` is called first on every new connection.
+        """
+        until = time.monotonic() + timeout
+        with self._connection(port, timeout) as connection:
+            return connection.exchange_frames(message, until, login)
+
+    @contextmanager
+    def _connection(self, port: str, timeout: float) -> Iterator[_Connection]:
+        """Lend a connection to a port for one request, and close it if the request fails."""
         connection = self._take(port)
         try:
-            answer = connection.exchange(method, path, body, headers or {}, until)
+            yield connection
         except TimeoutError:
             self._drop(connection)
             raise connection.failure(f"no answer within {timeout:g} s") from None
@@ -110,7 +129,6 @@ class NodeAccess:
             self._drop(connection)
             raise
         self._keep(port, connection)
-        return answer
 
     def stream(
         self, port: str, path: str, body: bytes, headers: Mapping[str, str], *, timeout: float
@@ -208,7 +226,7 @@ class NodeAccess:
 
 
 class _Connection:
-    """An HTTP connection to one port, opened on first use."""
+    """A connection to one port, opened on first use."""
 
     def __init__(self, route: Route, port: Port) -> None:
         self._route = route
@@ -238,6 +256,17 @@ class _Connection:
         if not self._last.is_kept:
             self.close()
         return self._last.answer
+
+    def exchange_frames(
+        self, message: bytes, until: float, login: Callable[[Exchange], None]
+    ) -> bytes:
+        """Send a length-prefixed message, and return the response if it arrives by the time ``until``."""
+        self._sent, previous = False, self._tunnel
+        tunnel = self._ready(until)
+        self._sent = True
+        if tunnel is not previous:
+            login(lambda step: exchange_frames(tunnel, step, until))
+        return exchange_frames(tunnel, message, until)
 
     def _ready(self, until: float) -> Tunnel:
         if self._tunnel is not None and not self._tunnel.pending:
