@@ -14,6 +14,7 @@ from .exits_graceful import EXITS_GRACEFUL
 from .failover_in_interval import FAILOVER_IN_INTERVAL
 from .latency import LATENCY
 from .leader_moves import LEADER_MOVES
+from .leader_steps_down import LEADER_STEPS_DOWN
 from .leader_undisturbed import LEADER_UNDISTURBED
 from .linearizable import READS_AND_WRITES_IN_ORDER
 from .locks_hold import LOCKS_HOLD
@@ -69,6 +70,7 @@ CHECKS: Mapping[str, Check] = {
         APPLIED_WITHIN_LOG,
         LEADER_MOVES,
         LEADER_UNDISTURBED,
+        LEADER_STEPS_DOWN,
         FAILOVER_IN_INTERVAL,
         SPLIT_VOTES,
         SPLIT_BRAIN,

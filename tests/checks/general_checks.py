@@ -8,6 +8,7 @@ from raftfleet.checks.message_findings import MESSAGING_CHECKS
 _OPTIONAL = {
     "endpoints",
     "latency",
+    "leader-steps-down",
     "maintenance-completes",
     "probes",
     "switchover-completes",
