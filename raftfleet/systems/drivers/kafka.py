@@ -121,14 +121,11 @@ class KafkaClient(MessagingClient):
         return settings
 
     def _read_library_settings(self, given: Mapping[str, object]) -> dict[str, str]:
-        """Return the librdkafka settings for login and TLS, overridden by those in ``given``."""
+        """Return the librdkafka settings for login and TLS, overridden by those in ``given``.
+
+        `server_name` has no effect: a certificate must be valid for its broker's advertised name.
+        """
         settings = self._settings
-        if settings.text("server_name"):
-            raise invalid(
-                self.target,
-                "librdkafka does not support the option `server_name`",
-                "to accept certificates for other names, set `ssl.endpoint.identification.algorithm: none`",
-            )
         protocol = ("SASL_" if settings.user else "") + ("SSL" if settings.tls else "PLAINTEXT")
         derived = {
             "security.protocol": protocol,
@@ -171,6 +168,7 @@ class KafkaClient(MessagingClient):
             ordered=self._acks != "0",
             settings=f"acks={self._acks}, idempotence={str(self._idempotence).lower()}, "
             f"replicas={replicas}, min_insync_replicas={min_insync}",
+            lossless="acks=all, with three replicas and min.insync.replicas=2",
         )
 
     def partitions(self) -> Sequence[str]:
@@ -210,7 +208,7 @@ class KafkaClient(MessagingClient):
             )
         defaults = {"acks": self._acks, "enable.idempotence": self._idempotence, "linger.ms": 0}
         self._producer = Producer(self._config(defaults))
-        self._fetch_topic(self._producer, self.target.timeout)
+        self._fetch_topic(self._producer, 0.8 * self.target.timeout)  # in time to report the cause
 
     def close(self) -> None:
         """Discard unsent messages, commit the consumer's offsets and leave its group."""

@@ -86,7 +86,6 @@ def test_the_defaults_are_safe() -> None:
         ({"request.required.acks": 1}, "cannot be set directly"),
         ({"sasl.mechanizm": "PLAIN"}, "sasl.mechanizm"),
         ({"security.protocol": "tls"}, "security.protocol"),
-        ({"server_name": "kafka"}, "`server_name`"),
     ],
 )
 def test_a_bad_option_is_refused(options: dict[str, object], message: str) -> None:

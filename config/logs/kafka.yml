@@ -1,0 +1,46 @@
+# Rules that classify the lines of a Kafka log. The keys are documented in config/logs/robustmq.yml.
+
+# --- problems -----------------------------------------------------------------------------------
+
+- name: fault
+  judge: problem
+  levels: [ERROR]
+  message: '^Encountered (fatal|metadata loading|metadata publishing) fault'
+  why: the node could not apply the metadata log, or hit another internal error
+- name: out-of-memory
+  judge: problem
+  message: OutOfMemoryError
+  why: the JVM ran out of memory
+
+# --- normal operation ---------------------------------------------------------------------------
+
+- name: controller-activation
+  judge: benign
+  levels: [WARN]
+  message: 'Performing controller activation|Attempting to close NetworkClient that has already been closed'
+  why: every new active controller, and every shutdown, logs a warning
+
+# --- harmless, but may explain a violation ------------------------------------------------------
+
+- name: unclean-election
+  judge: note
+  message: UNCLEAN partition change
+  why: a replica that was not in sync became leader, so acknowledged messages can be lost
+- name: broker-fenced
+  judge: note
+  message: 'Fencing broker \d+.* because its session has timed out'
+  why: the controller received no heartbeat from the broker within broker.session.timeout.ms
+
+# --- expected during a fault --------------------------------------------------------------------
+
+- name: peer-not-reachable
+  judge: benign
+  levels: [WARN]
+  message: 'could not be established|Error in response for fetch request'
+  during: fault
+- name: controller-changed
+  judge: benign
+  levels: [ERROR]
+  message: 'Unexpected error handling request RequestHeader\(apiKey=(BROKER_HEARTBEAT|BROKER_REGISTRATION|CONTROLLER_REGISTRATION|ALTER_PARTITION)'
+  during: fault
+  why: a request reached a controller that is not active, and is sent again

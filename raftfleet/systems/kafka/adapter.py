@@ -1,0 +1,217 @@
+"""Implements the adapter interface (`raftfleet.systems.protocol`) for Apache Kafka in KRaft mode."""
+
+from __future__ import annotations
+
+import threading
+import time
+from types import MappingProxyType
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from raftfleet.errors import UsageError
+from raftfleet.journal.values import MayLose, Port
+from raftfleet.systems.described.recommendations import evaluate_rules, shipped_rules
+from raftfleet.systems.messaging import Listener
+from raftfleet.systems.protocol import System, UnsentError
+
+from .connection import CLIENT, CONTROLLER, Connection
+from .discovery import Discovery
+from .logs import Logs, redact
+from .partitions import PartitionView
+from .quorum import GROUP, QuorumView
+from .requests import BROKER, describe_configs, metadata
+from .timing import EXIT_TIMES, timing_of
+from .variables import DEFAULTS_FOR_TOPICS, TIMEOUTS, read_variables, variables_in
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from datetime import tzinfo
+
+    from raftfleet.journal.tuning import Setting
+    from raftfleet.journal.values import GroupStatus, Timing
+    from raftfleet.systems.protocol import Access, ExitTimes, Node
+
+    from .variables import Variables
+
+__all__ = ["Kafka"]
+
+
+class Kafka(System):
+    """The adapter for Kafka. The controller quorum and each partition are Raft groups of their own.
+
+    A node is a broker, a controller or both. Its ID is Kafka's `node.id`.
+    """
+
+    name = "kafka"
+    groups = (GROUP,)
+    dynamic_groups = True
+    poll_period = 0.1
+    answers_alone = False
+    logs_when_idle = False
+    reads_environment = False
+    keeps_learners = True
+    discards = True
+    discards_late = True
+    log_rules_in = "config/logs/kafka.yml"
+    port_variables = ("kafka_client_port", "kafka_controller_port")
+    access_hint = (
+        "Kafka closes the connection if the listener requires a SASL login: "
+        "check `kafka_client_sasl` and `kafka_controller_sasl`"
+    )
+    # Only the active controller reports the voters, so the nodes' lists cannot be compared.
+    inapplicable = ("listing", "peers", "store", "digests", "voters")
+    why_lacking = MappingProxyType(
+        {
+            "membership": "changes of the controller quorum and reassignments of partitions are not supported",
+            "switchover": "Kafka has no command that transfers the leadership of the controller quorum",
+            "maintenance": "Kafka takes snapshots and deletes log segments automatically",
+        }
+    )
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._views: dict[Access, _NodeView] = {}
+        self._quorum = QuorumView()
+        self._roles = _Roles()
+        self.logs = Logs()
+        self.timing = self._roles
+        self.discovery = Discovery()
+        self.messaging = {
+            "kafka": Listener(
+                port=lambda node: read_variables(node).client_port,
+                accepts=lambda node: read_variables(node).is_broker,
+                options=_client_options,
+                default=True,
+            )
+        }
+
+    def ports(self, node: Node) -> Sequence[Port]:
+        """Return the ports of all listeners: ``client``, ``controller`` and any others."""
+        variables = read_variables(node)
+        return (
+            *([Port(CLIENT, variables.client_port)] if variables.is_broker else []),
+            *([Port(CONTROLLER, variables.controller_port)] if variables.is_controller else []),
+            *(Port(f"listener-{number}", number) for number in variables.other_ports),
+        )
+
+    def check(self, nodes: Sequence[Node]) -> None:
+        """Raise `UsageError` for an invalid variable, or if the nodes are not a whole cluster."""
+        variables = {node.identity.id: read_variables(node) for node in nodes}
+        self._roles.controllers = {i: each for i, each in variables.items() if each.is_controller}
+        self._roles.brokers = sum(each.is_broker for each in variables.values())
+        if not (self._roles.controllers and self._roles.brokers):
+            raise UsageError(
+                f"none of the Kafka nodes is a {'controller' if self._roles.brokers else 'broker'}",
+                hint="put the controllers and the brokers into one inventory group, and check `kafka_roles`",
+            )
+
+    def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
+        """Return the node's status in the controller quorum, and in each partition that it holds."""
+        view, node, deadline = self._view(at), at.node.identity.id, time.monotonic() + timeout
+        variables = view.variables
+        if variables.is_controller:
+            voters = [*map(str, variables.voters)] or self._roles.controllers
+            quorum = self._quorum.of_controller(node, view.controller.until(deadline), voters)
+        else:
+            quorum = self._quorum.of_broker(node)
+        try:
+            held = view.partitions.read(view.client.until(deadline)) if variables.is_broker else {}
+        except UnsentError as error:
+            if not variables.is_controller:
+                raise
+            # A combined node starts its controller first, and stops it last.
+            why = f"its broker accepts no connections on port {variables.client_port} ({error})"
+            return {GROUP: replace(quorum, not_ready=why)}
+        return {GROUP: quorum, **held}
+
+    def cluster_id(self, at: Access, *, timeout: float) -> str:
+        """Return the cluster ID that a broker reports, or "" for a node that is only a controller."""
+        view = self._view(at)
+        if not view.variables.is_broker:
+            return ""
+        return metadata(view.client.until(time.monotonic() + timeout)).cluster_id
+
+    def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
+        """Return a broker's timeouts and its defaults for topics, including dynamic changes."""
+        view, node, names = self._view(at), at.node.identity.id, TIMEOUTS | DEFAULTS_FOR_TOPICS
+        if not view.variables.is_broker:
+            return {}
+        exchange = view.client.until(time.monotonic() + timeout)
+        return variables_in(describe_configs(exchange, BROKER, [node], names).get(node, {}), names)
+
+    def tunable_settings(self, node: Node, version: str) -> Sequence[Setting]:
+        """Return a broker's defaults for topics, each with a proposed value if a change is advisable."""
+        variables, names = read_variables(node), DEFAULTS_FOR_TOPICS.values()
+        known = {
+            name: getattr(variables, name.removeprefix("kafka_"))
+            for name in names
+            if name in node.variables and variables.is_broker
+        }
+        rules = shipped_rules(self.name, (*names, "brokers"))
+        return tuple(evaluate_rules(rules, {**known, "brokers": self._roles.brokers}, version))
+
+    def may_forget(self, node: Node) -> MayLose | None:
+        """Return that a power failure is allowed to lose messages, because Kafka does not sync them."""
+        del node
+        return MayLose("Kafka relies on replication, and by default does not sync messages to disk")
+
+    def data_folder(self, node: Node) -> str:
+        """Return the first directory of the node's `log.dirs`."""
+        return read_variables(node).data_dir
+
+    def logs_in(self, zone: tzinfo) -> Logs:
+        """Return a parser for the logs of a Kafka node whose host is in the time zone ``zone``."""
+        return Logs(zone)
+
+    def redact(self, text: bytes) -> bytes:
+        """Mask the passwords in a Kafka configuration file or log."""
+        return redact(text)
+
+    def _view(self, at: Access) -> _NodeView:
+        with self._lock:
+            if at not in self._views:
+                self._views[at] = _NodeView(at)
+            return self._views[at]
+
+
+class _NodeView:
+    """The connections to one Kafka node, and the state that its status polls keep."""
+
+    def __init__(self, at: Access) -> None:
+        self.variables = read_variables(at.node)
+        self.client = Connection(at, CLIENT, self.variables)
+        self.controller = Connection(at, CONTROLLER, self.variables)
+        self.partitions = PartitionView(at.node.identity.id)
+
+
+class _Roles:
+    """The controllers and the number of brokers of a Kafka cluster, and the timing that they imply."""
+
+    def __init__(self) -> None:
+        self.controllers: Mapping[str, Variables] = {}
+        self.brokers = 0
+
+    def elections(self, node: Node) -> Timing:
+        """Return the expected failover times. They depend on the settings of the controllers."""
+        variables = read_variables(node)
+        if not variables.is_controller:
+            variables = next(iter(self.controllers.values()), variables)
+        return timing_of(variables)
+
+    def exits(self, node: Node) -> ExitTimes:
+        """Return the time limit and the expected exit status of a controlled shutdown."""
+        del node
+        return EXIT_TIMES
+
+
+def _client_options(node: Node, _nodes: Sequence[Node]) -> dict[str, object]:
+    """Return the messaging client's login and its discovered CA: those of the status requests."""
+    variables = read_variables(node)
+    options: dict[str, object] = {}
+    if variables.client_sasl:
+        options |= {"user": variables.user, "password": variables.password}
+        options["sasl.mechanism"] = variables.client_sasl
+    if node.variables.get("api_ca") and not node.variables.get("api_ca_file"):
+        options["ssl.ca.pem"] = node.variables["api_ca"]
+    return options

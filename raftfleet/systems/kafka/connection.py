@@ -1,0 +1,118 @@
+"""Connects to a listener of a Kafka node, and logs in with SASL if the listener requires it."""
+
+from __future__ import annotations
+
+import hashlib
+import hmac
+import secrets
+import time
+from base64 import b64decode, b64encode
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import AuthenticationError
+from raftfleet.systems.frames import FramedAccess
+from raftfleet.systems.protocol import AccessError
+
+from .encoding import pack, string
+from .requests import call
+
+if TYPE_CHECKING:
+    from raftfleet.systems.frames import Exchange
+    from raftfleet.systems.protocol import Access
+
+    from .variables import Variables
+
+__all__ = ["CLIENT", "CONTROLLER", "MECHANISMS", "Connection"]
+
+CLIENT: Final = "client"
+"""The name of the port on which a broker serves producers and consumers."""
+CONTROLLER: Final = "controller"
+"""The name of the port on which a controller takes part in the Raft quorum."""
+MECHANISMS: Final = ("SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN")
+"""The SASL mechanisms with which raftfleet can log in, in order of preference."""
+
+_HANDSHAKE: Final = (17, 1)
+_AUTHENTICATE: Final = (36, 1)
+
+
+class Connection:
+    """Sends requests to one listener of a Kafka node. ``port`` is `CLIENT` or `CONTROLLER`."""
+
+    def __init__(self, at: Access, port: str, variables: Variables) -> None:
+        if not isinstance(at, FramedAccess):
+            raise AccessError("this connection to the node cannot carry Kafka's binary protocol")
+        self._at = at
+        self._port = port
+        self._mechanism = variables.client_sasl if port == CLIENT else variables.controller_sasl
+        self._user, self._password = variables.user, variables.password
+        self._listener = f"the {port} listener of {at.node.name}"
+
+    def until(self, deadline: float) -> Exchange:
+        """Return a function that sends a request, and waits for its response until ``deadline``."""
+
+        def exchange(message: bytes) -> bytes:
+            timeout = max(0.001, round(deadline - time.monotonic(), 2))
+            return self._at.exchange(self._port, message, timeout=timeout, login=self._log_in)
+
+        return exchange
+
+    def _log_in(self, exchange: Exchange) -> None:
+        mechanism, variable = self._mechanism, f"kafka_{self._port}_sasl"
+        if not mechanism:
+            return
+        if mechanism not in MECHANISMS:
+            raise AuthenticationError(
+                f"{self._listener} requires the SASL mechanism {mechanism}, which raftfleet does not support",
+                hint=f"enable one of {', '.join(MECHANISMS)} on the listener, or add a listener with "
+                f"TLS client certificates and set `kafka_{self._port}_port` to its port",
+            )
+        if not self._user:
+            raise AuthenticationError(
+                f"{self._listener} requires a SASL login ({mechanism})",
+                hint="set `kafka_user` and `kafka_password` in the inventory",
+            )
+        reader = call(exchange, _HANDSHAKE, string(mechanism))
+        if reader.unpack("h")[0]:
+            enabled = ", ".join(reader.array(reader.string)) or "none"
+            raise AuthenticationError(
+                f"{self._listener} does not accept the SASL mechanism {mechanism} (enabled: {enabled})",
+                hint=f"set `{variable}` to an enabled mechanism, or to '' for a listener without SASL",
+            )
+        step = partial(self._step, exchange)
+        if mechanism == "PLAIN":
+            step(f"\0{self._user}\0{self._password}".encode())
+        else:
+            _scram(step, f"sha{mechanism[-3:]}", self._user, self._password)
+
+    def _step(self, exchange: Exchange, message: bytes) -> bytes:
+        reader = call(exchange, _AUTHENTICATE, pack("i", len(message)) + message)
+        (error,), reason = reader.unpack("h"), reader.string()
+        if error:
+            raise AuthenticationError(
+                f"{self._listener} rejected the login of {self._user}: {reason}",
+                hint="check `kafka_user` and `kafka_password`",
+            )
+        return reader.blob()
+
+
+def _scram(step: Exchange, digest: str, user: str, password: str) -> None:
+    """Log in with SCRAM (RFC 5802). ``step`` sends one SASL message and returns the reply."""
+    name, nonce = user.replace("=", "=3D").replace(",", "=2C"), secrets.token_hex(16)
+    first = f"n={name},r={nonce}".encode()
+    challenge = step(b"n,," + first)
+    try:
+        fields = dict(field.split(b"=", 1) for field in challenge.split(b","))
+        key = hashlib.pbkdf2_hmac(
+            digest, password.encode(), b64decode(fields[b"s"]), int(fields[b"i"])
+        )
+        final = b"c=biws,r=" + fields[b"r"]
+    except (KeyError, ValueError, OverflowError):
+        raise AccessError("invalid response: the SCRAM challenge is malformed") from None
+    signed = b",".join((first, challenge, final))
+    client_key, server_key = (hmac.digest(key, of, digest) for of in (b"Client Key", b"Server Key"))
+    signature = hmac.digest(hashlib.new(digest, client_key).digest(), signed, digest)
+    proof = bytes(a ^ b for a, b in zip(client_key, signature, strict=True))
+    reply = step(final + b",p=" + b64encode(proof))
+    if reply != b"v=" + b64encode(hmac.digest(server_key, signed, digest)):
+        raise AccessError("invalid response: the server's SCRAM signature is wrong")

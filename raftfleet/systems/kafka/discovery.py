@@ -1,0 +1,133 @@
+"""Reads the settings of an existing Kafka node from its command line and its properties file."""
+
+from __future__ import annotations
+
+import re
+from pathlib import PurePosixPath
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from raftfleet.errors import UsageError
+from raftfleet.systems.described.config_formats import options_in
+
+from .connection import CLIENT, CONTROLLER, MECHANISMS
+from .variables import TIMEOUTS, variables_in
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from raftfleet.systems.protocol import RunningProcess
+
+__all__ = ["Discovery"]
+
+_MAIN_CLASS: Final = "kafka.Kafka"
+_PROPERTY: Final = re.compile(r"^[ \t]*([^\s=:#!]+)[ \t]*[=: \t][ \t]*(.*?)[ \t\r]*$", re.MULTILINE)
+_LISTENER: Final = re.compile(r"([\w-]+)://\[?([^,\s\]]*)\]?:(\d+)")
+_LOOPBACK: Final = re.compile(r"localhost|127\..*|::1")
+
+
+class _Listener(NamedTuple):
+    name: str
+    port: int
+    advertised: str
+    tls: bool
+    sasl: str
+
+
+class Discovery:
+    """Derives inventory variables from a running Kafka node that raftfleet did not deploy."""
+
+    programs: tuple[str, ...] = (_MAIN_CLASS,)
+
+    def config_files(self, process: RunningProcess) -> Sequence[str]:
+        """Return the path of the node's properties file, from its `java` command or start script."""
+        words = list(process.arguments)
+        if _MAIN_CLASS in words:
+            return words[words.index(_MAIN_CLASS) + 1 :][:1]
+        return [word for word in words if word.endswith(".properties") and word[0] != "-"][:1]
+
+    def variables(self, process: RunningProcess) -> Mapping[str, object]:
+        """Return inventory variables for the node's ID, roles, listeners, directories and timeouts."""
+        if not process.files:
+            return {}
+        settings = _settings(process)
+        roles = ",".join(sorted(_words(settings.get("process.roles", ""))))
+        if not roles:
+            raise UsageError(
+                "this Kafka broker has no `process.roles`, so it uses ZooKeeper",
+                hint="raftfleet supports only Kafka in KRaft mode",
+            )
+        data = settings.get("log.dirs") or settings.get("log.dir") or "/tmp/kafka-logs"  # noqa: S108
+        variables = {
+            "raft_node_id": settings.get("node.id") or settings.get("broker.id"),
+            "kafka_roles": roles,
+            "kafka_data_dir": str(PurePosixPath(process.folder, data.split(",")[0].strip())),
+            "kafka_voters": [
+                int(voter)
+                for voter in re.findall(r"(\d+)@", settings.get("controller.quorum.voters", ""))
+            ],
+            **dict(_access(settings)),
+            **variables_in(settings, TIMEOUTS),
+        }
+        if directory := options_in(process.arguments).get("Dkafka.logs.dir"):
+            variables["kafka_logs"] = str(PurePosixPath(process.folder, directory, "server.log"))
+        return {name: value for name, value in variables.items() if value}
+
+
+def _settings(process: RunningProcess) -> dict[str, str]:
+    """Return the settings in a node's properties file, overridden by its `--override` options."""
+    text = re.sub(r"^[ \t]*[#!].*", "", "\n".join(process.files.values()), flags=re.MULTILINE)
+    text = re.sub(r"\\\r?\n[ \t]*", "", text)
+    settings = {key: re.sub(r"\\([:=])", r"\1", value) for key, value in _PROPERTY.findall(text)}
+    overrides = re.findall(r"\0--override[\0=]([^=\0]+)=([^\0]*)", "\0".join(process.arguments))
+    return settings | dict(overrides)
+
+
+def _words(text: str) -> list[str]:
+    return re.findall(r"[^,\s]+", text)
+
+
+def _listeners(settings: Mapping[str, str]) -> Iterator[_Listener]:
+    mapped = settings.get("listener.security.protocol.map", "").upper()
+    protocols = dict(re.findall(r"([\w-]+)\s*:\s*(\w+)", mapped))
+    listed = _LISTENER.findall(settings.get("advertised.listeners", ""))
+    advertised = {name.upper(): host for name, host, _ in listed}
+    for given, host, port in _LISTENER.findall(settings.get("listeners", "PLAINTEXT://:9092")):
+        name = given.upper()
+        protocol, sasl = protocols.get(name, name), ""
+        if protocol in {"SASL_PLAINTEXT", "SASL_SSL"}:
+            key = "sasl.enabled.mechanisms"
+            own = settings.get(f"listener.name.{name.lower()}.{key}")
+            enabled = _words(own or settings.get(key, "")) or ["GSSAPI"]
+            sasl = next((each for each in MECHANISMS if each in enabled), enabled[0])
+        tls = protocol in {"SSL", "SASL_SSL"}
+        yield _Listener(name, int(port), advertised.get(name, host), tls, sasl)
+
+
+def _access(settings: Mapping[str, str]) -> Iterator[tuple[str, object]]:
+    """Yield the inventory variables that describe how to connect to a node's listeners."""
+    listeners = list(_listeners(settings))
+    of_quorum = _words(settings.get("controller.listener.names", "").upper())
+    internal = settings.get("inter.broker.listener.name") or settings.get(
+        "security.inter.broker.protocol", "PLAINTEXT"
+    )
+
+    def drawbacks(listener: _Listener) -> tuple[bool, ...]:
+        return (
+            bool(_LOOPBACK.fullmatch(listener.advertised)),
+            listener.sasl not in {"", *MECHANISMS},
+            listener.name == internal.upper(),  # applications use another listener, if there is one
+        )
+
+    candidates = {
+        CLIENT: sorted((each for each in listeners if each.name not in of_quorum), key=drawbacks),
+        CONTROLLER: [each for each in listeners if each.name in of_quorum[:1]],
+    }
+    chosen = {port: usable[0] for port, usable in candidates.items() if usable}
+    for port, listener in chosen.items():
+        yield f"kafka_{port}_port", listener.port
+        yield f"kafka_{port}_sasl", listener.sasl
+    used = {listener.port for listener in chosen.values()}
+    yield "kafka_other_ports", sorted({each.port for each in listeners} - used)
+    yield "api_scheme", {port: "https" for port, listener in chosen.items() if listener.tls}
+    if settings.get("ssl.truststore.type") == "PEM":
+        yield "api_ca_file", settings.get("ssl.truststore.location")

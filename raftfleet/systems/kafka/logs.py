@@ -1,0 +1,65 @@
+"""Locates and parses Kafka's logs, which have the format `[TIME] LEVEL MESSAGE (LOGGER)`."""
+
+from __future__ import annotations
+
+import re
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.systems.log_rules import load_log_rules
+from raftfleet.systems.protocol import OUTPUT
+
+from .variables import read_variables
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from datetime import tzinfo
+
+    from raftfleet.journal.log_rules import LogRule
+    from raftfleet.systems.protocol import Node
+
+__all__ = ["Logs", "redact"]
+
+_MARKERS: Final = {
+    "shutdown_requested": "Terminating process due to signal",
+    "terminating": "App info kafka.server for",
+}
+_LINE: Final = re.compile(
+    r"^\[(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d),(\d{3})\] ([A-Z]+) (.*?)(?: \(([\w.$]+)\))?\r?$",
+    re.MULTILINE,
+)
+_SECRET: Final = re.compile(rb"""((?:password|secret|\buser_[\w.-]+)=)(?:"[^"\n]*"|[^\s"]+)""")
+
+
+class Logs:
+    """Locates and parses the logs of Kafka nodes. They log local time, in the time zone ``zone``."""
+
+    markers: Mapping[str, str] = _MARKERS
+
+    def __init__(self, zone: tzinfo = UTC) -> None:
+        self._zone = zone
+
+    def files(self, node: Node) -> Sequence[str]:
+        """Return the log file that `kafka_logs` names, or `OUTPUT` if its value is `output`."""
+        path = read_variables(node).logs
+        return (OUTPUT if path == "output" else path,)
+
+    def rules(self) -> Sequence[LogRule]:
+        """Return the rules that classify Kafka's log lines, from `config/logs/kafka.yml`."""
+        return load_log_rules("kafka")
+
+    def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
+        """Parse a Kafka log into (Unix time, level, logger name, message) records."""
+        records = []
+        for stamp, millis, level, message, logger in _LINE.findall(text.decode(errors="replace")):
+            try:
+                at = datetime.fromisoformat(f"{stamp}.{millis}").replace(tzinfo=self._zone)
+            except ValueError:
+                continue
+            records.append((at.timestamp(), level.replace("FATAL", "ERROR"), logger, message))
+        return records
+
+
+def redact(text: bytes) -> bytes:
+    """Mask the passwords in Kafka's properties files, including those in JAAS configurations."""
+    return _SECRET.sub(rb"\1***", text)

@@ -1,0 +1,60 @@
+"""Reads a Kafka broker's view of the partitions of which it holds a replica."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.journal.values import GroupStatus, Role
+
+from .requests import TOPIC, describe_configs, log_end_offsets, metadata
+
+if TYPE_CHECKING:
+    from raftfleet.systems.frames import Exchange
+
+__all__ = ["PartitionView"]
+
+_OWN_TOPICS: Final = "raftfleet"
+_MIN_IN_SYNC: Final = "min.insync.replicas"
+
+
+class PartitionView:
+    """Polls one broker for the status of its partitions, each of which counts as a Raft group.
+
+    Log end offsets are read only for the topics of drills. Those of an application's topics would
+    change with every poll, and the list of in-sync replicas already shows whether a replica lags.
+    """
+
+    def __init__(self, node: str) -> None:
+        self._node = node
+        self._min_in_sync: dict[str, int | None] = {}
+
+    def read(self, exchange: Exchange) -> dict[str, GroupStatus]:
+        """Return the status of each partition by name. A partitioned broker reports stale leaders."""
+        held = [each for each in metadata(exchange).partitions if self._node in each.replicas]
+        min_in_sync = self._read_min_in_sync(exchange, {each.topic for each in held})
+        own = [each for each in held if each.topic.startswith(_OWN_TOPICS)]
+        ends = log_end_offsets(exchange, own) if own else {}
+        return {
+            each.name: GroupStatus(
+                term=each.epoch,
+                role=Role.LEADER if each.leader == self._node else Role.FOLLOWER,
+                leader=each.leader,
+                last_applied=ends.get(each.name),
+                voters=(tuple(sorted(each.replicas)),),
+                in_sync=tuple(sorted(each.in_sync)),
+                # Kafka 3.7 and later cap the setting at the number of replicas.
+                min_in_sync=min(min_in_sync[each.topic] or 1, len(each.replicas)),
+                preferred=each.replicas[0],
+            )
+            for each in held
+        }
+
+    def _read_min_in_sync(self, exchange: Exchange, topics: set[str]) -> dict[str, int | None]:
+        """Return `min.insync.replicas` by topic. Each topic is queried when it is first seen."""
+        known = dict(self._min_in_sync)
+        if new := sorted(topics - known.keys()):
+            for topic, values in describe_configs(exchange, TOPIC, new, [_MIN_IN_SYNC]).items():
+                value = values.get(_MIN_IN_SYNC, "")
+                known[topic] = int(value) if value.isdecimal() else None
+        self._min_in_sync = known = {topic: known.get(topic) for topic in topics}
+        return known

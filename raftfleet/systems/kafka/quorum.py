@@ -1,0 +1,74 @@
+"""Reads a node's view of Kafka's controller quorum, the Raft group that stores the metadata."""
+
+from __future__ import annotations
+
+import threading
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.journal.values import GroupStatus, Role
+
+from .requests import describe_quorum, quorum_leader
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from raftfleet.systems.frames import Exchange
+
+    from .requests import Quorum
+
+__all__ = ["GROUP", "QuorumView"]
+
+GROUP: Final = "controller"
+"""The name of the controller quorum in reports and in `victim: "leader of controller"`."""
+
+
+class QuorumView:
+    """Combines the responses of all controllers into each node's status in the controller quorum.
+
+    Every controller reports its own epoch and leader. Only the active controller reports how far
+    each node has replicated the metadata log, and which brokers follow it.
+    """
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._epochs: dict[str, int] = {}
+        self._committed: dict[str, int] = {}
+        self._followed: dict[str, tuple[str, int]] = {}
+
+    def of_controller(self, node: str, exchange: Exchange, voters: Iterable[str]) -> GroupStatus:
+        """Query a controller. ``voters`` are the configured voters, which only a leader confirms."""
+        leader, epoch = quorum_leader(exchange)
+        quorum = describe_quorum(exchange) if leader == node else None
+        if quorum:
+            role, epoch, voters = Role.LEADER, quorum.epoch, quorum.voters
+        elif leader in {None, node}:  # a leader that has resigned still names itself
+            role, leader = Role.CANDIDATE, None
+        else:
+            role = Role.FOLLOWER
+        with self._lock:
+            self._epochs[node] = epoch
+            if quorum and epoch >= max(self._epochs.values()):
+                self._note(node, quorum)
+            committed = self._committed.get(node)
+        listed = tuple(sorted(voters))
+        return GroupStatus(
+            term=epoch,
+            role=role,
+            leader=leader,
+            last_applied=committed,
+            last_log=quorum.voters.get(node) if quorum else None,
+            voters=(listed,) if listed else None,
+        )
+
+    def of_broker(self, node: str) -> GroupStatus:
+        """Return the status of a node that is only a broker. It replicates the log without voting."""
+        with self._lock:
+            leader, epoch = self._followed.get(node, (None, None))
+            committed = self._committed.get(node)
+        return GroupStatus(term=epoch, role=Role.LEARNER, leader=leader, last_applied=committed)
+
+    def _note(self, leader: str, quorum: Quorum) -> None:
+        for node, end in {**quorum.observers, **quorum.voters}.items():
+            if min(end, quorum.high_watermark) >= 0:  # a new leader does not know them yet
+                self._committed[node] = min(end, quorum.high_watermark)
+                self._followed[node] = (leader, quorum.epoch)

@@ -1,0 +1,230 @@
+"""The read-only requests of Kafka's wire protocol that raftfleet sends, and their responses.
+
+Each request has a fixed version that Kafka 3.3 and later accept. The fields are defined at
+https://kafka.apache.org/protocol.
+"""
+
+from __future__ import annotations
+
+from functools import lru_cache
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from raftfleet.errors import AuthenticationError
+from raftfleet.systems.protocol import AccessError
+
+from .encoding import Reader, array, pack, string
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping
+
+    from raftfleet.systems.frames import Exchange
+
+__all__ = [
+    "BROKER",
+    "TOPIC",
+    "Metadata",
+    "Partition",
+    "Quorum",
+    "call",
+    "describe_configs",
+    "describe_quorum",
+    "log_end_offsets",
+    "metadata",
+    "quorum_leader",
+]
+
+TOPIC: Final = 2
+"""The resource type of a topic in a DescribeConfigs request."""
+BROKER: Final = 4
+"""The resource type of a broker or controller in a DescribeConfigs request."""
+
+_FETCH: Final = (1, 13)
+_LIST_OFFSETS: Final = (2, 4)
+_METADATA: Final = (3, 7)
+_DESCRIBE_CONFIGS: Final = (32, 1)
+_DESCRIBE_QUORUM: Final = (55, 0)
+_FLEXIBLE: Final = (_FETCH, _DESCRIBE_QUORUM)
+
+_NOT_LEADER_OR_FOLLOWER: Final = 6
+_CLUSTER_AUTHORIZATION_FAILED: Final = 31
+_METADATA_TOPIC: Final = b"__cluster_metadata"
+_METADATA_TOPIC_ID: Final = pack("qq", 0, 1)
+_ONE, _NONE, _NO_TAGS = b"\x02", b"\x01", b"\x00"  # flexible lengths are stored plus one
+
+
+class Partition(NamedTuple):
+    """A topic partition as one broker's metadata cache describes it. Nodes are given by node ID."""
+
+    topic: str
+    number: int
+    leader: str | None
+    epoch: int
+    replicas: tuple[str, ...]
+    in_sync: tuple[str, ...]
+
+    @property
+    def name(self) -> str:
+        """The partition's name in Kafka's usual form, TOPIC-NUMBER."""
+        return f"{self.topic}-{self.number}"
+
+
+class Metadata(NamedTuple):
+    """A broker's response to a Metadata request for all topics."""
+
+    cluster_id: str
+    partitions: tuple[Partition, ...]
+
+
+class Quorum(NamedTuple):
+    """The state of the controller quorum, as the active controller describes it.
+
+    ``voters`` and ``observers`` map node IDs to log end offsets. An unknown offset is -1.
+    """
+
+    epoch: int
+    high_watermark: int
+    voters: Mapping[str, int]
+    observers: Mapping[str, int]
+
+
+def call(exchange: Exchange, api: tuple[int, int], body: bytes) -> Reader:
+    """Send a request with the given (API key, version), and return a reader for the response body."""
+    return _body(_send(exchange, api, body), api)
+
+
+def _send(exchange: Exchange, api: tuple[int, int], body: bytes) -> bytes:
+    # A connection has one request in flight at a time, so the correlation ID can be constant.
+    header = pack("hhi", *api, 0) + string("raftfleet") + _NO_TAGS * (api in _FLEXIBLE)
+    return exchange(header + body)
+
+
+def _body(response: bytes, api: tuple[int, int]) -> Reader:
+    reader = Reader(response, flexible=api in _FLEXIBLE)
+    reader.int32()
+    if api in _FLEXIBLE:
+        reader.tags()
+    return reader
+
+
+def metadata(exchange: Exchange) -> Metadata:
+    """Ask a broker for the leader, replicas and in-sync replicas of every partition."""
+    return _parse_metadata(_send(exchange, _METADATA, pack("i?", -1, False)))  # noqa: FBT003
+
+
+@lru_cache(maxsize=32)  # most polls return the same bytes
+def _parse_metadata(response: bytes) -> Metadata:
+    reader = _body(response, _METADATA)
+    reader.int32()
+    reader.array(lambda: (reader.int32(), reader.string(), reader.int32(), reader.string()))
+    cluster_id = reader.string()
+    reader.int32()  # in KRaft mode, this "controller" is a random broker
+
+    def partition(topic: str) -> Partition:
+        _, number, leader, epoch = reader.unpack("hiii")
+        replicas, in_sync, _ = (tuple(map(str, reader.array(reader.int32))) for _ in range(3))
+        return Partition(topic, number, _node(leader), epoch, replicas, in_sync)
+
+    def topic() -> list[Partition]:
+        _, name, _ = reader.unpack("h"), reader.string(), reader.unpack("?")
+        return reader.array(lambda: partition(name))
+
+    partitions = [each for listed in reader.array(topic) for each in listed]
+    return Metadata(cluster_id, tuple(sorted(partitions, key=lambda each: each[:2])))
+
+
+def log_end_offsets(exchange: Exchange, partitions: Collection[Partition]) -> dict[str, int]:
+    """Ask a broker for the end of its own log of each partition, even if it is only a follower.
+
+    A partition is omitted if the broker's replica is offline or in another leader epoch.
+    """
+    topics: dict[str, list[bytes]] = {}
+    for each in partitions:
+        topics.setdefault(each.topic, []).append(pack("iiq", each.number, each.epoch, -1))
+    listed = array(string(topic) + array(entries) for topic, entries in topics.items())
+    reader = call(exchange, _LIST_OFFSETS, pack("ib", -2, 0) + listed)  # -2: a debugging client
+    reader.int32()
+    results = reader.array(lambda: (reader.string(), reader.array(lambda: reader.unpack("ihqqi"))))
+    return {
+        f"{topic}-{number}": offset
+        for topic, entries in results
+        for number, error, _, offset, _ in entries
+        if not error and offset >= 0
+    }
+
+
+def describe_configs(
+    exchange: Exchange, kind: int, names: Iterable[str], keys: Collection[str]
+) -> dict[str, dict[str, str]]:
+    """Return the effective values of some settings, for each of the named topics or brokers.
+
+    The result has no values for a resource that does not exist, or that the user cannot describe.
+    """
+    resources = array(pack("b", kind) + string(name) + array(map(string, keys)) for name in names)
+    reader = call(exchange, _DESCRIBE_CONFIGS, resources + pack("b", 0))
+    reader.int32()
+
+    def setting() -> tuple[str, str]:
+        key, value, _ = reader.string(), reader.string(), reader.unpack("?b?")
+        reader.array(lambda: (reader.string(), reader.string(), reader.unpack("b")))
+        return key, value
+
+    def resource() -> tuple[str, dict[str, str]]:
+        _ = reader.unpack("h"), reader.string(), reader.unpack("b")
+        return reader.string(), dict(reader.array(setting))
+
+    return dict(reader.array(resource))
+
+
+def quorum_leader(exchange: Exchange) -> tuple[str | None, int]:
+    """Ask any controller for the quorum's leader and epoch according to its own Raft state.
+
+    Only the active controller answers DescribeQuorum. This function therefore fetches the metadata
+    log in epoch 0, which has no leader. Every controller rejects that, and names its leader.
+    """
+    partition = pack("iiqiqi", 0, 0, 0, 0, -1, 0) + _NO_TAGS
+    topic = _METADATA_TOPIC_ID + _ONE + partition + _NO_TAGS
+    body = pack("iiiibii", -1, 0, 0, 0, 0, 0, -1) + _ONE + topic + _NONE + _NONE + _NO_TAGS
+    reader = call(exchange, _FETCH, body)
+    _check(reader.unpack("ihi")[1], "Fetch")
+    reader.take(1 + 16 + 1)  # one topic, its ID, one partition
+    _check(reader.unpack("ihqqq")[1], "Fetch", only_denial=True)
+    _ = reader.array(lambda: (reader.unpack("qq"), reader.tags())), reader.int32(), reader.blob()
+    leader, epoch = Reader(reader.tags().get(1, pack("ii", -1, -1))).unpack("ii")
+    if epoch < 0:
+        raise AccessError(
+            "the port does not report a Raft epoch: set `kafka_controller_port` to the port of the controller listener"
+        )
+    return _node(leader), epoch
+
+
+def describe_quorum(exchange: Exchange) -> Quorum | None:
+    """Ask a controller for the state of the quorum. Return None unless it is the active controller."""
+    name = bytes([len(_METADATA_TOPIC) + 1]) + _METADATA_TOPIC
+    body = _ONE + name + _ONE + pack("i", 0) + _NO_TAGS * 3
+    reader = call(exchange, _DESCRIBE_QUORUM, body)
+    _check(reader.unpack("h")[0], "DescribeQuorum")
+    _ = reader.take(1), reader.string(), reader.take(1)  # one topic, its name, one partition
+    _, error, _, epoch, high_watermark = reader.unpack("ihiiq")
+    if error == _NOT_LEADER_OR_FOLLOWER:
+        return None
+    _check(error, "DescribeQuorum")
+
+    def replica() -> tuple[str, int]:
+        (node, offset), _ = reader.unpack("iq"), reader.tags()
+        return str(node), offset
+
+    return Quorum(epoch, high_watermark, dict(reader.array(replica)), dict(reader.array(replica)))
+
+
+def _check(error: int, request: str, *, only_denial: bool = False) -> None:
+    if error == _CLUSTER_AUTHORIZATION_FAILED:
+        raise AuthenticationError(
+            f"a Kafka controller denied the {request} request that reads the state of the quorum",
+            hint="allow the operations Describe and ClusterAction on the cluster for the user in `kafka_user`",
+        )
+    if error and not only_denial:
+        raise AccessError(f"the controller returned Kafka error {error} for a {request} request")
+
+
+def _node(node_id: int) -> str | None:
+    return str(node_id) if node_id >= 0 else None

@@ -1,0 +1,136 @@
+"""Validates the `kafka_*` inventory variables. `roles/kafka/defaults/main.yml` documents them."""
+
+from __future__ import annotations
+
+import difflib
+from typing import TYPE_CHECKING, Annotated, Any, Final, get_type_hints
+
+import msgspec
+
+from raftfleet.systems.setting_errors import mark_at, setting_error
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from raftfleet.systems.protocol import Node
+
+__all__ = ["DEFAULTS_FOR_TOPICS", "TIMEOUTS", "Variables", "read_variables", "variables_in"]
+
+_PREFIX: Final = "kafka_"
+
+_Text = Annotated[str, msgspec.Meta(description="a string")]
+_Roles = Annotated[
+    str,
+    msgspec.Meta(
+        pattern=r"^(broker|controller)(, ?(broker|controller))?$",
+        description="`broker`, `controller` or `broker,controller`",
+    ),
+]
+_Port = Annotated[int, msgspec.Meta(ge=1, le=0xFFFF, description="a port from 1 to 65535")]
+_Ports = Annotated[tuple[_Port, ...], msgspec.Meta(description="a list of ports")]
+_Ids = Annotated[tuple[int, ...], msgspec.Meta(description="a list of node IDs")]
+_Milliseconds = Annotated[int, msgspec.Meta(ge=1, description="a whole number of milliseconds")]
+_Count = Annotated[int, msgspec.Meta(ge=1, description="a positive integer")]
+_Flag = Annotated[bool, msgspec.Meta(description="true or false")]
+_Mapping = Annotated[dict[str, Any], msgspec.Meta(description="a mapping")]
+
+TIMEOUTS: Final = {
+    "broker.session.timeout.ms": "kafka_session_timeout",
+    "broker.heartbeat.interval.ms": "kafka_heartbeat_interval",
+    "controller.quorum.fetch.timeout.ms": "kafka_fetch_timeout",
+    "controller.quorum.election.timeout.ms": "kafka_election_timeout",
+    "controller.quorum.election.backoff.max.ms": "kafka_election_backoff",
+}
+"""Maps the Kafka settings that determine failover times to their inventory variables."""
+DEFAULTS_FOR_TOPICS: Final = {
+    "default.replication.factor": "kafka_replication_factor",
+    "min.insync.replicas": "kafka_min_insync_replicas",
+    "unclean.leader.election.enable": "kafka_unclean_election",
+}
+"""Maps the broker settings that topics inherit to their inventory variables."""
+
+
+class Variables(msgspec.Struct, frozen=True):
+    """The validated `kafka_*` variables of one node. The defaults are those of Kafka."""
+
+    roles: _Roles = "broker,controller"
+    client_port: _Port = 9092
+    controller_port: _Port = 9093
+    other_ports: _Ports = ()
+    voters: _Ids = ()
+    client_sasl: _Text = ""
+    controller_sasl: _Text = ""
+    user: _Text = ""
+    password: _Text = ""
+    data_dir: _Text = "/var/lib/kafka"
+    logs: _Text = "output"
+    session_timeout: _Milliseconds = 9000
+    heartbeat_interval: _Milliseconds = 2000
+    fetch_timeout: _Milliseconds = 2000
+    election_timeout: _Milliseconds = 1000
+    election_backoff: _Milliseconds = 1000
+    replication_factor: _Count = 1
+    min_insync_replicas: _Count = 1
+    unclean_election: _Flag = False
+    config: _Mapping = {}
+
+    @property
+    def is_broker(self) -> bool:
+        """Whether the node stores partitions and serves clients."""
+        return "broker" in self.roles
+
+    @property
+    def is_controller(self) -> bool:
+        """Whether the node takes part in the controller quorum."""
+        return "controller" in self.roles
+
+
+_TYPES: Final = {
+    f"{_PREFIX}{field}": hint
+    for field, hint in get_type_hints(Variables, include_extras=True).items()
+}
+
+
+def read_variables(node: Node) -> Variables:
+    """Validate a node's variables. Raises `UsageError` for a misspelled name or an invalid value.
+
+    Other variables with the prefix `kafka_` are allowed, because many Ansible roles use it.
+    """
+    values = {}
+    for name, value in node.variables.items():
+        if name in _TYPES:
+            values[name.removeprefix(_PREFIX)] = _converted(node, name, value)
+        elif name.startswith(_PREFIX) and (
+            close := difflib.get_close_matches(name, _TYPES, 1, 0.93)
+        ):
+            raise setting_error(
+                f"{node.name}: `{name}` is not a variable of the Kafka adapter",
+                mark_at(node.variables, name),
+                f"did you mean {close[0]}?",
+            )
+    return Variables(**values)
+
+
+def _converted(node: Node, name: str, value: object) -> Any:
+    wanted = _TYPES[name]
+    try:
+        # `-e name=100` yields a string, and text from an inventory is a subclass of `str`.
+        return msgspec.convert(
+            str(value) if isinstance(value, str) else value, wanted, strict=False
+        )
+    except msgspec.ValidationError:
+        problem = f"{node.name}: `{name}` must be {wanted.__metadata__[0].description}"
+        if name == "kafka_password":
+            raise setting_error(problem, None, "put it in quotes") from None
+        mark = mark_at(node.variables, name, of_value=True)
+        raise setting_error(f"{problem}, not {value!r}", mark) from None
+
+
+def variables_in(settings: Mapping[str, str], names: Mapping[str, str]) -> dict[str, object]:
+    """Convert Kafka settings to inventory variables. ``names`` maps the former to the latter."""
+    values = {names[key]: value.lower() for key, value in settings.items() if key in names}
+    return {
+        name: int(value) if value.isdecimal() else value == "true"
+        for name, value in values.items()
+        if value.isdecimal() or value in {"true", "false"}
+    }
