@@ -67,7 +67,7 @@ def _duplicates(window: DrillFacts) -> Iterator[Finding]:
             yield _finding(name, result, duplicated, text, guaranteed=once)
         if result.redelivered:
             text = (
-                f"consumers received {count_of(result.redelivered, 'message')} again. "
+                f"the broker redelivered {count_of(result.redelivered, 'message')}. "
                 "At-least-once delivery allows that, so your consumers must tolerate it"
             )
             yield messaging_finding(name, result, Severity.NOTE, text)

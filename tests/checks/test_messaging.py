@@ -195,6 +195,13 @@ def test_a_redelivery_is_reported_and_passes() -> None:
     assert result(journal).redelivered == 1
 
 
+def test_a_redelivery_counts_even_if_the_first_delivery_never_arrived() -> None:
+    bus = MessagingStory().works()
+    journal = bus.receive(bus.send(), redelivered=True).end()
+    assert problems(journal) == {}
+    assert result(journal).redelivered == 1
+
+
 @pytest.mark.parametrize("idempotent", [True, False])
 def test_a_message_at_two_offsets_fails_only_under_idempotence(idempotent: bool) -> None:
     bus = MessagingStory(no_duplicates=idempotent).works()

@@ -59,7 +59,8 @@ class MessagingResult(Record, frozen=True):
         bug: A description of a bug in the client class, which invalidates all measurements.
         broken_before: What did not work before the first fault, or "" if messages were delivered.
         sends: The number of sends with each outcome: ``ok``, ``refused`` and ``unknown``.
-        redelivered: The number of deliveries of messages that a subscription already had.
+        redelivered: The number of deliveries of messages that a subscription already had, or that
+            the broker marked as redelivered.
         stalls: The notable stalls, including those of clients on a faulty node.
         longest: The bounds of the longest stall of the producers and of the consumers, on healthy
             nodes.
@@ -129,7 +130,11 @@ def analyse_messaging(
     healthy = [stall for stall in waits if not stall.on_faulty_node]
     deliveries = Deliveries(history, waits)
     failed = () if broken else tuple(_failed_waits(history, excluded))
-    first_deliveries = sum(map(len, history.first_receipts.values()))
+    first_deliveries = sum(
+        not receipt.redelivered
+        for receipts in history.first_receipts.values()
+        for receipt in receipts.values()
+    )
     result = MessagingResult(
         described=described,
         broken_before=broken,
