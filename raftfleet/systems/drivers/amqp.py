@@ -9,6 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import pika
+import pika.exceptions
 
 from raftfleet.systems.messaging import Confirmed, Guarantees, Message, MessagingClient
 from raftfleet.systems.protocol import AccessError, Refused, Unknown, UnsentError
@@ -85,6 +86,7 @@ class AmqpClient(MessagingClient):
             no_duplicates=quorum,
             ordered=self._switches["confirms"],
             settings=", ".join(settings),
+            lossless="quorum queues, publisher confirms, `mandatory` and manual acknowledgements",
         )
 
     def partitions(self) -> Sequence[str]:
@@ -97,13 +99,14 @@ class AmqpClient(MessagingClient):
         settings, timeout = self._settings, self.target.timeout
         server = settings.servers[0]
         host, port = self.target.route(*server)
+        name = settings.server_name(server[0])
+        tls = pika.SSLOptions(settings.tls, name) if settings.tls else None
         parameters = pika.ConnectionParameters(
             host,
             port,
             settings.text("vhost", settings.path or "/"),
             pika.PlainCredentials(settings.user or "guest", settings.password or "guest"),
-            ssl_options=settings.tls
-            and pika.SSLOptions(settings.tls, settings.server_name(server[0])),
+            ssl_options=tls,
             client_properties={"connection_name": "raftfleet"},
             socket_timeout=timeout,
             stack_timeout=timeout,
@@ -166,14 +169,14 @@ class AmqpClient(MessagingClient):
     def send(self, partition: str, payload: bytes) -> Confirmed | Refused | Unknown:
         """Publish a message and wait for its confirmation. Without `confirms`, only send it."""
         self._run_once()
-        if self._failure:
-            raise UnsentError(self._failure)
+        self._raise_if_closed(UnsentError)
         self._returned = ""
         properties = pika.BasicProperties(delivery_mode=2 if self._switches["persistent"] else 1)
         self._channel.basic_publish("", partition, payload, properties, self._switches["mandatory"])
         if not self._switches["confirms"]:
             self._run_once()
-            return Unknown(self._failure) if self._failure else Confirmed()
+            self._raise_if_closed()
+            return Confirmed()
         confirmation = self._reply("basic.publish", self.target.timeout)
         if self._returned:
             return Refused(f"the broker returned the message: {self._returned}")
@@ -201,16 +204,15 @@ class AmqpClient(MessagingClient):
         """Return the messages that have arrived. Raises `AccessError` if the channel is closed."""
         self._run_until(lambda: self._received or self._failure, timeout)
         messages, self._received = self._received, []
-        if self._failure and not messages:
-            raise AccessError(self._failure)
+        if not messages:
+            self._raise_if_closed()
         return messages
 
     def acknowledge(self, messages: Sequence[Message]) -> None:
         """Send an acknowledgement for each message. The broker does not confirm them."""
         if not self._switches["manual_ack"]:
             return
-        if self._failure:
-            raise AccessError(self._failure)
+        self._raise_if_closed()
         for message in messages:
             self._channel.basic_ack(message.receipt)
         self._run_once()
@@ -221,6 +223,10 @@ class AmqpClient(MessagingClient):
         for queue in self.partitions():
             self._channel.queue_delete(queue, callback=self._on_reply)
             self._reply(f"queue.delete for {queue}", _ADMIN_SECONDS)
+
+    def _raise_if_closed(self, error: type[AccessError] = AccessError) -> None:
+        if self._failure:
+            raise error(self._failure)
 
     def _reply(self, request: str, timeout: float) -> Any:
         """Wait for the broker's reply to a request. Raises `AccessError` if there is none."""
@@ -283,4 +289,6 @@ def _reason(error: Any) -> str:
             return _reason(cause)
     if "Timeout" in type(error).__name__ and "Heartbeat" not in type(error).__name__:
         return "no response in time"
+    if isinstance(error, pika.exceptions.ProtocolVersionMismatch):
+        return "the server does not use AMQP 0-9-1 on this port"
     return getattr(error, "reply_text", "") or describe(error)
