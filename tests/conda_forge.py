@@ -15,12 +15,12 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-def from_conda_forge(name: str, *packages: str, program: str) -> Path:
+def from_conda_forge(name: str, *packages: str, program: str, cache: Path | None = None) -> Path:
     """Return the path of ``program`` from these packages, which are downloaded only once.
 
-    ``name`` is their directory in the cache. Skips the test if they cannot be installed.
+    ``name`` is their directory in ``cache``. Skips the test if they cannot be installed.
     """
-    prefix = cache_folder() / name
+    prefix = (cache or cache_folder()) / name
     binary = prefix / "bin" / program
     prefix.parent.mkdir(parents=True, exist_ok=True)
     with (prefix.parent / f"{name}.lock").open("w") as lock:

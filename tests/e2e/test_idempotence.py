@@ -51,7 +51,7 @@ ROLES = {
     "robustmq": tuple(name for name in VARIANTS if name not in {"etcd", "redis"}),
 }
 IN_SOAK = {"galera", "nats", "patroni", "zookeeper"}  # with the packages that they install
-IN_OWN_FILE = {"kafka", "vault"}
+IN_OWN_FILE = {"kafka", "rabbitmq", "vault"}
 
 
 @pytest.fixture(scope="module", params=["plain", *soak_only("systemd")])

@@ -45,6 +45,7 @@ def proposed(system: str, version: str, variables: dict[str, Any]) -> dict[str, 
         ("nats", "2.10.29", {"nats_sync_always": True}),
         ("zookeeper", "3.8.0", {"zookeeper_tick_time": 500}),
         ("galera", "10.11", {"galera_suspect_timeout": 5.0}),
+        ("rabbitmq", "4.2.5", {"rabbitmq_poll_interval": 1000}),
         ("vault", "2.0.0", {"vault_performance_multiplier": 1}),
     ],
 )
@@ -80,6 +81,12 @@ def test_nothing_is_proposed_for_good_or_unknown_settings(
         ("patroni", "3.0.2", PATRONI | {"patroni_ttl": 30}, {"ttl": ("30", "20")}),
         ("nats", "2.9.10", {"nats_sync_always": False}, {"sync_interval": ("120s", "always")}),
         ("zookeeper", "", {}, {"syncLimit": ("5", "2")}),
+        (
+            "rabbitmq",
+            "",
+            {"rabbitmq_poll_interval": 5000},
+            {"raft.adaptive_failure_detector.poll_interval": ("5000", "1000")},
+        ),
         (
             "galera",
             "",

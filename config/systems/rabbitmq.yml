@@ -1,0 +1,238 @@
+# RabbitMQ 4.0 or later with quorum queues and the metadata store Khepri, which is the default since 4.2. The metadata store
+# and each quorum queue are Raft groups. The selector `leader` refers to the metadata store.
+#
+# Drills publish to quorum queues of their own, so `rabbitmq_user` needs all three permissions for their names:
+#
+#   rabbitmqctl add_user raftfleet PASSWORD
+#   rabbitmqctl set_permissions raftfleet '^raftfleet' '^(raftfleet|amq\.default$)' '^raftfleet'
+#
+# The status is read with the Erlang cookie, as `rabbitmqctl` reads it, and needs no plugin. The HTTP APIs cannot be used:
+# they do not report the leader of the metadata store, and their requests for queue leaders hang during a partition.
+about: RabbitMQ with quorum queues
+shared_prefix: true                 # Ansible roles for RabbitMQ name their variables rabbitmq_* too
+
+variables:
+  rabbitmq_user: guest
+  rabbitmq_password: guest
+  rabbitmq_vhost: /
+  rabbitmq_erlang_cookie: ""               # empty: read `rabbitmq_erlang_cookie_file` as `rabbitmq_system_user`
+  rabbitmq_erl_args: ""             # the value of RABBITMQ_CTL_ERL_ARGS, for example for TLS between the nodes
+  rabbitmq_queues: ""               # a regular expression for the queues to observe; empty: all, unless there are over 100
+  rabbitmq_start_timeout: 120
+  # These are read from the node's process and its rabbitmq-env.conf.
+  rabbitmq_node_name: rabbit        # NAME or NAME@HOST
+  rabbitmq_system_user: rabbitmq
+  rabbitmq_erlang_cookie_file: /var/lib/rabbitmq/.erlang.cookie
+  rabbitmq_erl: erl
+  # These are read from the running node.
+  rabbitmq_port: 5672
+  rabbitmq_distribution_port: 25672
+  rabbitmq_data_dir: ""
+  rabbitmq_logs: /var/log/rabbitmq/*@*.log
+  rabbitmq_poll_interval: 5000      # raft.adaptive_failure_detector.poll_interval, in milliseconds
+  rabbitmq_net_ticktime: 60
+
+ports: {amqp: "{{ rabbitmq_port }}", distribution: "{{ rabbitmq_distribution_port }}"}
+programs: [beam.smp rabbit boot]
+data: "{{ rabbitmq_data_dir }}"
+
+# rabbitmq-env.conf names its variables with or without RABBITMQ_. The environment takes precedence.
+discovery:
+  files: >-
+    [environment.RABBITMQ_CONF_ENV_FILE | default(environment.SYS_PREFIX | default('') ~ '/etc/rabbitmq/rabbitmq-env.conf')]
+  values:
+    name: environment.RABBITMQ_NODENAME | default(config.RABBITMQ_NODENAME) | default(config.NODENAME)
+  rabbitmq_node_name: name | regex_replace('@.*[$`].*', '')
+  rabbitmq_system_user: environment.USER | default('root' if options.home == '/root' else none)
+  rabbitmq_erlang_cookie_file: options.home ~ '/.erlang.cookie'
+  rabbitmq_erl: options.root ~ '/bin/erl'
+  rabbitmq_erl_args: environment.RABBITMQ_CTL_ERL_ARGS | default(config.RABBITMQ_CTL_ERL_ARGS) | default(config.CTL_ERL_ARGS)
+
+# One hidden Erlang node stays running on each host. It listens on no port and starts no epmd. It reads the node's name and
+# cookie, and then has the node evaluate each query. It reports errors without exiting, so it outlives a node that is down.
+ways:
+  erlang:
+    user: "{{ '' if rabbitmq_erlang_cookie else rabbitmq_system_user }}"
+    login: "{{ '{' }}{{ [rabbitmq_node_name, rabbitmq_erlang_cookie, rabbitmq_erlang_cookie_file] | map('string') | map('to_json') | join(', ') }}}."
+    mark: '"{{ mark }}".'
+    timeout: 30
+    error: "error: "
+    program:
+      - env
+      - ERL_CRASH_DUMP_SECONDS=0
+      - ERL_FLAGS={{ rabbitmq_erl_args }}
+      - "{{ rabbitmq_erl }}"
+      - -noshell
+      - +Bd
+      - +S
+      - "1:1"
+      - +sbwt
+      - none
+      - -setcookie
+      - unused
+      - -kernel
+      - logger_level
+      - none
+      - -eval
+      - >-
+        io:setopts([{encoding, unicode}]),
+        {ok, {Given, GivenCookie, CookieFile}} = io:read(''),
+        {ok, ThisHost} = inet:gethostname(),
+        [Name, Host | _] = string:split(Given, "@") ++ string:split(ThisHost, "."),
+        Node = list_to_atom(Name ++ "@" ++ Host),
+        {ok, _} = net_kernel:start(list_to_atom("raftfleet-" ++ os:getpid() ++ "@" ++ Host), #{
+          name_domain => case lists:member($., Host) of true -> longnames; false -> shortnames end,
+          dist_listen => false, hidden => true, net_ticktime => 4}),
+        Cookie = case GivenCookie of "" -> file:read_file(CookieFile); _ -> {ok, GivenCookie} end,
+        [erlang:set_cookie(Node, binary_to_atom(string:trim(iolist_to_binary(Text)))) || {ok, Text} <- [Cookie]],
+        Evaluate = fun
+          ([{string, _, Mark}]) -> Mark;
+          (_) when element(1, Cookie) == error ->
+            ["error: cannot read the cookie in ", CookieFile, ": ", file:format_error(element(2, Cookie))];
+          (Query) ->
+            try element(2, erpc:call(Node, erl_eval, exprs, [Query, []], 700))
+            catch
+              error:{erpc, timeout} -> "error: no response in time";
+              error:{erpc, noconnection} ->
+                case [Port || {ok, Names} <- [net_adm:names(Host)], {Known, Port} <- Names, Known == Name] of
+                  [] -> ["error: no Erlang node named ", atom_to_list(Node), " is running"];
+                  _ -> ["error: ", atom_to_list(Node), " rejected the connection"]
+                end;
+              _:Reason -> io_lib:format("error: the query failed: ~0P", [Reason, 12])
+            end
+        end,
+        (fun Loop() ->
+          case io:parse_erl_exprs('') of
+            {ok, Query, _} -> io:format("~ts~n", [Evaluate(Query)]), Loop();
+            _ -> halt()
+          end
+        end)().
+    denied:
+      cannot read the cookie: set `rabbitmq_erlang_cookie_file` and `rabbitmq_system_user`, or set `rabbitmq_erlang_cookie`
+      rejected the connection: >-
+        check `{{ 'rabbitmq_erlang_cookie' if rabbitmq_erlang_cookie else 'rabbitmq_erlang_cookie_file' }}`, and that `rabbitmq_node_name` is
+        the node's full name. If the nodes connect to each other with TLS, set `rabbitmq_erl_args`
+      metadata store is Mnesia: raftfleet supports only Khepri. `rabbitmqctl enable_feature_flag khepri_db` migrates a cluster irreversibly
+
+unreachable: >-
+  The status is read through the Erlang distribution, so check `rabbitmq_node_name`, and that `rabbitmq_erl` is the path
+  of `erl`
+
+version: {ask: {erlang: "rabbit:base_product_version()."}, value: answer}
+cluster_id: {ask: {erlang: "rabbit_nodes:persistent_cluster_id()."}, value: answer}
+
+settings:
+  ask:
+    erlang: >-
+      rabbit_json:encode(#{
+        ports => maps:from_list([{element(3, L), element(6, L)} || L <- rabbit_networking:node_listeners(node())]),
+        data_dir => unicode:characters_to_binary(rabbit:data_dir()),
+        logs => [unicode:characters_to_binary(File) || File = "/" ++ _ <- rabbit:log_locations()],
+        poll_interval => application:get_env(aten, poll_interval, 5000),
+        net_ticktime => net_kernel:get_net_ticktime()}).
+  rabbitmq_port: json.ports.amqp | default(json.ports['amqp/ssl'])
+  rabbitmq_distribution_port: json.ports.clustering
+  rabbitmq_data_dir: json.data_dir | regex_replace('/[^/]*@[^/]*$', '')
+  rabbitmq_logs: (json.logs + ['output'])[0] | regex_replace('@[^/]*[.]log$', '@*.log')
+  rabbitmq_poll_interval: json.poll_interval
+  rabbitmq_net_ticktime: json.net_ticktime
+
+# The query reads only the node's own tables and counters. A deposed leader raises its term just before it changes its role,
+# so each Raft group is read twice, and the second reading counts only if the term has not changed. The queues of
+# `rabbitmq_vhost` have their own names. Other queues are named VHOST_QUEUE. The drills' queues are always observed.
+status:
+  name: metadata
+  ask:
+    erlang: >-
+      {% set vhost = '%2F' if rabbitmq_vhost == '/' else rabbitmq_vhost | regex_escape -%}
+      Short = fun(Node) -> re:replace(atom_to_binary(Node), "^rabbit@", "", [{return, binary}]) end,
+      Read = fun(Group) -> ra:key_metrics({Group, node()}) end,
+      Statuses = fun() ->
+        {ok, Wanted} = re:compile(case {{ rabbitmq_queues | to_json }} of
+          "" -> case ets:info(rabbit_khepri_queue, size) > 100 of true -> "^raftfleet"; false -> "" end;
+          Given -> "^raftfleet|" ++ Given end),
+        First = [{Group, Name, Read(Group)} || {Group, _, _} <- ets:tab2list(ra_state),
+          Name <- [re:replace(atom_to_binary(Group), {{ ('^' ~ vhost ~ '_') | to_json }}, "", [{return, binary}, unicode])],
+          Group == rabbitmq_metadata orelse re:run(Name, Wanted) /= nomatch],
+        timer:sleep(1),
+        [{Group, #{name => Name, state => State, term => Term, applied => Applied, learner => Membership /= voter,
+            leader => case ra_leaderboard:lookup_leader(Group) of {_, Leader} -> Short(Leader); _ -> null end,
+            members => case ra_leaderboard:lookup_members(Group) of undefined -> null; All -> [Short(Node) || {_, Node} <- All] end}}
+          || {Group, Name, Before = #{term := Term}} <- First,
+            #{state := State, membership := Membership, last_applied := Applied} <-
+              [case Read(Group) of After = #{term := Term} -> After; _ -> Before end],
+            not lists:member(State, [init, recover, recovered, noproc, unknown, terminating_leader, terminating_follower])]
+      end,
+      case rabbit:is_running() andalso {rabbit_khepri:get_feature_state(), lists:keytake(rabbitmq_metadata, 1, Statuses())} of
+        false -> "error: RabbitMQ is starting, stopping or stopped";
+        {disabled, _} -> "error: the metadata store is Mnesia";
+        {_, false} -> "error: the metadata store is not running";
+        {_, {value, {_, Metadata}, Queues}} ->
+          rabbit_json:encode(Metadata#{node => Short(node()), queues => [Queue || {_, Queue} <- Queues]})
+      end.
+  called: json.node
+  leader: json.state == 'leader'
+  follows: json.leader
+  term: json.term
+  position: json.applied
+  members: json.members
+  groups:
+    each: json.queues
+    name: item.name
+    leader: item.state == 'leader'
+    follows: item.leader
+    term: item.term
+    position: item.applied
+    voters: item.members
+    learner: item.learner
+
+start: {within: rabbitmq_start_timeout}
+
+messaging:
+  amqp:
+    port: "{{ rabbitmq_port }}"
+    options: {user: "{{ rabbitmq_user }}", password: "{{ rabbitmq_password }}", vhost: "{{ rabbitmq_vhost }}"}
+    default: true
+
+lacks:
+  writes: RabbitMQ stores messages, not keys
+  membership: a removed node can rejoin only after its data is deleted, and raftfleet deletes only data that it created
+  switchover: RabbitMQ has no command that transfers the leadership of its metadata store
+  maintenance: RabbitMQ compacts its Raft logs automatically
+
+logs:
+  files: ["{{ rabbitmq_logs }}"]
+  line: '(?P<time>\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+(?:Z|[-+][\d:]+)) \[(?P<level>\w+)\] <[\d.]+> (?P<message>\S.*)'
+  markers:
+    recovering: initialised for system coordination. 1 record
+    shutdown_requested: because the vhost is stopping     # unlike the request itself, this is logged for every kind of stop
+    terminating: msg_store_transient' is stopped
+  harmless:
+    - '^\*\* (Node \S+ not responding|Removing \(timedout\) connection)'
+    - Leader node \S+ might be down
+    - rebuilding indices from scratch
+    - ^Channel is stopping with \d+ pending publisher confirms
+    - ^(closing AMQP connection|client unexpectedly closed TCP connection)
+
+stop: {signal: TERM, within: 60}
+
+# These times come from the Raft library Ra. Followers notice a crashed leader immediately, because its connections close,
+# and start an election 0.1 to 0.6 s later. They check for an unresponsive leader once per poll interval, and then wait for
+# another interval and up to 1 s. A candidate whose log is behind loses the pre-vote, which no term reveals.
+failover:
+  from: 0
+  to: 2 + rabbitmq_poll_interval / 1000
+  silent: {from: 0, to: 3 + 3 * rabbitmq_poll_interval / 1000}
+  again: 1 + rabbitmq_poll_interval / 1000
+  hands_over: true
+
+# Recommended changes of settings. docs/recommendations.md documents the keys.
+recommendations:
+  poll-interval:
+    setting: raft.adaptive_failure_detector.poll_interval
+    current: rabbitmq_poll_interval
+    when: rabbitmq_poll_interval > 1000
+    proposed: "1000"
+    symptom: {figure: failover, over: 4, after: [pause, partition, partition-in, partition-out]}
+    trade_off: a CPU or network stall of about 2 s then causes elections in all queues that a node leads
+    how: set it in rabbitmq.conf, and restart one node at a time

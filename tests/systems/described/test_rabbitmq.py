@@ -1,0 +1,136 @@
+"""The RabbitMQ description, tested against responses and log lines recorded from version 4.2."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from raftfleet.cluster.program_names import matching_program
+from raftfleet.errors import AuthenticationError
+from raftfleet.journal.values import Role
+from raftfleet.systems import AccessError, system_named
+from raftfleet.systems.described import Described
+from raftfleet.systems.described.client import NodeClient
+from raftfleet.systems.queries import ProgramQuery
+from tests.systems.described.examples import node, saying
+from tests.systems.described.test_discovery import discovered
+
+RECORDED = json.loads(Path(__file__).with_name("rabbitmq_responses.json").read_text())
+NAMES = ("n1", "n2", "n3")
+SERVER = (
+    "/usr/lib/erlang/erts-15.2.7/bin/beam.smp -W w -stbt db -- -root /usr/lib/erlang -progname erl "
+    "-- -home /srv/mq -- -noshell -noinput -s rabbit boot -boot start_sasl --"
+)
+
+
+def rabbitmq(**variables: Any) -> Described:
+    system = system_named("rabbitmq")
+    assert isinstance(system, Described)
+    system.check([node(name, **variables) for name in NAMES])
+    return system
+
+
+def status_query(**variables: Any) -> ProgramQuery:
+    description = rabbitmq().description
+    client = NodeClient(description, saying(node("n1", **variables), ""))
+    query = client.query(description.status.ask)
+    assert isinstance(query, ProgramQuery)
+    return query
+
+
+def test_the_metadata_store_and_each_queue_have_their_own_leader() -> None:
+    system = rabbitmq()
+    leaders = {"metadata": "n1"} | {f"raftfleet-test-queue-{i}": NAMES[i] for i in range(3)}
+    for name in NAMES:
+        groups = system.status(saying(node(name), json.dumps(RECORDED[name])), timeout=1)
+        assert {group: status.leader for group, status in groups.items()} == leaders
+        for status in groups.values():
+            assert status.role is (Role.LEADER if status.leader == name else Role.FOLLOWER)
+            assert (status.term, status.voters) == (1, (NAMES,))
+
+
+def test_an_error_of_the_client_program_is_not_a_status() -> None:
+    down = saying(node("n1"), "error: no Erlang node named rabbit@n1 is running\n")
+    for request in (rabbitmq().status, rabbitmq().version, rabbitmq().own_settings):
+        with pytest.raises(AccessError, match=r"^no Erlang node named rabbit@n1 is running$"):
+            request(down, timeout=1)
+
+
+@pytest.mark.parametrize(
+    ("error", "hint"),
+    [
+        ("rabbit@n1 rejected the connection", "`rabbitmq_erlang_cookie_file`"),
+        ("cannot read the cookie in /x: permission denied", "`rabbitmq_system_user`"),
+        ("the metadata store is Mnesia", "enable_feature_flag khepri_db"),
+    ],
+)
+def test_a_node_that_cannot_be_observed_gets_a_hint(error: str, hint: str) -> None:
+    with pytest.raises(AuthenticationError, match=error) as raised:
+        rabbitmq().check_allowed(saying(node("n1"), f"error: {error}\n"), writes=True, timeout=1)
+    assert hint in str(raised.value.hint)
+
+
+def test_the_cookie_is_on_no_command_line_and_in_no_log() -> None:
+    cookie = {"rabbitmq_erlang_cookie": "ABCDEFGHIJKL"}
+    query = status_query(**cookie)
+    assert (query.user, status_query().user) == ("", "rabbitmq")
+    assert '"ABCDEFGHIJKL"' in query.login
+    assert "ABCDEFGHIJKL" not in " ".join(query.program)
+    assert b"ABCDEFGHIJKL" not in rabbitmq(**cookie).redact(b"-setcookie ABCDEFGHIJKL")
+
+
+def test_the_settings_also_hold_for_a_node_that_is_down() -> None:
+    """The paths must not contain the name of the node that reported them."""
+    access = saying(node("n1"), json.dumps(RECORDED["settings"]))
+    assert rabbitmq().own_settings(access, timeout=1) == {
+        "rabbitmq_port": 5672,
+        "rabbitmq_distribution_port": 25672,
+        "rabbitmq_data_dir": "/var/lib/rabbitmq/mnesia",
+        "rabbitmq_logs": "/var/log/rabbitmq/rabbit@*.log",
+        "rabbitmq_poll_interval": 1000,
+        "rabbitmq_net_ticktime": 10,
+    }
+
+
+@pytest.mark.parametrize(
+    ("line", "environment", "name"),
+    [
+        ("NODENAME=mq@a.example.test", {}, "mq@a.example.test"),
+        ('RABBITMQ_NODENAME="mq@$(hostname -s)"', {}, "mq"),
+        ("NODENAME=mq", {"RABBITMQ_NODENAME": "other@a"}, "other@a"),
+    ],
+)
+def test_discovery_finds_the_node_name_and_the_cookie(
+    line: str, environment: dict[str, str], name: str
+) -> None:
+    files = {"/etc/rabbitmq/rabbitmq-env.conf": line}
+    assert discovered("rabbitmq", SERVER, files, USER="mq", **environment) == {
+        "rabbitmq_node_name": name,
+        "rabbitmq_system_user": "mq",
+        "rabbitmq_erlang_cookie_file": "/srv/mq/.erlang.cookie",
+        "rabbitmq_erl": "/usr/lib/erlang/bin/erl",
+    }
+
+
+def test_other_erlang_programs_are_not_taken_for_a_node() -> None:
+    programs = rabbitmq().description.programs
+    assert matching_program(programs, "beam.smp", SERVER.split())
+    assert not matching_program(programs, "beam.smp", status_query().program)
+
+
+def test_a_graceful_stop_logs_both_markers() -> None:
+    logs = rabbitmq().logs
+    assert logs
+    store = "/var/lib/rabbitmq/mnesia/rabbit@n1/msg_stores/vhosts/628WB79CIFDYO9LJI6DKMI09L"
+    text = f"""\
+2026-12-26 18:50:14.895116+00:00 [notice] <0.64.0> SIGTERM received - shutting down
+2026-12-26 18:50:14.895116+00:00 [notice] <0.64.0>\x20
+2026-12-26 18:50:14.907789+00:00 [info] <0.1652.0> Closing all connections in vhost '/' on node 'rabbit@n1' because the vhost is stopping
+2026-12-26 18:50:14.941021+00:00 [info] <0.1294.0> Message store for directory '{store}/msg_store_transient' is stopped
+"""
+    _, requested, stopped = logs.parse(text.encode())
+    assert logs.markers["shutdown_requested"] in requested[3]
+    assert logs.markers["terminating"] in stopped[3]
