@@ -23,7 +23,7 @@ def test_a_misspelt_system_is_refused_with_the_nearest_name() -> None:
 def test_an_unknown_system_is_refused_with_all_names() -> None:
     with pytest.raises(UsageError) as caught:
         system_named("consul")
-    assert caught.value.hint == f"known: {', '.join(system_names())}"
+    assert str(caught.value.hint).startswith(f"known: {', '.join(system_names())}.")
 
 
 def test_the_package_exports_a_sorted_list_of_names() -> None:
