@@ -43,6 +43,7 @@ class AppliedEntries:
     def __init__(self, window: Window) -> None:
         self._own: defaultdict[tuple[str, str], _TimeSeries] = defaultdict(_TimeSeries)
         self._most: defaultdict[str, _TimeSeries] = defaultdict(_TimeSeries)
+        self._holds = window.after.holds
         discards = window.cluster is not None and window.cluster.discards
         for view in (*window.opening, *window.views):
             term = (view.status.term or 0) if discards else 0
@@ -57,5 +58,7 @@ class AppliedEntries:
         reported by time ``by``.
         """
         return bool(self._most) and all(
-            self._own[node, group].at(at) >= most.at(by) for group, most in self._most.items()
+            self._own[node, group].at(at) >= most.at(by)
+            for group, most in self._most.items()
+            if self._holds(node, group)
         )

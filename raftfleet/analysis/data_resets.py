@@ -63,7 +63,9 @@ def emptied(window: Window) -> Iterator[Emptied]:
                 wiped.discard(event.node)
             case ev.NodeExited():
                 started.pop(event.node, None)  # its next start may be external
-            case ev.StatusSeen() if event.node in held and event.groups.keys() >= {*after.groups}:
+            case ev.StatusSeen() if event.node in held and event.groups.keys() >= {
+                *after.fixed_groups
+            }:
                 last = held.pop(event.node)
                 known = event.node in started and started[event.node].empty is not None
                 if not known and not window.run.logs.recovered(event.node, last, event.t):

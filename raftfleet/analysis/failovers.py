@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import FREEZING, ISOLATING, ProcessState
+from raftfleet.journal.dynamic_groups import can_elect, has_no_successor, is_changing
 from raftfleet.journal.values import Interval, Role, reaction_of
 from raftfleet.record import Record
 
@@ -113,6 +114,8 @@ class Failover(Record, frozen=True):
     """The number of elections. More than one indicates split votes."""
     unobserved: bool = False
     """Whether missed status polls made ``elected`` less precise, or may have hidden an election."""
+    dynamic: bool = False
+    """Whether the Raft group is one of many that can be created and deleted, such as a queue."""
 
     @property
     def versus_expected(self) -> str:
@@ -204,6 +207,8 @@ class LeadershipChanges(Record):
         unknown: The (node, Raft group) pairs for which the role of a node in ``departed`` is
             unknown.
         departed: All nodes that exited, were paused or were partitioned.
+        stranded: The (node, Raft group) pairs in which a departed node was the leader of a dynamic
+            Raft group, such as a queue, that has too few replicas for a failover.
     """
 
     failovers: list[Failover] = field(default_factory=list)
@@ -212,6 +217,7 @@ class LeadershipChanges(Record):
     deposed: list[Deposed] = field(default_factory=list)
     unknown: list[tuple[str, str]] = field(default_factory=list)
     departed: list[NodeLeft] = field(default_factory=list)
+    stranded: list[tuple[str, str]] = field(default_factory=list)
 
     def of(self, outcome: Outcome) -> list[Failover]:
         """Return the failovers with this outcome."""
@@ -231,12 +237,18 @@ class _PendingFailover(Record):
     term: int
     out_of_quorum: bool = False
     gave_up: bool = False
+    assigned: bool = False
+    """Whether a controller assigns the leader. It can raise the term without any election."""
     logs: dict[str, int | None] = field(default_factory=dict)
 
     @property
     def survivor_lags(self) -> bool:
         """Whether one of the surviving nodes has a shorter log, and so cannot win the election."""
-        return len(set(self.logs.values()) - {None}) > 1
+        return not self.assigned and len(set(self.logs.values()) - {None}) > 1
+
+    def rounds(self, term: int) -> int:
+        """Return by how many elections a failover that ended in ``term`` raised the term."""
+        return 1 if self.assigned else term - self.term
 
     def note(self, node: str, status: GroupStatus | None) -> None:
         """Update this unfinished failover from a status that ``node`` reported.
@@ -247,6 +259,7 @@ class _PendingFailover(Record):
         """
         if status is None:
             return
+        self.assigned = self.assigned or status.in_sync is not None
         if node == self.departure.node:
             self.gave_up = self.gave_up or status.role not in {None, Role.LEADER}
         elif status.term == self.term:
@@ -284,6 +297,8 @@ class _Tracker:
             if isinstance(event, ev.StatusSeen):
                 self._seen(event, before)
                 self._agree(event, after)
+                for group in sorted(before.dynamic.keys() - after.dynamic.keys()):
+                    self._deleted(group, event.since)
             elif isinstance(event, ev.NodeExited | ev.NodeFound | ev.FaultIntent):
                 self._count_voters(after)
         for pending in self._pending:
@@ -292,6 +307,15 @@ class _Tracker:
                 self._close(pending, end)
         self._changes.failovers.sort(key=lambda f: (f.counted_from.lo, f.t or 0.0, f.group))
         return self._changes
+
+    def _deleted(self, group: str, t: float) -> None:
+        """Forget a deleted Raft group. Its unfinished failover counts only if it was overdue."""
+        self._leaders.pop(group, None)
+        self._left = {pair for pair in self._left if pair[1] != group}
+        for pending in [other for other in self._pending if other.group == group]:
+            self._pending.remove(pending)
+            if t - pending.departure.gone.hi > reaction_of(self._cluster_timing):
+                self._close(pending, t)
 
     def _start_from(self, before: ClusterState) -> None:
         for group, claims in before.claims.items():
@@ -304,7 +328,10 @@ class _Tracker:
     def _leave(self, departure: Departure, cluster_state: ClusterState) -> None:
         node = departure.node
         departure.leads = _led_by(cluster_state, node)
-        for group in cluster_state.groups:
+        for group in [g for g in departure.leads if has_no_successor(cluster_state, g)]:
+            self._changes.stranded.append((node, group))
+            del departure.leads[group]
+        for group in cluster_state.fixed_groups:
             status = cluster_state.status(node, group)
             if status is None or status.role is None:
                 self._changes.unknown.append((node, group))
@@ -401,10 +428,10 @@ class _Tracker:
                 new_leader=event.node,
                 new_term=term,
                 unseen=departure.unseen or self._may_have_moved_unseen(pending, event, term),
-                predicted=self._predicted(term - pending.term, pending, event.t),
-                elections=timing.elections(term - pending.term)
+                predicted=self._predicted(pending.rounds(term), pending, event.t),
+                elections=timing.elections(pending.rounds(term))
                 if timing
-                else max(1, term - pending.term),
+                else max(1, pending.rounds(term)),
                 t=event.t,
                 unobserved=earliest < event.since
                 or event.t - event.since > _POLL_GAP
@@ -461,7 +488,7 @@ class _Tracker:
 
     def _returned(self, pending: _PendingFailover, event: ev.StatusSeen, term: int) -> Failover:
         departure, gone = pending.departure, pending.departure.gone
-        predicted = self._predicted(term - pending.term, pending, event.t)
+        predicted = self._predicted(pending.rounds(term), pending, event.t)
         away = (event.since if departure.back is None else departure.back) - gone.hi
         unseen = {*overlapping(self._observation_gaps.nodes, gone.lo, event.t)} - {departure.node}
         hidden = bool(unseen or within(self._holes, gone.lo, event.t))
@@ -499,6 +526,7 @@ class _Tracker:
             counted_from=departure.gone,
             unseen=departure.unseen,
             counts_from=departure.counts_from,
+            dynamic=self._window.after.is_dynamic(pending.group),
         )
 
     def _moved(
@@ -513,6 +541,8 @@ class _Tracker:
             at = Interval(event.since, event.t)
             self._changes.deposed.append(Deposed(group, old[0], event.node, at))
         reaction = reaction_of(self._cluster_timing)
+        if _moves_freely(before, event, group, old[0]):
+            return
         if self._window.strained(event.since, old[0], event.node, after=reaction):
             return
         since = event.since - reaction
@@ -659,13 +689,26 @@ def _led_by(cluster_state: ClusterState, node: str) -> dict[str, int]:
     return led
 
 
+def _moves_freely(before: ClusterState, event: ev.StatusSeen, group: str, old: str) -> bool:
+    """Return whether a node's new term as leader of a Raft group is normal even without a fault."""
+    status = event.groups[group]
+    # A controller can raise the term whenever it changes the in-sync replicas.
+    is_routine = status.in_sync is not None if event.node == old else status.preferred == event.node
+    return is_routine or is_changing(before, group, event.t) or has_no_successor(before, group)
+
+
 def _can_elect(cluster_state: ClusterState, pending: _PendingFailover) -> bool:
     """Return whether enough voters are running, and not paused or partitioned, to elect a leader."""
-    sets = _voter_sets(cluster_state, pending.group)
     up = {
         name for name, node in cluster_state.nodes.items() if node.process is not ProcessState.DOWN
     }
     up -= {*cluster_state.isolated, pending.departure.node}
+    groups: tuple[str, ...] = (pending.group,)
+    if pending.group in cluster_state.dynamic:
+        if not can_elect(cluster_state, pending.group, up):
+            return False
+        groups = cluster_state.fixed_groups if pending.assigned else ()  # the controller's quorum
+    sets = [voters for group in groups for voters in _voter_sets(cluster_state, group)]
     to_lead = cluster_state.votes.to_lead
     return all(len(up & set(voters)) >= to_lead(len(voters)) for voters in sets if voters)
 

@@ -6,7 +6,7 @@ import math
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
-from raftfleet.journal.agreement import behind, watermarks
+from raftfleet.journal.agreement import behind, unmarked, watermarks
 from raftfleet.journal.values import Interval, MemberState
 from raftfleet.record import Record
 
@@ -90,7 +90,7 @@ def _has_caught_up(
     """
     if node not in marks:
         now = watermarks(cluster_state)
-        if now.keys() != {*cluster_state.groups}:
+        if unmarked(cluster_state, now, node):
             return False
         marks[node] = now
     return not behind(cluster_state, marks[node], [node])

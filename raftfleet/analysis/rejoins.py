@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from msgspec import field
 
-from raftfleet.journal.agreement import behind, watermarks
+from raftfleet.journal.agreement import behind, unmarked, watermarks
 from raftfleet.journal.fold import same_process
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
@@ -91,7 +91,7 @@ class _Pending(Record):
         """
         for group, mark in leaders.items():
             self.marks.setdefault(group, mark)
-        complete = set(cluster_state.groups) == set(self.marks)
+        complete = not unmarked(cluster_state, self.marks, self.process.node)
         return complete and not behind(cluster_state, self.marks, [self.process.node])
 
 
@@ -110,7 +110,9 @@ def catch_ups(window: Window) -> dict[int, Interval]:
     waiting.sort(key=lambda pending: pending.ready.hi, reverse=True)
     newest: dict[str, _Pending] = {}
     caught_up: dict[int, Interval] = {}
-    for event, _, after, _ in window.steps:
+    for event, before, after, _ in window.steps:
+        if after.dynamic and after.nodes is before.nodes:
+            continue  # no node has changed, and comparing many Raft groups is slow
         while waiting and waiting[-1].ready.hi <= event.t:
             pending = waiting.pop()
             newest[pending.process.node] = pending  # replaces any earlier process of the node
@@ -130,19 +132,19 @@ def _runs(process: NodeProcess, cluster_state: ClusterState) -> bool:
 
 
 def _moment(window: Window, pending: _Pending, seen: float) -> Interval:
-    reached = [
-        _applied(window, pending.process, group, mark) for group, mark in pending.marks.items()
-    ]
-    return Interval(min(max(pending.ready.lo, *reached), seen), seen)
+    reached = _applied(window, pending.process, pending.marks)
+    return Interval(min(max(pending.ready.lo, reached), seen), seen)
 
 
-def _applied(window: Window, process: NodeProcess, group: str, mark: int) -> float:
-    """Return the earliest time at which a process may have applied the log up to index ``mark``."""
-    views = (
-        view.since
-        for view in window.views_from(process.began)
-        if (view.node, view.group) == (process.node, group)
-        and view.t >= process.began
-        and (view.status.last_applied or -1) >= mark
-    )
-    return next(views, process.began)
+def _applied(window: Window, process: NodeProcess, marks: Mapping[str, int]) -> float:
+    """Return the earliest time at which a process may have reached the log indexes in ``marks``."""
+    reached: dict[str, float] = {}
+    for view in window.views_from(process.began):
+        if view.node == process.node and view.t >= process.began and view.group in marks:
+            status = view.status
+            in_sync = status.in_sync is None or view.node in status.in_sync
+            if in_sync and (status.last_applied or -1) >= marks[view.group]:
+                reached.setdefault(view.group, view.since)
+            if len(reached) == len(marks):
+                break
+    return max((reached.get(group, process.began) for group in marks), default=process.began)

@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING
 from msgspec import field
 
 from raftfleet.journal import events as ev
-from raftfleet.journal.agreement import behind, watermarks
+from raftfleet.journal.agreement import behind, unmarked, watermarks
 from raftfleet.journal.cluster_state import ProcessState
+from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -123,9 +124,9 @@ def _opened(
         # The leader's last status may be older than a follower's.
         applied = {group: seen[-1].index for group, seen in asked.marks.items() if seen}
         marks = {group: max(mark, applied.get(group, mark)) for group, mark in marks.items()}
-    leaderless = [group for group in cluster_state.groups if group not in marks]
+    leaderless = unmarked(cluster_state, marks)
     if leaderless:
-        reason = f"{', '.join(leaderless)} had no leader"
+        reason = f"{some_of(leaderless)} had no leader"
         read_round.catching_up = dict.fromkeys(cluster_state.nodes, reason)
     else:
         lagging = behind(cluster_state, marks, cluster_state.nodes)

@@ -263,6 +263,16 @@ class Window(Record, frozen=True, eq=False, dict=True):
         )
 
     @cached_property
+    def deletions(self) -> Mapping[str, list[float]]:
+        """The times at which dynamic Raft groups, such as queues, were deleted, by name."""
+        times: dict[str, list[float]] = {}
+        for event, before, after, _ in self.steps:
+            if before.dynamic is not after.dynamic:
+                for group in before.dynamic.keys() - after.dynamic.keys():
+                    times.setdefault(group, []).append(event.t)
+        return times
+
+    @cached_property
     def views(self) -> tuple[View, ...]:
         """Every Raft status that a node reported during the drill, in order.
 

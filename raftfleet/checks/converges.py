@@ -14,6 +14,7 @@ from raftfleet.analysis.spans import overlapping
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import SETTLES, group_disagreements
 from raftfleet.journal.cluster_state import ProcessState
+from raftfleet.journal.values import reaction_of
 
 from .finding import Check, Finding, Severity
 from .missing_evidence import HINT_RERUN
@@ -55,6 +56,9 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                 Severity.VIOLATION if _proven(window, disagreement, settles) else Severity.GAP
             )
             text = f"{disagreement.text}; {logs[node]}" if node in logs else disagreement.text
+            if seconds := _overdue_election(window, group):
+                severity = Severity.VIOLATION
+                text += f". All its replicas have been running for {seconds:.0f} s without a leader"
             yield Finding(_NAME, severity, text, node, group, window.end)
     if not cluster_state.groups:
         yield Finding(
@@ -70,6 +74,26 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             f"only {nodes[0]} was up when the drill ended, so there is no other node to compare its leader and log with",
             hint="start the other nodes with `raftfleet up`, and run the drill again",
         )
+
+
+def _overdue_election(window: DrillFacts, group: str) -> float:
+    """Return for how many seconds a dynamic Raft group, such as a queue, has been without a leader.
+
+    Only the time in which all its replicas were running and observed counts. The result is 0 if the
+    Raft group has a leader, or if an election can still be in progress.
+    """
+    known, gaps = window.after.dynamic.get(group), window.observation_gaps
+    if known is None or window.cut or window.after.leader(group):
+        return 0.0
+    since = window.end
+    for event, _, after, _ in reversed(window.notable_steps):
+        available = set(after.live()).difference(after.isolated, after.not_ready())
+        if group not in after.dynamic or after.leader(group) or not available >= {*known.replicas}:
+            break
+        since = event.t
+    allowed = max(SETTLES, reaction_of(window.cluster.timing if window.cluster else None))
+    unobserved = {*overlapping(gaps.nodes, window.end - allowed, window.end)} & {*known.replicas}
+    return window.end - since if window.end - since > allowed and not unobserved else 0.0
 
 
 def _proven(window: DrillFacts, disagreement: Disagreement, settles: float) -> bool:

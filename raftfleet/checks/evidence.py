@@ -461,7 +461,7 @@ def _unseen_groups(window: DrillFacts) -> Iterator[Finding]:
     if not seen:
         yield _gap("no node reported its Raft status during the drill", HINT_STATUS)
         return
-    for group in window.after.groups:
+    for group in window.after.fixed_groups:
         if group not in seen:
             yield _gap(f"{group}: no node reported this Raft group", HINT_STATUS, group=group)
 

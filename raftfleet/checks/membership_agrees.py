@@ -51,9 +51,10 @@ class _Tracker:
                 self._look(after, tuple(self._differ))  # some nodes may have stopped responding
             yield from self._lasting(event.t)
         for group, (since, views) in sorted(self._differ.items()):
-            if group not in self._reported:
+            # The nodes learn of a new or reassigned queue or partition at different times.
+            if group not in self._reported and not self._window.after.is_dynamic(group):
                 yield _wrong(group, views, "when the drill ended", since)
-        for group in self._window.after.groups or ("every group",):
+        for group in self._window.after.fixed_groups or ("every group",):
             if group not in self._compared:
                 text = f"{group}: fewer than two live nodes reported their voters, so they cannot be compared"
                 yield Finding("membership-agrees", Severity.GAP, text, group=group)

@@ -6,6 +6,8 @@ are three exceptions:
 - After the whole cluster is wiped, the first reported set becomes the new baseline.
 - A wiped node is allowed to report older sets while it replays the log.
 - A member that the drill replaces is allowed to leave, but must be a voter again at the end.
+
+A dynamic Raft group, such as a queue, only has to keep its number of replicas.
 """
 
 from __future__ import annotations
@@ -42,7 +44,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     changes = list(member_changes(window))
     not_back: dict[tuple[str, str], tuple[View, View]] = {}
     for view in (*responsive, *(window.views if changes else window.status_changes)):
-        if not view.status.voters:
+        if not view.status.voters or window.after.is_dynamic(view.group):
             continue
         generation = sum(t <= view.t for t in begun) if begun else 0
         baseline = expected.setdefault((view.group, generation), view)
@@ -67,9 +69,10 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for view, baseline in (not_back | not_learnt | wrong).values():
         yield _changed(view, baseline)
     yield from _forgotten(window)
+    yield from _lost_replicas(window, {change.node for change in changes})
     yield from map(_replaced, replacements(window))
     shown = {group for group, _ in expected}
-    for group in window.after.groups or ("every group",):
+    for group in window.after.fixed_groups or ("every group",):
         if group not in shown:
             text = f"{group}: no node reported its voters, so membership changes cannot be detected"
             yield Finding(_NAME, Severity.GAP, text, group=group)
@@ -126,6 +129,23 @@ def _changed(view: View, baseline: View) -> Finding:
         view.group,
         view.t,
     )
+
+
+def _lost_replicas(window: DrillFacts, replaced: set[str]) -> Iterator[Finding]:
+    """Report dynamic Raft groups, such as queues, that end the drill with fewer replicas than before.
+
+    Their replicas are allowed to move between nodes. The nodes that the drill ``replaced`` may be
+    missing.
+    """
+    first = {(group, known.created): known for group, known in window.before.dynamic.items()}
+    for _, _, after, news in window.notable_steps if window.after.dynamic else ():
+        for group in after.dynamic.keys() & news:
+            first.setdefault((group, after.dynamic[group].created), after.dynamic[group])
+    for group, known in sorted(window.after.dynamic.items()):
+        before = first.get((group, known.created), known).replicas
+        if len(known.replicas) < len(set(before) - replaced):
+            text = f"{group}: the replicas are {format_voters((known.replicas,))}, but were {format_voters((before,))}"
+            yield Finding(_NAME, Severity.VIOLATION, text, group=group, t=window.end)
 
 
 def _forgotten(window: DrillFacts) -> Iterator[Finding]:

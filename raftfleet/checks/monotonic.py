@@ -57,7 +57,7 @@ def _never_caught_up(window: DrillFacts) -> Iterator[Finding]:
         before = max(
             (applied for process, applied in processes.items() if process < last), default=0
         )
-        current = epoch == latest[node, group]
+        current = epoch == latest[node, group] and window.after.holds(node, group)
         if current and cluster_state.ready and processes[last] < before:
             unseen = window.cut or window.observation_gaps.at_end(node)
             severity = Severity.GAP if unseen else Severity.VIOLATION
@@ -117,7 +117,7 @@ def _is_outdated(window: DrillFacts, since: View, before: int) -> bool:
     decrease is real if any node then became leader in the lower term.
     """
     return (
-        window.after.votes.elsewhere
+        (window.after.votes.elsewhere or window.after.is_dynamic(since.group))
         and not _leads_again(window, since, since.status.term or 0)
         and any(
             (view.node, view.group) == (since.node, since.group)
@@ -158,8 +158,8 @@ def _discards(window: DrillFacts) -> bool:
 def _epochs(window: DrillFacts, *, of_terms: bool) -> Iterator[tuple[View, _Epoch]]:
     """Yield (status, epoch) for the nodes' statuses. Counters may go back only between epochs.
 
-    A node's epoch changes when it is wiped, because that resets its term and indices. With
-    ``of_terms``, it also changes with each new term, allowed rollback or fork of the log.
+    A node's epoch changes when it is wiped or the Raft group is deleted, because that resets its
+    term and indices. With ``of_terms``, it also changes with each new term, allowed rollback or fork of the log.
     """
     terms: dict[tuple[str, str], int] = {}
     rollbacks = _late_rollbacks(window) if of_terms else {}
@@ -172,6 +172,7 @@ def _epochs(window: DrillFacts, *, of_terms: bool) -> Iterator[tuple[View, _Epoc
     for view in (*window.opening, *window.status_changes):
         times = resets[view.node]
         reset = bisect_right(times, view.t) if times else 0
+        reset += bisect_right(window.deletions.get(view.group, ()), view.t)
         if not of_terms:
             yield view, (reset, 0, "")
             continue

@@ -29,13 +29,13 @@ _NAME = "one-leader-per-term"
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     reported: set[tuple[str, object]] = set()
     watched = {view.group for view in window.opening if view.status.role is not None}
-    for event, _, after, _ in window.notable_steps:
+    for event, _, after, news in window.notable_steps:
         if not isinstance(event, ev.StatusSeen):
             continue
         for group, status in event.groups.items():
             if status.role is not None:
                 watched.add(group)
-            if status.role is not Role.LEADER:
+            if status.role is not Role.LEADER or (group in after.dynamic and group not in news):
                 continue
             for key, finding in (
                 *_leaders_of_one_term(event, group, after),
@@ -44,7 +44,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                 if key not in reported:
                     reported.add(key)
                     yield finding
-    for group in window.after.groups or ("every group",):
+    for group in window.after.fixed_groups or ("every group",):
         if group not in watched:
             text = f"{group}: no node reported its role, so the leaders of each term are unknown"
             yield Finding(_NAME, Severity.GAP, text, group=group)

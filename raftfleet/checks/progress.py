@@ -287,7 +287,7 @@ def _for_faults_in_a_row(window: DrillFacts, outage: Outage) -> float:
             failover_starts.setdefault(failover.group, []).append(failover.counted_from.hi)
     longer = [max(times) - min(times) for times in failover_starts.values()]
     if any(outage.start - _JUST_BEFORE <= absence.lo < outage.end for absence in window.absences):
-        for group in window.after.groups:
+        for group in window.after.fixed_groups:
             if group not in failover_starts and (rounds := _terms_passed(window, outage, group)):
                 elections = timing.elections(min(rounds, _MOST_ROUNDS))
                 slowest = timing.predict(elections, survivors_behind=True, silent=True)

@@ -15,8 +15,9 @@ from raftfleet.analysis.log_evidence import HINT_SILENT, SILENT
 from raftfleet.analysis.member_changes import member_changes
 from raftfleet.analysis.spans import overlapping
 from raftfleet.journal import events as ev
-from raftfleet.journal.agreement import behind, watermarks
+from raftfleet.journal.agreement import behind, unmarked, watermarks
 from raftfleet.journal.cluster_state import SETTLES
+from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.fold import same_process
 from raftfleet.record import Record
 
@@ -67,7 +68,9 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 def _followed(window: DrillFacts) -> list[_Return]:
     """Return one record per node start in the drill, with how far the node got in catching up."""
     returns: list[_Return] = []
-    for event, _, after, _ in window.steps:
+    for event, before, after, _ in window.steps:
+        if after.dynamic and after.nodes is before.nodes:
+            continue  # no node has changed, and comparing many Raft groups is slow
         if isinstance(event, ev.NodeStarted):
             process = _process(window, event)
             returns.append(_Return(process, known=was_member(window, process.node, process.began)))
@@ -96,8 +99,8 @@ def _look(rejoin: _Return, event: ev.Event, cluster_state: ClusterState) -> None
     for group, mark in watermarks(cluster_state).items():
         rejoin.marks.setdefault(group, mark)
     lagging = behind(cluster_state, rejoin.marks, [rejoin.process.node])
-    missing = [group for group in cluster_state.groups if group not in rejoin.marks]
-    rejoin.lag = lagging.get(rejoin.process.node, "") or ", ".join(
+    missing = unmarked(cluster_state, rejoin.marks, rejoin.process.node)
+    rejoin.lag = lagging.get(rejoin.process.node, "") or some_of(
         f"{g} has no leader" for g in missing
     )
     rejoin.leaderless = bool(missing) and not lagging

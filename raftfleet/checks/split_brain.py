@@ -33,7 +33,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     may_lose = window.cluster.may_lose if window.cluster else None
     allowed = may_lose.why if may_lose and may_lose.seconds is None else ""
     for failover in failovers:
-        if failover.t is None or failover.new_leader == failover.victim:
+        # Writes do not record their Raft group, and the node may still lead other dynamic ones.
+        if failover.t is None or failover.new_leader == failover.victim or failover.dynamic:
             continue
         victim, group, replaced = failover.victim, failover.group, failover.t
         # If the election was seen late, the node may have returned and left again in the meantime.

@@ -157,8 +157,11 @@ class MemberChanges:
 
 def _changed_at(cluster_state: ClusterState) -> Interval:
     """Return the time by which the leaders of all Raft groups had reported a membership change."""
-    leaders = cluster_state.leaders().items()
-    observations = [cluster_state.node(node).groups[group] for group, node in leaders]
+    observations = [
+        cluster_state.node(node).groups[group]
+        for group, node in cluster_state.leaders().items()
+        if not cluster_state.is_dynamic(group)
+    ]
     return Interval(
         max(observation.since for observation in observations),
         max(observation.t for observation in observations),

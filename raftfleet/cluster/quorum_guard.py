@@ -6,7 +6,14 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import TaskError
 from raftfleet.journal import no_successor
-from raftfleet.journal.cluster_state import ProcessState
+from raftfleet.journal.cluster_state import SETTLES, ProcessState
+from raftfleet.journal.dynamic_groups import (
+    is_changing,
+    is_fragile,
+    needed_to_write,
+    newest_status,
+    some_of,
+)
 from raftfleet.journal.values import majority
 
 if TYPE_CHECKING:
@@ -68,6 +75,13 @@ def is_too_soon(cluster_state: ClusterState, nodes: Sequence[str]) -> bool:
     staying = cluster_state.voting - away
     if len(staying) < enough:
         return False
+    if any(
+        not is_fragile(cluster_state, group)
+        and set(nodes).intersection(known.replicas)
+        and len(set(known.replicas) - away) < needed_to_write(cluster_state, group)
+        for group, known in cluster_state.dynamic.items()
+    ):
+        return False
     if may_stop(cluster_state, *nodes):
         return True
     # An eligible node only has to catch up or become the synchronous replica.
@@ -96,7 +110,7 @@ def may_stop(cluster_state: ClusterState, *nodes: str, now: float | None = None)
     staying = set(cluster_state.live(now)).difference(nodes, cluster_state.isolated)
     not_ready = {n: why for n, why in cluster_state.not_ready(now).items() if n in staying}
     staying -= not_ready.keys()
-    for group in cluster_state.groups:
+    for group in cluster_state.fixed_groups:
         sets = cluster_state.voters(group, now)
         if not sets:
             return f"the voters of {group} are not known"
@@ -108,7 +122,41 @@ def may_stop(cluster_state: ClusterState, *nodes: str, now: float | None = None)
                     f"{group} would keep {_nodes(left)} of its {_needs(cluster_state.votes, voters)}"
                     f"{_lags(behind, staying.intersection(voters))}"
                 ) + "".join(f". {n} is not ready, because {why}" for n, why in not_ready.items())
-    return None
+    return _dynamic_obstacle(cluster_state, nodes, staying, now)
+
+
+def _dynamic_obstacle(
+    cluster_state: ClusterState, nodes: Sequence[str], staying: set[str], now: float | None
+) -> str | None:
+    """Return which dynamic Raft groups, such as queues, would accept no writes without ``nodes``.
+
+    A Raft group that needs all of its replicas is ignored, because it would prevent every fault.
+    """
+    reasons = {}
+    for group, known in sorted(cluster_state.dynamic.items()):
+        unaffected = not set(nodes).intersection(known.replicas)
+        if unaffected or is_fragile(cluster_state, group) or is_changing(cluster_state, group, now):
+            continue
+        # Indexes of different nodes are recorded up to a second apart, so compare with an old one.
+        marks = cluster_state.marks.get(group, ())
+        reached = max((m.index for m in marks if cluster_state.t - m.t > SETTLES), default=0)
+        in_sync = newest_status(cluster_state, group).in_sync
+        left = [
+            name
+            for name, status in cluster_state.views(group, now).items()
+            if name in staying
+            and name in (known.replicas if in_sync is None else in_sync)
+            and (status.last_applied is None or status.last_applied >= reached - LAG)
+        ]
+        if len(left) < (least := needed_to_write(cluster_state, group)):
+            reasons[group] = (
+                f"{group} would keep {_nodes(left)} of its replicas {', '.join(known.replicas)} "
+                f"running and in sync, and a write needs {least}"
+            )
+    if not reasons:
+        return None
+    first, *others = reasons
+    return reasons[first] + (f". Also affected: {some_of(others, 3)}" if others else "")
 
 
 def may_remove(cluster_state: ClusterState, node: str, now: float | None = None) -> str | None:
@@ -119,7 +167,7 @@ def may_remove(cluster_state: ClusterState, node: str, now: float | None = None)
     if not cluster_state.groups:
         return "no node has reported a Raft group yet"
     live = set(cluster_state.live(now)).difference(cluster_state.not_ready(now))
-    for group in cluster_state.groups:
+    for group in cluster_state.fixed_groups:
         sets = cluster_state.voters(group, now)
         if not sets:
             return f"the voters of {group} are not known"
@@ -134,7 +182,7 @@ def may_remove(cluster_state: ClusterState, node: str, now: float | None = None)
                 f"{', '.join(remaining) or 'none'}, and {majority(len(remaining))} make a quorum"
                 f"{_lags(behind, live.intersection(remaining))}"
             )
-    return None
+    return _dynamic_obstacle(cluster_state, [node], live - {node}, now)
 
 
 def _behind(cluster_state: ClusterState, group: str, now: float | None) -> dict[str, int | None]:

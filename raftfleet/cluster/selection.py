@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import random
+import re
 from typing import TYPE_CHECKING, Any
 
 from msgspec import field
 
 from raftfleet.errors import TaskError, nearest
 from raftfleet.journal import ProcessState
+from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -18,14 +20,27 @@ if TYPE_CHECKING:
 
 __all__ = ["RaftView", "in_words", "possible", "select", "view_of"]
 
-SELECTORS = ("all", "any", "down", "follower", "leader", "leader of GROUP", "learner")
+SELECTORS = (
+    "all",
+    "any",
+    "down",
+    "follower",
+    "follower of GROUP",
+    "leader",
+    "leader of GROUP",
+    "learner",
+)
+_OWN_FIRST = re.compile(r"(the )?first (partition|queue)")
+"""The names for the first partition or queue that a drill creates, whose real name is generated."""
+_MOST_LISTED = 12
 
 
 class RaftView(Record, frozen=True):
     """A snapshot of the cluster state, from which playbook tasks select their target nodes.
 
     Attributes:
-        leaders: The leader of each Raft group, or None.
+        groups: The Raft groups that always exist, most important first.
+        leaders: The leader of each of these Raft groups, or None.
         terms: The term of each Raft group's leader.
         down: The nodes whose process is not running.
         log_keeps: How many entries a node can miss without needing a snapshot (0 if unknown).
@@ -34,6 +49,11 @@ class RaftView(Record, frozen=True):
         quorum: How many nodes must be running to elect a leader.
         learners: The nodes that replicate the data but do not vote.
         witnesses: The nodes that vote but store no data.
+        dynamic: The leader, or None, of each Raft group that can be deleted, such as a queue.
+        replicas: The nodes that hold the replicas of each of those Raft groups.
+        own_partitions: The partitions and queues that the current drill created.
+        assumes: The Raft groups that a dry run cannot observe: "all" dynamic ones, or the drill's
+            "own". Their leader is assumed to be the first Raft group's leader.
     """
 
     nodes: tuple[str, ...]
@@ -47,6 +67,15 @@ class RaftView(Record, frozen=True):
     quorum: int = 0
     learners: tuple[str, ...] = ()
     witnesses: tuple[str, ...] = ()
+    dynamic: Mapping[str, str | None] = field(default_factory=dict)
+    replicas: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    own_partitions: tuple[str, ...] = ()
+    assumes: str = ""
+
+    @property
+    def all_leaders(self) -> dict[str, str | None]:
+        """The leader, or None, of every Raft group, including the dynamic ones such as queues."""
+        return {group: self.leaders.get(group) for group in self.groups} | dict(self.dynamic)
 
     @property
     def voters(self) -> tuple[str, ...]:
@@ -60,7 +89,7 @@ class RaftView(Record, frozen=True):
 
     def led_by(self, node: str) -> tuple[str, ...]:
         """Return the Raft groups that this node leads."""
-        return tuple(group for group in self.groups if self.leaders.get(group) == node)
+        return tuple(group for group, leader in self.all_leaders.items() if leader == node)
 
     @property
     def leaders_last(self) -> tuple[str, ...]:
@@ -97,14 +126,14 @@ class RaftView(Record, frozen=True):
         """Return the cluster state as the dictionary that playbook templates see as ``raft``."""
         return {
             "nodes": list(self.nodes),
-            "groups": list(self.groups),
+            "groups": list(self.all_leaders),
             "quorum": self.quorum,
             "log_keeps": self.log_keeps,
             "stopped_leave": self.stopped_leave,
             "down": list(self.down),
             "up": list(self.up),
             "leader": self.leader,
-            "leaders": dict(self.leaders),
+            "leaders": self.all_leaders,
             "terms": dict(self.terms),
             "followers": list(self.followers),
             "voters": list(self.voters),
@@ -120,14 +149,19 @@ def view_of(cluster: Cluster) -> RaftView:
     cluster_state, system = cluster.recorder.cluster_state, cluster.system
     known = system.groups  # the selector `leader` refers to the first
     groups = (
-        *(group for group in known if group in cluster_state.groups),
-        *(group for group in cluster_state.groups if group not in known),
+        *(group for group in known if group in cluster_state.fixed_groups),
+        *(group for group in cluster_state.fixed_groups if group not in known),
     ) or tuple(known)
-    leaders = {group: cluster_state.leader(group) for group in groups}
+    dynamic = sorted(cluster_state.dynamic)
+    leaders = {group: cluster_state.leader(group) for group in (*groups, *dynamic)}
+    nodes = {group: leader.node if leader else None for group, leader in leaders.items()}
     return RaftView(
         nodes=cluster.names,
         groups=groups,
-        leaders={group: leader.node if leader else None for group, leader in leaders.items()},
+        leaders={group: nodes[group] for group in groups},
+        dynamic={group: nodes[group] for group in dynamic},
+        replicas={group: cluster_state.dynamic[group].replicas for group in dynamic},
+        own_partitions=cluster_state.own_partitions,
         terms={group: leader.term if leader else None for group, leader in leaders.items()},
         down=tuple(
             name for name in cluster.names if cluster_state.node(name).process is ProcessState.DOWN
@@ -156,8 +190,8 @@ def select(view: RaftView, wanted: str | Sequence[str]) -> tuple[str, ...]:
         return view.nodes
     if word == "down":
         return view.down
-    if word == "follower":
-        return (_first(view.followers, "follower"),)
+    if word == "follower" or word.startswith("follower of "):
+        return (_first(_followers(view, word), word),)
     if word == "learner":
         return (_first([node for node in view.learners if node in view.up], "running learner"),)
     if word == "any":
@@ -193,13 +227,13 @@ def possible(view: RaftView, wanted: str | Sequence[str]) -> frozenset[str]:
         return frozenset([word])
     if word == "any":
         return frozenset(view.nodes)
-    if word == "follower":
-        ordinary = (node for node in view.followers if not view.is_auxiliary(node))
-        return frozenset(ordinary) or frozenset(view.followers)
+    if word == "follower" or word.startswith("follower of "):
+        followers = _followers(view, word)
+        return frozenset(n for n in followers if not view.is_auxiliary(n)) or frozenset(followers)
     if word == "learner":
         return frozenset(view.learners)
     if word == "leader" or word.startswith("leader of "):
-        leader = view.leaders.get(_group(view, word))
+        leader = view.all_leaders[_group(view, word)]
         return frozenset([leader] if leader else [])
     return frozenset(select(view, word))
 
@@ -221,18 +255,42 @@ def _first(nodes: Sequence[str], what: str) -> str:
 
 
 def _group(view: RaftView, word: str) -> str:
-    """Return the Raft group that the selector ``leader`` or ``leader of GROUP`` refers to."""
-    group = word.removeprefix("leader").removeprefix(" of ").strip() or view.groups[0]
-    if group not in view.groups:
-        close = nearest(group, view.groups)
-        hint = f"did you mean {close}?" if close else f"groups: {', '.join(view.groups)}"
-        raise TaskError(f"no Raft group is called {group!r}", hint=hint)
-    return group
+    """Return the Raft group that a selector such as ``leader`` or ``follower of GROUP`` refers to."""
+    group, known = word.partition(" of ")[2].strip() or view.groups[0], view.all_leaders
+    if group in known:
+        return group
+    is_own = _OWN_FIRST.fullmatch(group)
+    if view.assumes == "all" or (view.assumes and is_own):
+        return view.groups[0]
+    own = [name for name in view.own_partitions if name in known]
+    if is_own and own:
+        return own[0]
+    listed = f"groups: {some_of((name for name in known if name not in own), _MOST_LISTED)}"
+    if is_own:
+        raise TaskError(
+            f"`{word}` selects no node, because this drill has created no partition or queue that "
+            "is a Raft group",
+            hint=f"name another Raft group; {listed}",
+        )
+    close = nearest(group, known)
+    hints = [f"did you mean {close}?"] if close else []
+    hints += [listed] if view.dynamic or not close else []
+    hints += ["(`first partition` names the drill's own first partition or queue)"] if own else []
+    raise TaskError(f"no Raft group is called {group!r}", hint=" ".join(hints))
+
+
+def _followers(view: RaftView, word: str) -> Sequence[str]:
+    """Return the running nodes that ``follower`` or ``follower of GROUP`` can select, best first."""
+    if word == "follower":
+        return view.followers
+    group = _group(view, word)
+    replicas = set(view.replicas.get(group, view.nodes)) - {view.all_leaders[group], *view.down}
+    return sorted((node for node in view.leaders_last if node in replicas), key=view.is_auxiliary)
 
 
 def _leader(view: RaftView, word: str) -> str:
     group = _group(view, word)
-    leader = view.leaders.get(group)
+    leader = view.all_leaders[group]
     if leader is None:
         raise TaskError(
             f"the Raft group {group} has no leader right now, so the task cannot select its leader"

@@ -165,7 +165,7 @@ def _not_a_member(
     if not cluster_state.groups:
         return "no node reports a Raft group", ()
     for other in live:
-        for group in cluster_state.groups:
+        for group in cluster_state.fixed_groups:
             status = cluster_state.status(other, group)
             if other == node and stays_learner and not (status and status.leader):
                 return f"it is a learner and reports no leader of {group}", ()

@@ -42,7 +42,9 @@ def stays_in_cluster(view: RaftView, wanted: str | Sequence[str]) -> bool:
     """Return whether a task's `node:` argument can only mean nodes of the cluster under test."""
     words = wanted if isinstance(wanted, list | tuple) else [wanted]
     known = (*view.nodes, *SELECTORS)
-    return all(word in known or str(word).startswith("leader of ") for word in words)
+    return all(
+        word in known or str(word).startswith(("leader of ", "follower of ")) for word in words
+    )
 
 
 class Topology(Record, frozen=True):

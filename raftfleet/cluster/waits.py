@@ -9,11 +9,10 @@ from typing import TYPE_CHECKING, TypeVar
 from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun
 from raftfleet.journal import ProcessState, behind, disagreement, lag, watermarks
-from raftfleet.journal.agreement import SETTLES, describe_status
+from raftfleet.journal.agreement import SETTLES, describe_status, unmarked
+from raftfleet.journal.dynamic_groups import has_no_successor, is_out_of_service, some_of
 from raftfleet.journal.values import Role
 from raftfleet.record import Record
-
-from .selection import view_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -45,7 +44,7 @@ class Failover(Record, frozen=True):
     @property
     def pending_reason(self) -> str | None:
         """A description of the Raft groups that have not failed over yet, or None."""
-        return "; ".join(self.waiting.values()) or None
+        return some_of(self.waiting.values(), 3, "; ") or None
 
 
 def failover(
@@ -60,6 +59,8 @@ def failover(
     moved, back, waiting = {}, [], {}
     returned = set(cluster_state.live(now)).difference(cluster_state.isolated)
     for group, term in sorted(led.items()):
+        if not cluster_state.holds(victim, group) or has_no_successor(cluster_state, group):
+            continue  # it was deleted, or has to wait until the node returns
         leader = cluster_state.leader(group, now)
         view = cluster_state.views(group, now).get(victim)
         if leader and cluster_state.vote(leader.node, leader.term) > cluster_state.vote(
@@ -148,12 +149,12 @@ class Waits:
         led = self._cluster.led.get(victim, {})
         self.until(
             lambda cluster_state: failover(cluster_state, victim, led).pending_reason,
-            f"failover of {', '.join(sorted(led)) or 'nothing'}, which {victim} led",
+            f"failover of {some_of(sorted(led), 2) or 'nothing'}, which {victim} led",
             timeout,
         )
         progress = failover(self._recorder.cluster_state, victim, led)
         back = [f"{group} is led by {victim} as before, in its old term" for group in progress.back]
-        return "; ".join([*back, *progress.waiting.values()]) or None
+        return some_of([*back, *progress.waiting.values()], 3, "; ") or None
 
     def converged(
         self, timeout: float | None = None, nodes: Sequence[str] | None = None
@@ -168,8 +169,9 @@ class Waits:
         def unmet(cluster_state: ClusterState) -> str | None:
             if not marks:
                 indices = watermarks(cluster_state)
-                if not indices or set(indices) != set(cluster_state.groups):
-                    return "not every group has a leader that reports its log index"
+                if (without := unmarked(cluster_state, indices)) or not indices:
+                    named = f" ({some_of(without)})" if cluster_state.dynamic else ""
+                    return f"not every group has a leader that reports its log index{named}"
                 marks.update(indices)
             down = cluster_state.nodes_in_state(ProcessState.DOWN)
             names = (
@@ -193,13 +195,16 @@ class Waits:
         """
 
         def unmet(cluster_state: ClusterState) -> str | None:
-            without = [g for g in cluster_state.groups if cluster_state.leader(g) is None]
-            return f"no leader for {', '.join(without)}" if without else None
+            without = [
+                group
+                for group in cluster_state.groups
+                if not (cluster_state.leader(group) or is_out_of_service(cluster_state, group))
+            ]
+            return f"no leader for {some_of(without)}" if without else None
 
         if self.until(unmet, "a leader of every group", timeout):
             return None
-        view = view_of(self._cluster)
-        return f"no leader for {', '.join(g for g in view.groups if not view.leaders[g])}"
+        return unmet(self._recorder.cluster_state) or "a leader was elected too late"
 
     def answers(self, nodes: Sequence[str], timeout: float | None = None) -> str | None:
         """Wait until these nodes respond to status polls, for every Raft group.
@@ -212,7 +217,7 @@ class Waits:
                 name
                 for name in nodes
                 if name not in cluster_state.live()
-                or set(cluster_state.groups) - cluster_state.node(name).groups.keys()
+                or set(cluster_state.fixed_groups) - cluster_state.node(name).groups.keys()
             ]
             return f"no status from {', '.join(silent)}" if silent else None
 
@@ -326,7 +331,7 @@ def _misses_a_learner(cluster_state: ClusterState) -> str | None:
     In some products only one node reports that a member is a learner. Statuses that were read
     before that node's status still show the member as a voter.
     """
-    for group in cluster_state.groups:
+    for group in cluster_state.fixed_groups:
         views = cluster_state.views(group)
         learners = {name for status in views.values() for name in status.learners or ()}
         for name, status in views.items():
@@ -347,5 +352,6 @@ def silent_nodes(cluster_state: ClusterState) -> list[str]:
     return [
         name
         for name, node in cluster_state.nodes.items()
-        if name not in down and (name in unknown or set(cluster_state.groups) - node.groups.keys())
+        if name not in down
+        and (name in unknown or set(cluster_state.fixed_groups) - node.groups.keys())
     ]

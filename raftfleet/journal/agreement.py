@@ -12,6 +12,7 @@ from raftfleet.record import Record
 
 from . import phrases
 from .cluster_state import SETTLES, Mark, ProcessState
+from .dynamic_groups import is_changing, is_out_of_service, newest_status, some_of
 from .values import Role
 
 if TYPE_CHECKING:
@@ -34,10 +35,14 @@ __all__ = [
     "lag",
     "minority",
     "stalled_replicas",
+    "unmarked",
     "watermarks",
 ]
 
 V = TypeVar("V")
+
+_NO_INDEX = -1
+"""The catch-up target of a dynamic Raft group whose nodes report no log index."""
 
 
 class Disagreement(Record, frozen=True):
@@ -62,7 +67,8 @@ def disagreement(
 ) -> str | None:
     """Return one message with every reason why the nodes have not converged, or None if they have."""
     problems = disagreements(cluster_state, nodes=nodes, now=now, settles=settles)
-    return "; ".join(problem.text for problem in problems) or None
+    texts = [problem.text for problem in problems]
+    return some_of(texts, 3 if cluster_state.dynamic else len(texts), "; ") or None
 
 
 def disagreements(
@@ -105,9 +111,11 @@ def disagreements(
     live = [name for name in live if name not in not_ready]
     if live and not cluster_state.groups:
         problems.append(Disagreement("no node reports any Raft group", now))
-    for group in cluster_state.groups if live else ():
+    for group in sorted(cluster_state.groups, key=cluster_state.is_dynamic) if live else ():
         disagreeing = group_disagreements(cluster_state, group, live, now=now, settles=settles)
-        problems += disagreeing or _unseen(cluster_state, group, live)
+        problems += disagreeing
+        if not (disagreeing or group in cluster_state.dynamic):
+            problems += _unseen(cluster_state, group, live)
     return problems
 
 
@@ -175,9 +183,18 @@ def group_disagreements(
 ) -> list[Disagreement]:
     """Return the reasons why ``nodes`` have not converged in one Raft group.
 
-    Examples are different leaders, different voters and a lagging replica.
+    Examples are different leaders, different voters and a lagging replica. A dynamic Raft group,
+    such as a queue, is exempt while it is being created or deleted, and while it has no leader
+    because its replicas are down.
     """
     now = cluster_state.t if now is None else now
+    leader = cluster_state.leader(group, now)
+    if group in cluster_state.dynamic:
+        nodes = [name for name in nodes if cluster_state.holds(name, group)]
+        if not nodes or is_changing(cluster_state, group, now):
+            return []
+        if leader is None and is_out_of_service(cluster_state, group):
+            return []
     observations = {name: cluster_state.node(name).groups.get(group) for name in nodes}
     views = {
         name: observation.status if observation else None
@@ -186,7 +203,6 @@ def group_disagreements(
     since = max(
         (observation.t for observation in observations.values() if observation), default=now
     )
-    leader = cluster_state.leader(group, now)
     leaderless = cluster_state.leaderless
     if leader is None:
         return [Disagreement(_why_no_leader(cluster_state, group, views, now), since, group)]
@@ -288,9 +304,13 @@ def _follows(status: GroupStatus, leader: Leader) -> bool:
 def _awaits_resync(cluster_state: ClusterState, node: str, group: str) -> bool:
     """Return whether a replica has yet to resynchronise with the current leader.
 
-    That is the case if its replication history ID differs from the leader's.
+    That is the case if its replication history ID differs from the leader's, or if it is missing
+    from the Raft group's in-sync replicas.
     """
-    leader, status = cluster_state.leader(group), cluster_state.status(node, group)
+    status = cluster_state.status(node, group)
+    if status and status.in_sync is not None:
+        return node not in (newest_status(cluster_state, group).in_sync or ())
+    leader = cluster_state.leader(group) if status and status.history else None
     led = cluster_state.status(leader.node, group) if leader else None
     if led is None or status is None or not (led.history and status.history):
         return False
@@ -385,7 +405,24 @@ def watermarks(cluster_state: ClusterState, now: float | None = None) -> dict[st
         status = cluster_state.status(leader.node, group) if leader else None
         if status is not None and status.last_applied is not None:
             marks[group] = status.last_applied
+        elif status is not None and group in cluster_state.dynamic:
+            marks[group] = _NO_INDEX
     return marks
+
+
+def unmarked(cluster_state: ClusterState, marks: Collection[str], node: str = "") -> list[str]:
+    """Return the Raft groups for which ``marks`` is missing the index that a lagging node must reach.
+
+    A dynamic Raft group, such as a queue, needs no index while it is being created or deleted,
+    while too many of its replicas are down, or if the given ``node`` holds none of its replicas.
+    """
+    return [
+        group
+        for group in cluster_state.groups
+        if group not in marks
+        and (not node or cluster_state.holds(node, group))
+        and not (is_changing(cluster_state, group) or is_out_of_service(cluster_state, group))
+    ]
 
 
 def behind(
@@ -399,17 +436,21 @@ def behind(
     for name in sorted(set(nodes) - cluster_state.witnesses):
         shortfalls = []
         for group, mark in sorted(marks.items()):
+            if not cluster_state.holds(name, group):
+                continue
             status = cluster_state.status(name, group)
             applied = status.last_applied if status else None
-            if status and status.not_ready:
+            if status is None and mark == _NO_INDEX:
+                shortfalls.append(f"{group} not yet reported")
+            elif status and status.not_ready:
                 shortfalls.append(f"not ready, because {status.not_ready}")
             elif _awaits_resync(cluster_state, name, group):
                 shortfalls.append(f"{group} not yet resynchronised from the leader")
-            elif applied is None or applied < mark:
+            elif mark != _NO_INDEX and (applied is None or applied < mark):
                 have = "an unknown index" if applied is None else str(applied)
                 shortfalls.append(f"{group} at {have} of {mark}")
         if shortfalls:
-            lagging[name] = ", ".join(shortfalls)
+            lagging[name] = some_of(shortfalls)
     return lagging
 
 
@@ -424,7 +465,7 @@ def awaits_quorum(cluster_state: ClusterState, node: str, launched: Collection[s
         voting = cluster_state.voting
         least = cluster_state.votes.to_lead(len(voting))
         return node in launched and len(live.union(launched) & voting) < least
-    for group in cluster_state.groups:
+    for group in cluster_state.fixed_groups:
         status = cluster_state.status(node, group)
         for voters in (status.voters if status else None) or ():
             if len(live.intersection(voters)) < cluster_state.votes.to_lead(len(voters)):

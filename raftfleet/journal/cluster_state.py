@@ -24,6 +24,7 @@ __all__ = [
     "SETTLES",
     "ClockJump",
     "ClusterState",
+    "DynamicGroup",
     "Leader",
     "Mark",
     "NodeState",
@@ -50,6 +51,9 @@ class ProcessState(enum.StrEnum):
     STOPPING = "stopping"
     DOWN = "down"
     UNKNOWN = "unknown"
+
+
+_ANSWERING = (ProcessState.ALIVE, ProcessState.STOPPING)
 
 
 class Mark(Record, frozen=True, gc=False):
@@ -86,6 +90,27 @@ class Leader(Record, frozen=True):
 
     node: str
     term: int
+
+
+class DynamicGroup(Record, frozen=True, gc=False):
+    """A Raft group that can be created and deleted, such as a partition or a queue.
+
+    Attributes:
+        replicas: The sorted names of the nodes that hold its replicas, including those that are down.
+        created: When it was first reported, or minus infinity if it is older than the observation.
+        changed: When it was created, or when a running node last stopped reporting it.
+        min_in_sync: How many in-sync replicas a write needs, or 0 if it needs a majority.
+    """
+
+    replicas: tuple[str, ...]
+    created: float
+    changed: float
+    min_in_sync: int = 0
+
+    @property
+    def assigned(self) -> bool:
+        """Whether a controller chooses the leader from the in-sync replicas, without a vote."""
+        return self.min_in_sync > 0
 
 
 class Activity(Record, frozen=True):
@@ -181,6 +206,10 @@ class ClusterState(Record, frozen=True):
     """The nodes that were last reported as non-voting members. They stay listed while down."""
     witnesses: frozenset[str] = frozenset()
     """The nodes that have reported that they vote but store no data."""
+    dynamic: Mapping[str, DynamicGroup] = {}
+    """The existing Raft groups of the kind that can be created and deleted, such as queues."""
+    own_partitions: tuple[str, ...] = ()
+    """The names of the partitions and queues that the current drill created for its messages."""
 
     @property
     def voting(self) -> frozenset[str]:
@@ -200,8 +229,27 @@ class ClusterState(Record, frozen=True):
 
         Until a node reports any, these are the default Raft groups of the product.
         """
-        shown = set(self.terms).union(*(node.groups for node in self.nodes.values()))
+        shown = set(self.terms).union(self.dynamic, *(node.groups for node in self.nodes.values()))
         return tuple(sorted(shown or (self.cluster.groups if self.cluster else ())))
+
+    @property
+    def fixed_groups(self) -> tuple[str, ...]:
+        """The sorted names of the Raft groups that always exist and that every node reports."""
+        if self.cluster and self.cluster.dynamic_groups:
+            return tuple(sorted(self.cluster.groups))
+        return self.groups
+
+    def is_dynamic(self, group: str) -> bool:
+        """Return whether a Raft group can be created and deleted, as a partition or a queue can."""
+        return bool(
+            self.cluster and self.cluster.dynamic_groups and group not in self.cluster.groups
+        )
+
+    def holds(self, node: str, group: str) -> bool:
+        """Return whether a Raft group still exists and has a replica on a node."""
+        if known := self.dynamic.get(group):
+            return node in known.replicas or group in self.node(node).groups
+        return not self.is_dynamic(group)
 
     @property
     def silence(self) -> float:
@@ -217,6 +265,8 @@ class ClusterState(Record, frozen=True):
     @property
     def leaderless(self) -> bool:
         """Whether the cluster is a multi-primary system, in which no node is the leader."""
+        if self.dynamic:
+            return False
         observations = (
             observation for node in self.nodes.values() for observation in node.groups.values()
         )
@@ -246,7 +296,7 @@ class ClusterState(Record, frozen=True):
 
     def answering(self, now: float | None = None) -> tuple[str, ...]:
         """Return the nodes that respond to status polls, including those that are shutting down."""
-        return self.nodes_in_state(ProcessState.ALIVE, ProcessState.STOPPING, now=now)
+        return self.nodes_in_state(*_ANSWERING, now=now)
 
     @property
     def stopped_by_us(self) -> tuple[str, ...]:
@@ -263,8 +313,12 @@ class ClusterState(Record, frozen=True):
 
     def views(self, group: str, now: float | None = None) -> dict[str, GroupStatus]:
         """Return the status of a Raft group as each responding node reports it."""
-        shown = {name: self.status(name, group) for name in self.answering(now)}
-        return {name: status for name, status in shown.items() if status is not None}
+        now, silence = self.t if now is None else now, self.silence
+        return {
+            name: node.groups[group].status
+            for name, node in sorted(self.nodes.items())
+            if group in node.groups and node.process_state(now, silence) in _ANSWERING
+        }
 
     def vote(self, node: str, term: int) -> tuple[int, int, str]:
         """Return a key that sorts leaders by election order, given a leader and its term.
@@ -278,9 +332,12 @@ class ClusterState(Record, frozen=True):
 
         Unlike `leader`, this does not require that other nodes follow it.
         """
+        return self._claimant(self.views(group, now))
+
+    def _claimant(self, views: Mapping[str, GroupStatus]) -> Leader | None:
         claims = [
             Leader(name, status.term)
-            for name, status in self.views(group, now).items()
+            for name, status in views.items()
             if status.role is Role.LEADER and status.term is not None
         ]
         return max(claims, key=lambda claim: self.vote(claim.node, claim.term), default=None)
@@ -296,11 +353,16 @@ class ClusterState(Record, frozen=True):
         own report suffices, because the other nodes may not know of it yet. In a leaderless system,
         a node that accepts writes is returned with term 0.
         """
-        leader, views = self.claimant(group, now), self.views(group, now)
+        views = self.views(group, now)
+        leader = self._claimant(views)
         if leader is None:
             peers = [name for name, status in views.items() if status.role is Role.PEER]
             peers.sort(key=lambda name: name in self.isolated)
             return Leader(peers[0], 0) if peers else None
+        if views[leader.node].in_sync is not None:  # a controller assigned it, without any vote
+            return (
+                None if any((view.term or 0) > leader.term for view in views.values()) else leader
+            )
         if self.votes.elsewhere:
             return leader
         voters = {name for part in views[leader.node].voters or () for name in part} or set(views)
@@ -327,6 +389,8 @@ class ClusterState(Record, frozen=True):
         Without a leader, return the sets that all responding nodes agree on, or None if they
         differ.
         """
+        if known := self.dynamic.get(group):
+            return (known.replicas,)
         views = self.views(group, now)
         leader = self.leader(group, now)
         if leader is not None and views[leader.node].voters:
@@ -341,7 +405,7 @@ class ClusterState(Record, frozen=True):
         membership differs between Raft groups.
         """
         states = set()
-        for group in self.groups:
+        for group in self.fixed_groups:
             leader = self.leader(group, now)
             status = self.status(leader.node, group) if leader else None
             if status is None or not status.voters or len(status.voters) > 1:

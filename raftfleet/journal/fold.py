@@ -22,6 +22,8 @@ from .cluster_state import (
     Observation,
     ProcessState,
 )
+from .dynamic_groups import with_dynamic_groups
+from .messaging_events import MessagingDescribed
 from .values import GroupStatus, MemberState, Role
 
 if TYPE_CHECKING:
@@ -115,7 +117,13 @@ def _generation(cluster_state: ClusterState, event: ev.ClusterGeneration) -> Clu
         name: replace(node, groups={}, wiped=False) for name, node in cluster_state.nodes.items()
     }
     return replace(
-        cluster_state, generation=event.generation, nodes=nodes, claims={}, terms={}, marks={}
+        cluster_state,
+        generation=event.generation,
+        nodes=nodes,
+        claims={},
+        terms={},
+        marks={},
+        dynamic={},
     )
 
 
@@ -125,7 +133,11 @@ def _drill_started(cluster_state: ClusterState, event: ev.DrillStarted) -> Clust
 
 def _drill_ended(cluster_state: ClusterState, event: ev.DrillEnded) -> ClusterState:
     del event
-    return replace(cluster_state, drill=None)
+    return replace(cluster_state, drill=None, own_partitions=())
+
+
+def _messaging(cluster_state: ClusterState, event: MessagingDescribed) -> ClusterState:
+    return replace(cluster_state, own_partitions=(*cluster_state.own_partitions, *event.partitions))
 
 
 # --- processes -------------------------------------------------------------------------------
@@ -302,19 +314,22 @@ def _seen(cluster_state: ClusterState, event: ev.StatusSeen) -> ClusterState:
         if node.gone is not None and event.since < node.gone:
             return cluster_state  # The response was in flight when the process exited.
         node = replace(node, process=ProcessState.UNKNOWN, incarnation=None, gone=None)
-    groups = dict(node.groups)
+    before, groups = node, dict(node.groups)
+    dynamic = cluster_state.cluster is not None and cluster_state.cluster.dynamic_groups
     for name, status in event.groups.items():
-        groups[name] = _observation(groups.get(name), status, event)
+        groups[name] = _observation(groups.get(name), status, event, renewed=not dynamic)
     known = event.groups if node.started is not None else node.groups
     marks = _marked(cluster_state.marks, event, known)
     claims, terms = _claimed(cluster_state, event)
     node = replace(node, heard=event.t, silent_since=None, groups=groups)
     nodes = {**cluster_state.nodes, node.name: node}
     now = max(cluster_state.t, event.t)
-    for status in event.groups.values():
-        if status.learners or status.witness or cluster_state.learners:
+    for name, status in event.groups.items():
+        has_kinds = status.learners or status.witness or cluster_state.learners
+        if has_kinds and not cluster_state.is_dynamic(name):
             cluster_state = _with_member_kinds(cluster_state, event.node, status)
-    return replace(cluster_state, nodes=nodes, claims=claims, terms=terms, marks=marks, t=now)
+    after = replace(cluster_state, nodes=nodes, claims=claims, terms=terms, marks=marks, t=now)
+    return with_dynamic_groups(after, before, event) if dynamic else after
 
 
 def _with_member_kinds(cluster_state: ClusterState, node: str, status: GroupStatus) -> ClusterState:
@@ -326,16 +341,18 @@ def _with_member_kinds(cluster_state: ClusterState, node: str, status: GroupStat
     learners, listed = cluster_state.learners, frozenset(status.learners or ())
     if status.role in {Role.LEADER, Role.PEER}:
         learners = learners.difference(*status.voters or ()) | listed
-    elif node in listed and not cluster_state.leaders():
+    elif node in listed and not any(map(cluster_state.leader, cluster_state.fixed_groups)):
         learners |= {node}
     witnesses = cluster_state.witnesses | {node} if status.witness else cluster_state.witnesses
     return replace(cluster_state, learners=learners, witnesses=witnesses)
 
 
 def _observation(
-    before: Observation | None, status: GroupStatus, event: ev.StatusSeen
+    before: Observation | None, status: GroupStatus, event: ev.StatusSeen, *, renewed: bool
 ) -> Observation:
     moved = before.moved if before else -math.inf
+    if before and not renewed and before.status.last_applied == before.status.last_log:
+        moved = event.since  # it was idle until now, but an unchanged status was not recorded again
     rests = status.last_applied == status.last_log
     if rests or (before and before.status.last_applied != status.last_applied):
         moved = event.t
@@ -430,6 +447,7 @@ _STEPS: dict[type[ev.Event], Callable[[ClusterState, Any], ClusterState]] = {
     ev.ClusterGeneration: _generation,
     ev.DrillStarted: _drill_started,
     ev.DrillEnded: _drill_ended,
+    MessagingDescribed: _messaging,
     ev.NodeFound: _found,
     ev.NodeStarted: _started,
     ev.NodeReady: _ready,

@@ -20,7 +20,7 @@ from .fold import same_but_for_indices
 from .values import GroupStatus
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Collection, Mapping
     from contextlib import AbstractContextManager
 
     from raftfleet.clock import Clock
@@ -30,6 +30,9 @@ __all__ = ["StatusRecorder"]
 _BUFFERED_FOR = 0.2
 _RENEWED_AFTER = 2.0
 """Seconds after which a node's full status is recorded again even if it has not changed."""
+_MANY = 10
+_MANY_BUFFERED_FOR = 1.0
+"""Seconds between records of increasing indexes, if they concern many dynamic Raft groups."""
 
 
 class _PolledNode(Record):
@@ -42,6 +45,7 @@ class _PolledNode(Record):
     written_at: float = float("-inf")
     renewed: float = float("-inf")
     missing: bool = False
+    many_passed: float = float("-inf")
 
 
 class StatusRecorder:
@@ -64,13 +68,22 @@ class StatusRecorder:
         self._nodes: dict[str, _PolledNode] = defaultdict(_PolledNode)
 
     def saw(
-        self, node: str, groups: Mapping[str, GroupStatus], since: float, t: float | None = None
+        self,
+        node: str,
+        groups: Mapping[str, GroupStatus],
+        since: float,
+        t: float | None = None,
+        *,
+        dynamic: Collection[str] = (),
     ) -> None:
         """Record a node's response to a status poll in the journal.
 
         An unchanged status is recorded only every two seconds. ``since`` is when the previous poll
         was sent and ``t`` is when this poll ended, so any change happened in between. Both times
         are on the controller's monotonic clock.
+
+        ``dynamic`` names the dynamic Raft groups, such as queues, whose status on this node the
+        journal already has. There can be hundreds, so they are recorded only when they change.
         """
         t = self._clock.monotonic() if t is None else t
         with self._lock:
@@ -78,8 +91,13 @@ class StatusRecorder:
             is_due = polled_node.missing or t - polled_node.renewed >= _RENEWED_AFTER
             if not (is_due or polled_node.buffered) and groups == polled_node.last:
                 return
+            if dynamic and not polled_node.missing:
+                groups = _thinned(polled_node, groups, dynamic, t)
             gone = {name: GroupStatus() for name in polled_node.last if name not in groups}
             polled = {**groups, **gone}
+            if is_due and not polled_node.missing:
+                last = polled_node.last
+                polled = {g: s for g, s in polled.items() if g not in dynamic or s != last.get(g)}
             if is_due:
                 self._write_all(node, polled_node, polled, since, t)
             else:
@@ -165,6 +183,25 @@ class StatusRecorder:
     ) -> None:
         self._record(StatusSeen(node=node, since=since, t=t, groups=groups))
         polled_node.written_at = t
+
+
+def _thinned(
+    polled_node: _PolledNode, groups: Mapping[str, GroupStatus], dynamic: Collection[str], t: float
+) -> Mapping[str, GroupStatus]:
+    """Return a poll's statuses, without index increases if many of them were recorded recently."""
+    previous = {
+        name: before
+        for name, status in groups.items()
+        if name in dynamic
+        and (before := polled_node.last.get(name, status)) != status
+        and same_but_for_indices(before, status)
+        and not _index_decreased(before, status)
+    }
+    if len(previous) > _MANY:
+        if t - polled_node.many_passed < _MANY_BUFFERED_FOR:
+            return {**groups, **previous}
+        polled_node.many_passed = t
+    return groups
 
 
 def _indices(status: GroupStatus) -> tuple[int | None, int | None]:

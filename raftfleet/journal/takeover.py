@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from .cluster_state import ProcessState
+from .dynamic_groups import some_of
 from .values import Role
 
 if TYPE_CHECKING:
@@ -23,7 +24,9 @@ def failover_obstacles(cluster_state: ClusterState) -> Iterator[str]:
     for leader in dict.fromkeys(cluster_state.leaders().values()):
         if why := no_successor(cluster_state, leader):
             yield why
-    for group in cluster_state.groups:
+    if without := [group for group in cluster_state.dynamic if not cluster_state.leader(group)]:
+        yield f"these Raft groups have no leader: {some_of(sorted(without))}"
+    for group in cluster_state.fixed_groups:
         if cluster_state.leader(group) is None and (why := _missing_quorum(cluster_state, group)):
             yield f"{group} has no leader: {why}"
         elif cluster_state.leader(group) is None and (
@@ -60,7 +63,7 @@ def no_failover(cluster_state: ClusterState, now: float | None = None) -> str | 
     Failover counts as disabled only if every responding node reports it as disabled, because a
     single node with failover enabled could still perform it.
     """
-    for group in cluster_state.groups:
+    for group in cluster_state.fixed_groups:
         views = cluster_state.views(group, now)
         reported = {
             name: views[name].no_failover for name in views if name not in cluster_state.isolated
@@ -83,8 +86,9 @@ def no_successor(cluster_state: ClusterState, *nodes: str, now: float | None = N
     separately before each fault.
     """
     staying = set(cluster_state.live(now)).difference(nodes, cluster_state.isolated)
-    for group, leader in cluster_state.leaders(now).items():
-        if leader not in nodes:
+    for group in cluster_state.fixed_groups:
+        elected = cluster_state.leader(group, now)
+        if elected is None or (leader := elected.node) not in nodes:
             continue
         cannot = dict(_ineligible(cluster_state, group, now))
         if staying.difference(cannot) or not (cannot or cluster_state.votes.elsewhere):

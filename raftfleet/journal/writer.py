@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import os
 import threading
+import time
 from collections import deque
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Self, TypeVar
@@ -37,6 +38,7 @@ _log = logging.getLogger(__name__)
 T = TypeVar("T")
 E = TypeVar("E", bound=Event)
 
+_LONGEST_REST = 0.25
 _STOP_CHECKED_EVERY = 1.0
 """A waiting thread checks at least this often, in seconds, whether it has been cancelled."""
 
@@ -230,11 +232,15 @@ class Recorder:
         while True:
             self.flush()
             with self._changed:
+                began = time.thread_time()
                 result = predicate(self._cluster_state)
+                cost = time.thread_time() - began
                 if result is not None or deadline.passed or (stop is not None and stop.is_set()):
                     return result
                 left = deadline.left if stop is None else min(deadline.left, _STOP_CHECKED_EVERY)
                 self._clock.wait(self._changed, left)
+            if self._cluster_state.dynamic:  # checking every queue after every event needs a core
+                time.sleep(min(_LONGEST_REST, 10 * cost))
 
     # --- methods that require the lock ---------------------------------------------------------
 

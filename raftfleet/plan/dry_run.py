@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Protocol, cast
 from raftfleet.cluster import missing_timing_hint, supervisor_of
 from raftfleet.cluster.supervision import is_supervised
 from raftfleet.errors import ExitCode, TaskError, worst
+from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.events import Event, TaskResult, TaskStarted
 from raftfleet.modules.raft.check import check_cluster
 from raftfleet.playbook import Engine, Options
@@ -156,7 +157,7 @@ def inspect_cluster(
     control.cluster.describe()
     view = control.look()
     for node in view.nodes:
-        state = "down" if node in view.down else f"up, leads {', '.join(view.led_by(node)) or '-'}"
+        state = "down" if node in view.down else f"up, leads {some_of(view.led_by(node), 3) or '-'}"
         report(f"observed: {node}: {state}")
     trouble = control.waits.disagreement()
     if trouble:

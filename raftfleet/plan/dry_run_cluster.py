@@ -153,7 +153,8 @@ class DryRunCluster:
     ) -> None:
         self.system = system
         self.nodes = tuple(nodes)
-        self.view = view
+        unobserved = "own" if seen and seen.nodes else "all"
+        self.view = replace(view, assumes=unobserved) if system.dynamic_groups else view
         self.guarded = self.in_drill = False
         self.hashing = ""
         self._verification = Verification()
@@ -423,7 +424,14 @@ class DryRunCluster:
         self._led |= dict.fromkeys(led, name)
         leaders = {g: None if n == name else n for g, n in self.view.leaders.items()}
         down = tuple(dict.fromkeys((*self.view.down, name)))
-        self.view = replace(self.view, down=down, leaders=leaders)
+        dynamic = {
+            group: next((n for n in self.view.replicas[group] if n not in down), name)
+            for group, leader in self.view.dynamic.items()
+            if leader == name
+        }
+        self.view = replace(
+            self.view, down=down, leaders=leaders, dynamic={**self.view.dynamic, **dynamic}
+        )
         return self.reaction if led or self.margin < 0 else 0.0
 
     def network_of(self, node: str) -> NodeNetwork:

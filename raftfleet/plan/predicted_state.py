@@ -50,7 +50,7 @@ def predict_state(seen: ClusterState, view: RaftView, voters: Collection[str]) -
     were_down = {name for name in view.nodes if seen.node(name).process is ProcessState.DOWN}
     nodes = {}
     for name in view.nodes:
-        groups = {}
+        groups = {g: known for g, known in seen.node(name).groups.items() if g in seen.dynamic}
         for group, leader in view.leaders.items():
             known = seen.status(leader or "" if name in were_down else name, group) or GroupStatus()
             sees = known.sees
@@ -69,5 +69,9 @@ def predict_state(seen: ClusterState, view: RaftView, voters: Collection[str]) -
         process = ProcessState.DOWN if name in view.down else ProcessState.ALIVE
         nodes[name] = NodeState(name, process=process, heard=seen.t, groups=groups)
     return ClusterState(
-        t=seen.t, cluster=seen.cluster, nodes=nodes, learners=frozenset(view.learners)
+        t=seen.t,
+        cluster=seen.cluster,
+        nodes=nodes,
+        learners=frozenset(view.learners),
+        dynamic=seen.dynamic,
     )

@@ -101,7 +101,9 @@ def _quorum(session: Session, cluster: InventoryCluster) -> Quorum:
             control.cluster.describe()
             control.look_at_reachable()
             state = control.recorder.cluster_state
-            reported = [voters for group in state.groups for voters in state.voters(group) or ()]
+            reported = [
+                voters for group in state.fixed_groups for voters in state.voters(group) or ()
+            ]
             voters = cluster.hosts if state.votes.elsewhere or not reported else reported[0]
             return Quorum(tuple(voters), state.votes.to_go_on(len(voters)))
     with suppress(RaftfleetError):

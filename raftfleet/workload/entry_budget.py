@@ -46,7 +46,7 @@ class EntryBudget:
         """Count the log entries that unavailable nodes have missed, and return how fast to write."""
         live = set(cluster_state.live()) - cluster_state.isolated.keys()
         self.used, self.behind = 0, ""
-        for group in cluster_state.groups:
+        for group in cluster_state.fixed_groups:
             logs = self._logs(cluster_state, group, live)
             if not logs:
                 continue

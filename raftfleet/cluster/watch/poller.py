@@ -203,12 +203,16 @@ class Poller:
 
     def _record_answer(self, seen: SeenStatus) -> None:
         if seen.groups != self._last_groups:
+            self._last_named_groups = self._named(seen.groups)
             self._last_groups = dict(seen.groups)
-            self._last_named_groups = {
-                name: with_node_names(status, self._names) for name, status in seen.groups.items()
-            }
+        cluster_state = self._recorder.cluster_state
+        recorded = cluster_state.node(self.name).groups.keys() & cluster_state.dynamic.keys()
         self._status_recorder.saw(
-            self.name, self._last_named_groups, self._since(seen.asked), seen.answered
+            self.name,
+            self._last_named_groups,
+            self._since(seen.asked),
+            seen.answered,
+            dynamic=recorded,
         )
         self._last_request, self._last_answer = seen.asked, seen.answered
         self._missing_since = None
@@ -217,6 +221,21 @@ class Poller:
         self._mean_latency += 0.2 * (seen.answered - seen.asked - self._mean_latency)
         self.tally.count(seen.answered, answered=True)
         self._on_status(self.name, seen)
+
+    def _named(self, groups: Mapping[str, GroupStatus]) -> dict[str, GroupStatus]:
+        """Return statuses with node names, without dynamic Raft groups that have no replica here."""
+        named, system = {}, self._system
+        for group, status in groups.items():
+            if status == self._last_groups.get(group):
+                if group in self._last_named_groups:
+                    named[group] = self._last_named_groups[group]
+                continue
+            renamed = with_node_names(status, self._names)
+            members = (*(renamed.voters or ([self.name],)), renamed.learners or ())
+            is_fixed = not system.dynamic_groups or group in system.groups
+            if is_fixed or any(self.name in part for part in members):
+                named[group] = renamed
+        return named
 
     def _since(self, began: float) -> float:
         """Return the earliest time at which the node can have changed to its newly polled status.

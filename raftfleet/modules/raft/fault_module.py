@@ -92,7 +92,7 @@ class FaultModule(RaftModule):
         the chosen node, so that the user can repeat the run with the same node.
         """
         view = self.look()
-        led = context.check_mode or None not in view.leaders.values()
+        led = context.check_mode or None not in view.all_leaders.values()
         selectors = [arguments["node"], *filter(None, [arguments.get("others")])]
         if not led and not all(_can_choose(view, selector) for selector in selectors):
             self.control.waits.leaders()  # a busy cluster can appear leaderless for a moment

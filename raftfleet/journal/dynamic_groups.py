@@ -1,0 +1,172 @@
+"""Rules for dynamic Raft groups, such as the partitions or queues of a message broker.
+
+A dynamic Raft group can be created and deleted at any time, and has replicas on only some nodes.
+Its leader is elected by a majority of its replicas, or is chosen by a controller from the replicas
+that are in sync.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING, Final, TypeVar
+
+from msgspec.structs import replace
+
+from .cluster_state import SETTLES, DynamicGroup, ProcessState
+from .values import GroupStatus, Role, majority
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping
+
+    from .cluster_state import ClusterState, NodeState
+    from .events import StatusSeen
+
+__all__ = [
+    "can_elect",
+    "has_no_successor",
+    "is_changing",
+    "is_fragile",
+    "is_out_of_service",
+    "needed_to_write",
+    "newest_status",
+    "some_of",
+    "with_dynamic_groups",
+]
+
+V = TypeVar("V")
+
+_UNREPORTED: Final = GroupStatus()
+"""The status that the journal records when a node stops reporting a Raft group."""
+
+
+def some_of(names: Iterable[str], most: int = 5, separator: str = ", ") -> str:
+    """Join names for a message. A long list is shortened, as in "a, b, c and 97 more"."""
+    listed = list(names)
+    if len(listed) <= most + 1:
+        return separator.join(listed)
+    last = " " if separator == ", " else separator
+    return f"{separator.join(listed[:most])}{last}and {len(listed) - most} more"
+
+
+def newest_status(cluster_state: ClusterState, group: str) -> GroupStatus:
+    """Return the most trustworthy status of a Raft group, because some nodes' views can be stale.
+
+    That is the status with the highest term, preferably from the leader or a reachable node.
+    """
+    isolated = cluster_state.isolated
+    ranked = {
+        (seen.status.term or 0, name not in isolated, seen.status.role is Role.LEADER, name): seen
+        for name, node in cluster_state.nodes.items()
+        if (seen := node.groups.get(group))
+    }
+    return ranked[max(ranked)].status if ranked else _UNREPORTED
+
+
+def needed_to_write(cluster_state: ClusterState, group: str) -> int:
+    """Return how many replicas of a dynamic Raft group must be available for it to accept writes."""
+    known = cluster_state.dynamic[group]
+    return known.min_in_sync or majority(len(known.replicas))
+
+
+def is_fragile(cluster_state: ClusterState, group: str) -> bool:
+    """Return whether a Raft group is dynamic and needs every one of its replicas to accept writes."""
+    known = cluster_state.dynamic.get(group)
+    return known is not None and len(known.replicas) <= needed_to_write(cluster_state, group)
+
+
+def has_no_successor(cluster_state: ClusterState, group: str) -> bool:
+    """Return whether a Raft group is dynamic and has too few replicas to ever replace its leader."""
+    known = cluster_state.dynamic.get(group)
+    return known is not None and len(known.replicas) <= (1 if known.assigned else 2)
+
+
+def can_elect(cluster_state: ClusterState, group: str, available: Collection[str]) -> bool:
+    """Return whether a dynamic Raft group can get a leader from among the ``available`` nodes."""
+    known = cluster_state.dynamic[group]
+    if known.assigned:
+        in_sync = newest_status(cluster_state, group).in_sync or known.replicas
+        return any(name in available for name in in_sync)
+    return sum(name in available for name in known.replicas) >= majority(len(known.replicas))
+
+
+def is_out_of_service(cluster_state: ClusterState, group: str) -> bool:
+    """Return whether a dynamic Raft group cannot elect a leader until an unavailable node returns."""
+    if group not in cluster_state.dynamic:
+        return False
+    away = cluster_state.nodes_in_state(ProcessState.DOWN, ProcessState.STOPPING)
+    available = cluster_state.nodes.keys() - {*away, *cluster_state.isolated}
+    return not can_elect(cluster_state, group, available)
+
+
+def is_changing(cluster_state: ClusterState, group: str, now: float | None = None) -> bool:
+    """Return whether a dynamic Raft group is being created or deleted, so that nodes may disagree."""
+    known = cluster_state.dynamic.get(group)
+    return known is not None and (cluster_state.t if now is None else now) - known.changed < SETTLES
+
+
+def with_dynamic_groups(
+    cluster_state: ClusterState, before: NodeState, event: StatusSeen
+) -> ClusterState:
+    """Update the dynamic Raft groups of a cluster state that already contains a new status.
+
+    ``before`` is the previous state of the node that reported the status.
+    """
+    dynamic, dropped = dict(cluster_state.dynamic), []
+    for group, status in event.groups.items():
+        if not cluster_state.is_dynamic(group):
+            continue
+        if status == _UNREPORTED:
+            dropped.append(group)
+            continue
+        # The Raft groups in a node's first status are of unknown age.
+        created = event.t if before.groups else -math.inf
+        known = dynamic.get(group) or DynamicGroup((), created, created)
+        replicas = known.replicas
+        if not status.voters:
+            replicas = tuple(sorted({*replicas, event.node}))
+        elif status.voters != (replicas,) and newest_status(cluster_state, group) is status:
+            replicas = tuple(sorted(set().union(*status.voters)))
+        least = 0 if status.in_sync is None else status.min_in_sync or 1
+        dynamic[group] = replace(known, replicas=replicas, min_in_sync=least)
+    cluster_state = replace(cluster_state, dynamic=dynamic)
+    return _without(cluster_state, before, dropped) if dropped else cluster_state
+
+
+def _without(cluster_state: ClusterState, before: NodeState, dropped: list[str]) -> ClusterState:
+    """Remove the Raft groups that a node no longer reports, and delete those that no node reports.
+
+    A node that is starting or stopping can omit Raft groups that still exist. During a drill, that
+    is not a deletion, so that a Raft group that does not return after a restart is noticed.
+    """
+    node, dynamic = cluster_state.nodes[before.name], dict(cluster_state.dynamic)
+    kept = {group: seen for group, seen in node.groups.items() if group not in dropped}
+    cluster_state = replace(
+        cluster_state, nodes={**cluster_state.nodes, node.name: replace(node, groups=kept)}
+    )
+    if node.process is ProcessState.STOPPING or node.not_ready:
+        return cluster_state
+    deleted = set()
+    for group in dynamic.keys() & dropped:
+        if cluster_state.drill and (group not in before.groups or before.silent_since is not None):
+            continue
+        dynamic[group] = replace(dynamic[group], changed=cluster_state.t)
+        if not cluster_state.views(group):
+            deleted.add(group)
+    cluster_state = replace(cluster_state, dynamic=dynamic)
+    if not deleted:
+        return cluster_state
+    return replace(
+        cluster_state,
+        nodes={
+            name: replace(node, groups=_except(node.groups, deleted))
+            for name, node in cluster_state.nodes.items()
+        },
+        dynamic=_except(dynamic, deleted),
+        claims=_except(cluster_state.claims, deleted),
+        terms=_except(cluster_state.terms, deleted),
+        marks=_except(cluster_state.marks, deleted),
+    )
+
+
+def _except(by_group: Mapping[str, V], deleted: Collection[str]) -> dict[str, V]:
+    return {group: value for group, value in by_group.items() if group not in deleted}
