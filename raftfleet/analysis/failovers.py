@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import FREEZING, ISOLATING, ProcessState
-from raftfleet.journal.dynamic_groups import can_elect, has_no_successor, is_changing
+from raftfleet.journal.dynamic_groups import DYNAMIC, can_elect, has_no_successor, is_changing
 from raftfleet.journal.values import Interval, Role, reaction_of
 from raftfleet.record import Record
 
@@ -116,6 +116,11 @@ class Failover(Record, frozen=True):
     """Whether missed status polls made ``elected`` less precise, or may have hidden an election."""
     dynamic: bool = False
     """Whether the Raft group is one of many that can be created and deleted, such as a queue."""
+
+    @property
+    def group_label(self) -> str:
+        """The Raft group's name in metrics and comparisons. All dynamic Raft groups share one name."""
+        return DYNAMIC if self.dynamic else self.group
 
     @property
     def versus_expected(self) -> str:

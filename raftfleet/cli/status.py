@@ -13,8 +13,14 @@ if TYPE_CHECKING:
 
 
 @click.command("status")
+@click.option(
+    "--groups",
+    metavar="PATTERN",
+    default="",
+    help="Show the queues, partitions or other dynamic Raft groups that match this glob pattern.",
+)
 @shared_options
-def command(shared: SharedOptions) -> int:
+def command(shared: SharedOptions, groups: str) -> int:
     """Show the role, term and leader that each node reports for each Raft group.
 
     Each node is queried for its local state. Requests are never forwarded to the leader.
@@ -28,7 +34,7 @@ def command(shared: SharedOptions) -> int:
     with Session(shared.for_session("status", keep=False, read_only=True)) as session:
         status = look_at_cluster(session)
         if status.cluster_state is not None:
-            show_cluster_state(status.cluster_state)
+            show_cluster_state(status.cluster_state, groups=groups)
         for error in status.errors:
             click.echo(f"error: {error}", err=True)
         for note in status.notes:

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from .events import StatusSeen
 
 __all__ = [
+    "DYNAMIC",
     "can_elect",
     "has_no_successor",
     "is_changing",
@@ -34,6 +35,9 @@ __all__ = [
 ]
 
 V = TypeVar("V")
+
+DYNAMIC: Final = "(dynamic)"
+"""The value of the metric label `group` that stands for all dynamic Raft groups together."""
 
 _UNREPORTED: Final = GroupStatus()
 """The status that the journal records when a node stops reporting a Raft group."""

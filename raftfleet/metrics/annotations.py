@@ -108,7 +108,10 @@ def _fault(intent: FaultIntent, begin: float | None, end: float | None) -> Itera
 
 
 def _elections(judgement: Judgement, events: Sequence[Event]) -> Iterator[Annotation]:
-    """Yield a Grafana annotation for each leader election. Initial leaders are not annotated."""
+    """Yield a Grafana annotation for each leader election.
+
+    Initial leaders are not annotated, nor are the many leaders of queues and partitions.
+    """
     measured = {
         (failover.group, failover.new_term): failover
         for drill in judgement.drills
@@ -122,7 +125,8 @@ def _elections(judgement: Judgement, events: Sequence[Event]) -> Iterator[Annota
             votes = {}
         elif isinstance(event, StatusSeen):
             for group, status in event.groups.items():
-                if status.role is not Role.LEADER or status.term is None:
+                is_leader = status.role is Role.LEADER and not cluster_state.is_dynamic(group)
+                if not is_leader or status.term is None:
                     continue
                 before, vote = votes.get(group), cluster_state.vote(event.node, status.term)
                 votes[group] = max(vote, before or vote)

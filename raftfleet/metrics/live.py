@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet import __version__
 from raftfleet.journal.cluster_state import ProcessState
+from raftfleet.journal.dynamic_groups import DYNAMIC, is_changing
 from raftfleet.journal.events import CoverageSampled, DrillEnded, DrillStarted
 from raftfleet.journal.values import Role
 
@@ -119,7 +120,14 @@ def _drills(cluster_state: ClusterState, progress: DrillProgress, cluster: str) 
 
 
 def _groups(cluster_state: ClusterState, cluster: str, now: float) -> Iterator[Sample]:
-    for group in cluster_state.groups:
+    if cluster_state.cluster and cluster_state.cluster.dynamic_groups:
+        # One series stands for all of them, because every drill creates Raft groups with new names.
+        led = all(
+            cluster_state.leader(group, now) or is_changing(cluster_state, group, now)
+            for group in cluster_state.dynamic
+        )
+        yield Sample("raftfleet_raft_has_leader", (cluster, DYNAMIC), led)
+    for group in cluster_state.fixed_groups:
         leader = cluster_state.leader(group, now)
         yield Sample("raftfleet_raft_has_leader", (cluster, group), leader is not None)
         if leader is not None and not cluster_state.leaderless:
@@ -144,7 +152,8 @@ def _node(
         yield Sample("raftfleet_observer_coverage_ratio", labels, ratio)
     if current in {ProcessState.ALIVE, ProcessState.STOPPING}:
         for group, observation in node.groups.items():
-            yield from _view(observation.status, (cluster, group, name))
+            if not cluster_state.is_dynamic(group):
+                yield from _view(observation.status, (cluster, group, name))
 
 
 def _view(status: GroupStatus, labels: tuple[str, str, str]) -> Iterator[Sample]:

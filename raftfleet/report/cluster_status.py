@@ -2,33 +2,49 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import ProcessState, disagreement
-from raftfleet.journal.agreement import format_voters
+from raftfleet.journal.agreement import format_voters, group_disagreements
 
 from .terminal import Terminal
 from .text import aligned
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Collection, Iterator
 
     from raftfleet.journal import ClusterState
+    from raftfleet.journal.values import GroupStatus
 
 __all__ = ["show_cluster_state"]
 
 _HEAD = ("node", "process", "group", "role", "leader", "term", "applied", "log", "voters")
+_FEW = 3
 _COLOURS = {ProcessState.ALIVE: "green", ProcessState.DOWN: "red", ProcessState.UNKNOWN: "yellow"}
 
 
-def show_cluster_state(cluster_state: ClusterState, terminal: Terminal | None = None) -> None:
-    """Print a table of each node's Raft status, and whether all nodes report the same state."""
+def show_cluster_state(
+    cluster_state: ClusterState, terminal: Terminal | None = None, *, groups: str = ""
+) -> None:
+    """Print a table of each node's Raft status, and whether all nodes report the same state.
+
+    Of many dynamic Raft groups, such as queues, the table has only a few that have a problem, or
+    else those that match the glob pattern ``groups``. The others are summarised.
+    """
     out = terminal or Terminal()
-    rows = [row for name in sorted(cluster_state.nodes) for row in _rows(cluster_state, name)]
+    listed = _listed(cluster_state, groups)
+    rows = [
+        row for name in sorted(cluster_state.nodes) for row in _rows(cluster_state, name, listed)
+    ]
     lines = aligned([_HEAD, *rows])
     out.line(lines[0], "bold")
     for row, line in zip(rows, lines[1:], strict=True):
         out.line(line, _COLOURS.get(ProcessState(row[1]) if row[1] else ProcessState.ALIVE, ""))
+    if len(listed) < len(cluster_state.dynamic):
+        for line in _summary(cluster_state, len(listed)):
+            out.line(line)
     for name, node in sorted(cluster_state.nodes.items()):
         for group, observation in sorted(node.groups.items()):
             if observation.status.alarms:
@@ -47,13 +63,42 @@ def show_cluster_state(cluster_state: ClusterState, terminal: Terminal | None = 
         out.line(f"not in agreement: {trouble}", "yellow")
 
 
-def _rows(cluster_state: ClusterState, name: str) -> Iterator[tuple[str, ...]]:
+def _listed(cluster_state: ClusterState, pattern: str) -> list[str]:
+    """Return the dynamic Raft groups that get rows of their own in the table of `raftfleet status`."""
+    names, live = sorted(cluster_state.dynamic), cluster_state.live()
+    if pattern:
+        return [group for group in names if group == pattern or fnmatchcase(group, pattern)]
+    if len(names) <= _FEW:
+        return names
+    without_leader = [group for group in names if cluster_state.leader(group) is None]
+    disagreeing = [group for group in names if group_disagreements(cluster_state, group, live)]
+    return list(dict.fromkeys(without_leader + disagreeing))[:_FEW]
+
+
+def _summary(cluster_state: ClusterState, listed: int) -> Iterator[str]:
+    """Yield lines that count the dynamic Raft groups, and each node's leaders and replicas."""
+    dynamic = cluster_state.dynamic
+    leaders = Counter(node for group, node in cluster_state.leaders().items() if group in dynamic)
+    replicas = Counter(node for known in dynamic.values() for node in known.replicas)
+    shown = f"{listed} shown; " if listed else ""
+    yield (
+        f"{len(dynamic)} dynamic Raft groups, {len(dynamic) - leaders.total()} without a leader "
+        f"({shown}`--groups '*'` shows all)"
+    )
+    for name in sorted(cluster_state.nodes):
+        yield f"  {name}: leader of {leaders[name]}, replica of {replicas[name]}"
+
+
+def _rows(
+    cluster_state: ClusterState, name: str, dynamic: Collection[str]
+) -> Iterator[tuple[str, ...]]:
     first = (name, str(cluster_state.process_state(name)))
     node = cluster_state.node(name)
     if not node.groups:
         yield (*first, *[""] * (len(_HEAD) - 2))
-    for number, (group, observation) in enumerate(sorted(node.groups.items())):
-        status = observation.status
+    fixed = [group for group in sorted(node.groups) if group not in cluster_state.dynamic]
+    for number, group in enumerate([*fixed, *sorted(node.groups.keys() & dynamic)]):
+        status = node.groups[group].status
         yield (
             name if number == 0 else "",
             first[1] if number == 0 else "",
@@ -67,8 +112,18 @@ def _rows(cluster_state: ClusterState, name: str) -> Iterator[tuple[str, ...]]:
             _shown(status.term),
             _shown(status.last_applied),
             _shown(status.last_log),
-            format_voters(status.voters) if status.voters else "?",
+            _voters(cluster_state, group, status),
         )
+
+
+def _voters(cluster_state: ClusterState, group: str, status: GroupStatus) -> str:
+    voters = status.voters or (
+        cluster_state.voters(group) if group in cluster_state.dynamic else ()
+    )
+    text = format_voters(voters) if voters else "?"
+    if status.in_sync is not None and (status.in_sync,) != voters:
+        text += f", in sync {format_voters((status.in_sync,))}"
+    return text
 
 
 def _shown(value: object) -> str:

@@ -130,7 +130,7 @@ def _measured(drills: Sequence[DrillJudgement]) -> dict[str, list[Interval]]:
     for drill in drills:
         for failover in drill.failovers:
             if failover.elected:
-                what = f"failover of {failover.group} after {failover.cause}"
+                what = f"failover of {failover.group_label} after {failover.cause}"
                 durations.setdefault(what, []).append(failover.elected)
         for outage in drill.outages:
             # A short observation gap in which no write failed does not count as an outage.

@@ -75,7 +75,10 @@ class LiveNodes:
             group: observation.status
             for group, observation in cluster_state.node(name).groups.items()
         }
-        leads = [one_line(group) for group in cluster_state.leads(name, now)]
+        led = cluster_state.leads(name, now)
+        leads = [one_line(group) for group in led if group not in cluster_state.dynamic]
+        if len(led) > len(leads):
+            leads.append(f"{len(led) - len(leads)} of {len(cluster_state.dynamic)} dynamic groups")
         role = f"leader of {', '.join(leads)}" if leads else "follower"
         if cluster_state.leaderless:
             serves = all(status.role is Role.PEER for status in groups.values())

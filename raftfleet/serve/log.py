@@ -109,7 +109,7 @@ class ClusterLog:
 
     def _log_leader_changes(self) -> None:
         cluster_state = self._recorder.cluster_state
-        for group in () if cluster_state.leaderless else cluster_state.groups:
+        for group in () if cluster_state.leaderless else cluster_state.fixed_groups:
             leader = cluster_state.leader(group)
             if leader is not None and self._leaders.get(group) != (leader.node, leader.term):
                 self._leaders[group] = (leader.node, leader.term)

@@ -1,0 +1,48 @@
+"""Merges the findings that a check repeats for many dynamic Raft groups, such as queues."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from raftfleet.journal.dynamic_groups import some_of
+
+from .finding import Finding, Severity
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from raftfleet.journal import ClusterState
+
+__all__ = ["merge_similar"]
+
+_FEW: Final = 2
+_COMPARED: Final = 30
+"""Two messages are similar if this many initial characters are equal, apart from names and numbers."""
+
+
+def merge_similar(cluster_state: ClusterState, findings: Sequence[Finding]) -> tuple[Finding, ...]:
+    """Return the findings, with one in place of each series that differs only in names and numbers.
+
+    The remaining finding keeps the details of the first Raft group, and names the other ones.
+    """
+    varying = re.compile("|".join([*map(re.escape, cluster_state.nodes), r"[\d.]+"]))
+    series: dict[object, list[Finding]] = {}
+    for position, finding in enumerate(findings):
+        key: object = position
+        if finding.group and cluster_state.is_dynamic(finding.group):
+            shape = varying.sub("#", finding.message.replace(finding.group, ""))[:_COMPARED]
+            key = (finding.check, finding.severity, finding.stated, shape)
+        series.setdefault(key, []).append(finding)
+    return tuple(finding for similar in series.values() for finding in _merged(similar))
+
+
+def _merged(similar: list[Finding]) -> list[Finding]:
+    first, groups = similar[0], list(dict.fromkeys(finding.group or "" for finding in similar))
+    if len(groups) <= _FEW:
+        return similar
+    others = some_of(groups[1:], 20 if first.severity is Severity.VIOLATION else 3)
+    text = f"{len(groups)} Raft groups, such as {first.message}. The others are {others}"
+    return [replace(first, message=text)]
