@@ -193,6 +193,7 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
             say(_initial_state(session, view))
             if unknown_timing := query_timing(session):
                 say(f"warning: {unknown_timing}")
+        _report_fragile_groups(session, say)
         report_endpoints(session.fleet, session.connections, say)
         codes += _report_privileges(session, playbooks, say)
         for refusal in session.refusals() if rehearse or session.fleet.externally_managed else ():
@@ -228,6 +229,13 @@ def _report_single_points(
     if any(step.path.stem in HOST_AND_ZONE_DRILLS for step in steps):
         for line in describe_single_points(single_points(options), options):
             say(line)
+
+
+def _report_fragile_groups(session: Session, say: Callable[[str], None]) -> None:
+    from raftfleet.journal.dynamic_groups import fragile_groups
+
+    if fragile := fragile_groups(session.recorder.cluster_state):
+        say(f"warning: {fragile}")
 
 
 def _report_privileges(
@@ -300,4 +308,5 @@ def _initial_state(session: Session, view: RaftView | None) -> str:
         )
         return f"assumed: every node is up{leads} (--rehearse checks this)"
     led = ", ".join(f"{leader} is leader of {group}" for group, leader in view.leaders.items())
+    led += f"; {len(view.dynamic)} dynamic Raft groups" if view.dynamic else ""
     return f"observed: {led}" + (f"; down: {', '.join(view.down)}" if view.down else "")

@@ -274,8 +274,9 @@ def _group(view: RaftView, word: str) -> str:
         )
     close = nearest(group, known)
     hints = [f"did you mean {close}?"] if close else []
-    hints += [listed] if view.dynamic or not close else []
-    hints += ["(`first partition` names the drill's own first partition or queue)"] if own else []
+    if view.dynamic or not close:
+        alias = ". `first partition` names the drill's own first partition or queue"
+        hints.append(listed + alias if own else listed)
     raise TaskError(f"no Raft group is called {group!r}", hint=" ".join(hints))
 
 

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 __all__ = ["ClusterLines", "LiveConsole", "recap_lines"]
 
 
+_MOST_ELECTIONS = 3
 _MEGABYTE = 1_000_000
 _SHOW_TASK_PATH = 2  # the verbosity at which each task's file and line are shown
 _SHOW_COMMANDS = 3  # the verbosity at which connections and remote commands are shown
@@ -250,6 +251,8 @@ class ClusterLines:
         self._terminal = terminal
         self._verbose = verbose
         self._terms: dict[str, int] = {}
+        self._cluster: ev.ClusterDescribed | None = None
+        self._dynamic_elections = 0
         self._waits: dict[int, ev.WaitBegan] = {}
 
     def __call__(self, event: ev.Event) -> None:
@@ -257,6 +260,9 @@ class ClusterLines:
         show = _CLUSTER_VIEWS.get(type(event))
         if show is not None:
             show(self, event)
+
+    def _described(self, event: ev.ClusterDescribed) -> None:
+        self._cluster = event
 
     def _drill(self, event: ev.DrillStarted) -> None:
         self._terminal.line(f"  drill {one_line(event.drill)} started", "bold")
@@ -295,11 +301,24 @@ class ClusterLines:
             if status.role is not Role.LEADER or status.term is None:
                 continue
             known = self._terms.get(group)
-            if known is not None and status.term > known:
+            if known is not None and status.term > known and self._has_room(group):
                 self._terminal.line(
                     f"  {group}: {event.node} is leader in term {status.term}", "dim"
                 )
             self._terms[group] = max(status.term, known or 0)
+
+    def _has_room(self, group: str) -> bool:
+        """Return whether to print a Raft group's new leader. Of many queues, only the first get a line."""
+        if not (self._cluster and self._cluster.dynamic_groups) or group in self._cluster.groups:
+            return True
+        self._dynamic_elections += 1
+        if self._dynamic_elections == _MOST_ELECTIONS + 1:
+            self._terminal.line("  more dynamic Raft groups have a new leader", "dim")
+        return self._dynamic_elections <= _MOST_ELECTIONS
+
+    def _acted(self, event: ev.NodeStopIntent | ev.FaultIntent) -> None:
+        del event
+        self._dynamic_elections = 0
 
     def _began(self, event: ev.WaitBegan) -> None:
         self._waits[event.wait] = event
@@ -339,6 +358,9 @@ class ClusterLines:
 
 _CLUSTER_VIEWS: dict[type[ev.Event], Callable[[ClusterLines, Any], None]] = {
     ev.DrillStarted: ClusterLines._drill,  # noqa: SLF001 - dispatch table of the class above
+    ev.ClusterDescribed: ClusterLines._described,  # noqa: SLF001
+    ev.NodeStopIntent: ClusterLines._acted,  # noqa: SLF001
+    ev.FaultIntent: ClusterLines._acted,  # noqa: SLF001
     ProbeTripped: ClusterLines._tripped,  # noqa: SLF001
     ev.DrillEnded: ClusterLines._drill_ended,  # noqa: SLF001
     ev.AfterStartEnded: ClusterLines._after_start,  # noqa: SLF001

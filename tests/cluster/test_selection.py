@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from raftfleet.cluster.selection import RaftView, possible, select
 from raftfleet.errors import TaskError
@@ -80,3 +81,46 @@ def test_a_template_result_that_is_not_a_name_fails_the_task(
 ) -> None:
     with pytest.raises(TaskError, match=error):
         choose(VIEW, value)
+
+
+BROKER = replace(
+    VIEW,
+    groups=("controller",),
+    leaders={"controller": "n1"},
+    dynamic={"orders-0": "n2", "rf-1a2b-0": "n3", "rf-1a2b-1": "n1"},
+    replicas={"orders-0": ("n1", "n2"), "rf-1a2b-0": ("n2", "n3"), "rf-1a2b-1": ("n1",)},
+    own_partitions=("rf-1a2b-topic", "rf-1a2b-0", "rf-1a2b-1"),
+)
+
+
+@pytest.mark.parametrize(
+    ("wanted", "node"),
+    [
+        ("leader", "n1"),
+        ("leader of orders-0", "n2"),
+        ("follower of orders-0", "n1"),
+        ("leader of first partition", "n3"),
+        ("follower of the first queue", "n2"),
+    ],
+)
+def test_a_selector_can_name_a_partition_or_queue(wanted: str, node: str) -> None:
+    assert select(BROKER, wanted) == (node,)
+    assert possible(BROKER, wanted) == {node}
+
+
+def test_an_unknown_raft_group_is_rejected_with_the_known_names() -> None:
+    with pytest.raises(TaskError, match="no Raft group is called 'payments'") as raised:
+        select(BROKER, "leader of payments")
+    assert "controller, orders-0. `first partition`" in str(raised.value.hint)
+    with pytest.raises(TaskError, match="has created no partition or queue"):
+        select(replace(BROKER, own_partitions=()), "leader of first queue")
+    with pytest.raises(TaskError, match="there is no follower of rf-1a2b-1"):
+        select(BROKER, "follower of rf-1a2b-1")
+
+
+def test_a_dry_run_assumes_the_leader_of_a_partition_that_it_cannot_observe() -> None:
+    planned = replace(BROKER, own_partitions=(), assumes="own")
+    assert select(planned, "leader of first partition") == ("n1",)
+    assert select(replace(planned, assumes="all"), "leader of payments") == ("n1",)
+    with pytest.raises(TaskError, match="no Raft group is called"):
+        select(planned, "leader of payments")

@@ -92,9 +92,12 @@ class FaultModule(RaftModule):
         the chosen node, so that the user can repeat the run with the same node.
         """
         view = self.look()
-        led = context.check_mode or None not in view.all_leaders.values()
+        is_reported = set(view.own_partitions[:1]) <= view.dynamic.keys()
+        led = context.check_mode or (is_reported and None not in view.all_leaders.values())
         selectors = [arguments["node"], *filter(None, [arguments.get("others")])]
         if not led and not all(_can_choose(view, selector) for selector in selectors):
+            if not is_reported:  # the last status may be older than the drill's partitions
+                self.control.cluster.await_fresh_status()
             self.control.waits.leaders()  # a busy cluster can appear leaderless for a moment
             view = self.look()
         if arguments["node"] != "any":

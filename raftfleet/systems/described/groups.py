@@ -5,6 +5,8 @@ from __future__ import annotations
 import threading
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
 from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.systems.protocol import AccessError
@@ -65,30 +67,43 @@ class GroupsView:
         self._find = find
         self._lock = threading.Lock()
         self._expressions = ItemExpressions(("item", *part.values), *constants)
-        self._aliases = 0
         self._ids: dict[str, str] = {}
+        self._used = frozenset().union(*map(names_in, part.each))
+        texts = "".join(f", {name}.answer | default(none)" for name in sorted(self._used))
+        self._texts_expression = f"{{{{ [answer{texts}] }}}}"
+        self._context: tuple[int, object] = (0, None)
+        self._texts: object = None
+        self._evaluated: dict[str, tuple[dict[str, Any], GroupStatus]] = {}
 
     def needs(self, query: str) -> bool:
         """Return whether the list of Raft groups is read from this query under `status.also`."""
-        return any(query in names_in(each) for each in self._part.each)
+        return query in self._used
 
     def parse(self, result: Expressions) -> dict[str, GroupStatus]:
         """Return the status of each Raft group that a node's responses list, by name.
 
-        Raises `AccessError` if the responses are invalid.
+        Only responses and items that have changed are evaluated again. Raises `AccessError` if the
+        responses are invalid.
         """
         values = {name: result.value(f"{{{{ {name} }}}}") for name in self._part.values}
+        texts = result.value(self._texts_expression)
         with self._lock:
-            if self._aliases != self._members.aliases:  # a name may now resolve to a node
-                self._aliases = self._members.aliases
-                self._expressions.forget()
-                self._ids.clear()
-            items = self._items(result, values)
-            statuses = {}
-            for name, latest in self._leaders.of(self._node, items).items():
-                self._expressions.variables = {**values, "item": items[name]}
-                statuses[name] = self._status(latest)
-            return statuses
+            # A new alias can make a name resolve to a node.
+            if (context := (self._members.aliases, values)) != self._context:
+                if context[0] != self._context[0]:
+                    self._expressions.forget()
+                self._context, self._texts, self._evaluated, self._ids = context, None, {}, {}
+            if texts != self._texts:
+                before, evaluated = self._evaluated, {}
+                for name, item in self._items(result, values).items():
+                    self._expressions.variables = {**values, "item": item}
+                    is_same = name in before and before[name][0] == item
+                    evaluated[name] = before[name] if is_same else (item, self._reported())
+                self._texts, self._evaluated = texts, evaluated
+            return {
+                name: self._completed(self._evaluated[name][1], latest)
+                for name, latest in self._leaders.of(self._node, self._evaluated).items()
+            }
 
     def _items(self, result: Expressions, values: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
         """Return the fields of each Raft group by name, merged from all expressions under `each`."""
@@ -109,27 +124,29 @@ class GroupsView:
                     items[name] = item
         return items
 
-    def _status(self, latest: LatestLeader) -> GroupStatus:
+    def _completed(self, status: GroupStatus, latest: LatestLeader) -> GroupStatus:
+        """Add the leader or term to a status that has none, from the reports of the other nodes."""
+        part, node, term = self._part, self._node, status.term
+        if status.role is Role.LEADER:
+            return replace(status, leader=node, term=latest.leads(node, term))
+        leader = status.leader if part.follows else None if latest.leader == node else latest.leader
+        leaders_term = latest.follows(node, leader or "")
+        if not part.term:
+            term = leaders_term
+        elif not part.follows and leaders_term != term:
+            leader = None  # no node has been observed as leader in this node's term
+        return replace(status, leader=leader or None, term=term)
+
+    def _reported(self) -> GroupStatus:
         part, item, node = self._part, self._expressions, self._node
-        is_leader, term = item.holds(part.leader), item.number(part.term)
+        is_leader = item.holds(part.leader)
         role = None if is_leader is None else Role.LEADER if is_leader else Role.FOLLOWER
-        if is_leader:
-            leader, term = node, latest.leads(node, term)
-        else:
-            leader = "" if latest.leader == node else latest.leader
-            if part.follows:
-                leader = self._id(item.text(part.follows))
-            leaders_term = latest.follows(node, leader)
-            if not part.term:
-                term = leaders_term
-            elif not part.follows and leaders_term != term:
-                leader = ""  # no node has been observed as leader in this node's term
         learns = bool(item.holds(part.learner))
         voters = self._nodes("voters", part.voters)
         return GroupStatus(
-            term=term,
+            term=item.number(part.term),
             role=Role.LEARNER if learns else role,
-            leader=leader or None,
+            leader=self._id(item.text(part.follows)) or None,
             last_log=item.number(part.log_end),
             last_applied=item.number(part.position),
             voters=(voters,) if voters else None,

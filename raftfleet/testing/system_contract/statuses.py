@@ -10,7 +10,7 @@ from raftfleet.journal.values import GroupStatus, Role
 from .base import TIMEOUT, ContractBase, breach, require_live_nodes, statuses, wait_until_ok
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator
 
     from raftfleet.testing.running_cluster import RunningCluster
 
@@ -58,13 +58,13 @@ class StatusContract(ContractBase):
 
     def test_the_nodes_agree_at_rest(self, cluster: RunningCluster) -> None:
         """Check that idle nodes agree on the term, leader, voters and learners of each Raft group."""
-        wait_until_ok(cluster, lambda: next(_disagreements(statuses(cluster)), ""), "System.status")
+        wait_until_ok(cluster, lambda: next(_disagreements(cluster), ""), "System.status")
 
     def test_every_group_has_one_leader(self, cluster: RunningCluster) -> None:
         """Check that exactly one node reports itself as the leader of each Raft group."""
 
         def problem() -> str:
-            for group, views in _by_group(statuses(cluster)).items():
+            for group, views in _by_group(cluster).items():
                 leaders = [name for name, view in views.items() if view.role is Role.LEADER]
                 if len(leaders) != 1:
                     return f"{len(leaders)} nodes report being leader of the Raft group {group}, instead of exactly one: {leaders}"
@@ -79,9 +79,9 @@ class StatusContract(ContractBase):
         """
 
         def problem() -> str:
-            for group, views in _by_group(statuses(cluster)).items():
+            for group, views in _by_group(cluster).items():
                 for node in cluster.nodes:
-                    view, node_id = views[node.name], node.identity.id
+                    view, node_id = views.get(node.name, GroupStatus()), node.identity.id
                     unreported = None in {view.role, view.leader}
                     if not unreported and (view.role is Role.LEADER) != (view.leader == node_id):
                         return (
@@ -105,7 +105,8 @@ class StatusContract(ContractBase):
                         f"{name} reports the unknown IDs {sorted(unexpected, key=str)} in the Raft group {group}; the IDs of the "
                         f"nodes are {sorted(known)}",
                     )
-                if status.voters is not None and voters != known:
+                is_dynamic = cluster.system.dynamic_groups and group not in cluster.system.groups
+                if status.voters is not None and voters != known and not is_dynamic:
                     breach(
                         "System.status",
                         f"{name} reports the voters {sorted(voters)} in the Raft group {group}, but all of {sorted(known)} should be voters",
@@ -135,19 +136,22 @@ class StatusContract(ContractBase):
                         )
 
 
-def _by_group(
-    by_node: Mapping[str, Mapping[str, GroupStatus]],
-) -> dict[str, dict[str, GroupStatus]]:
-    """Convert statuses indexed as ``[node][Raft group]`` to ``[Raft group][node]``."""
+def _by_group(cluster: RunningCluster) -> dict[str, dict[str, GroupStatus]]:
+    """Read each node's status of each Raft group, indexed as ``[Raft group][node]``."""
+    by_node, system = statuses(cluster), cluster.system
     groups = {group for view in by_node.values() for group in view}
     return {
-        group: {name: view.get(group, GroupStatus()) for name, view in by_node.items()}
+        group: {
+            name: view.get(group, GroupStatus())
+            for name, view in by_node.items()
+            if group in view or group in system.groups or not system.dynamic_groups
+        }
         for group in sorted(groups)
     }
 
 
-def _disagreements(by_node: Mapping[str, Mapping[str, GroupStatus]]) -> Iterator[str]:
-    for group, views in _by_group(by_node).items():
+def _disagreements(cluster: RunningCluster) -> Iterator[str]:
+    for group, views in _by_group(cluster).items():
         for key in ("term", "leader", "voters", "learners"):
             reported = {name: getattr(view, key) for name, view in views.items()}
             if len(set(reported.values())) > 1:
