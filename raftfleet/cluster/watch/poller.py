@@ -224,7 +224,7 @@ class Poller:
 
     def _named(self, groups: Mapping[str, GroupStatus]) -> dict[str, GroupStatus]:
         """Return statuses with node names, without dynamic Raft groups that have no replica here."""
-        named, system = {}, self._system
+        named, is_dynamic = {}, self._recorder.cluster_state.is_dynamic
         for group, status in groups.items():
             if status == self._last_groups.get(group):
                 if group in self._last_named_groups:
@@ -232,8 +232,7 @@ class Poller:
                 continue
             renamed = with_node_names(status, self._names)
             members = (*(renamed.voters or ([self.name],)), renamed.learners or ())
-            is_fixed = not system.dynamic_groups or group in system.groups
-            if is_fixed or any(self.name in part for part in members):
+            if not is_dynamic(group) or any(self.name in part for part in members):
                 named[group] = renamed
         return named
 
