@@ -87,3 +87,13 @@ def zookeeper(version: str) -> dict[str, str]:
         without=["logback-classic", "logback-core"],
     )
     return {"zoo_jars": str(jars)}
+
+
+def kafka(version: str) -> dict[str, str]:
+    """Download a Kafka server and a logging library, without the two large compression codecs."""
+    jars = maven_jars(
+        f"org.apache.kafka:kafka_2.13:{version}",
+        "org.slf4j:slf4j-reload4j:1.7.36",
+        without=["zstd-jni", "snappy-java"],
+    )
+    return {"kafka_jars": str(jars)}

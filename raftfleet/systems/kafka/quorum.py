@@ -32,7 +32,7 @@ class QuorumView:
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._epochs: dict[str, int] = {}
-        self._committed: dict[str, int] = {}
+        self._positions: dict[str, tuple[int, int]] = {}
         self._followed: dict[str, tuple[str, int]] = {}
 
     def of_controller(self, node: str, exchange: Exchange, voters: Iterable[str]) -> GroupStatus:
@@ -49,14 +49,14 @@ class QuorumView:
             self._epochs[node] = epoch
             if quorum and epoch >= max(self._epochs.values()):
                 self._note(node, quorum)
-            committed = self._committed.get(node)
+            end, committed = self._positions.get(node, (None, None))
         listed = tuple(sorted(voters))
         return GroupStatus(
             term=epoch,
             role=role,
             leader=leader,
             last_applied=committed,
-            last_log=quorum.voters.get(node) if quorum else None,
+            last_log=end,
             voters=(listed,) if listed else None,
         )
 
@@ -64,11 +64,11 @@ class QuorumView:
         """Return the status of a node that is only a broker. It replicates the log without voting."""
         with self._lock:
             leader, epoch = self._followed.get(node, (None, None))
-            committed = self._committed.get(node)
-        return GroupStatus(term=epoch, role=Role.LEARNER, leader=leader, last_applied=committed)
+            end, committed = self._positions.get(node, (None, None))
+        return GroupStatus(epoch, Role.LEARNER, leader, last_log=end, last_applied=committed)
 
     def _note(self, leader: str, quorum: Quorum) -> None:
         for node, end in {**quorum.observers, **quorum.voters}.items():
             if min(end, quorum.high_watermark) >= 0:  # a new leader does not know them yet
-                self._committed[node] = min(end, quorum.high_watermark)
+                self._positions[node] = (end, min(end, quorum.high_watermark))
                 self._followed[node] = (leader, quorum.epoch)

@@ -81,7 +81,8 @@ def test_each_controller_reports_its_own_leader_and_the_leader_reports_positions
     assert quorum(kafka, Replay("healthy", 2)) == GroupStatus(
         term=1, role=Role.LEADER, leader="2", last_log=26, last_applied=26, voters=(ALL,)
     )
-    assert quorum(kafka, Replay("healthy", 1)).last_applied == 26
+    position = quorum(kafka, Replay("healthy", 1))
+    assert (position.last_log, position.last_applied) == (26, 26)
 
 
 def test_a_controller_without_a_majority_reports_no_leader(kafka: System) -> None:
@@ -126,7 +127,7 @@ def test_a_node_that_is_only_a_broker_is_a_learner(kafka: System) -> None:
     broker = Replay("healthy", 1, kafka_roles="broker")
     del broker.responses["controller"]
     quorum(kafka, Replay("healthy", 2))
-    assert quorum(kafka, broker) == GroupStatus(1, Role.LEARNER, "2", last_applied=26)
+    assert quorum(kafka, broker) == GroupStatus(1, Role.LEARNER, "2", last_log=26, last_applied=26)
     assert [port.name for port in kafka.ports(broker.node)] == ["client"]
 
 
