@@ -16,5 +16,6 @@ drills: []
 #    drill: [a-remove, b-rejoin]     # run in order, as a single run
 #    every: 6h
 #    time_zone: Europe/Berlin
+#    messaging: true         # like --messaging; also false, or a list of clients
 #    rounds: 2                       # for drills that support several rounds
 #    vars: {victim: leader}          # extra variables, like -e on the command line

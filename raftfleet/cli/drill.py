@@ -11,6 +11,7 @@ import click
 from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, worst
 
 from .completion import drill_names
+from .messaging_options import DrillCommand, messaging_options
 from .options import export_options, limit_options, shared_options
 from .output import output_options
 
@@ -28,9 +29,10 @@ if TYPE_CHECKING:
     from .output import OutputOptions
 
 
-@click.command("drill")
+@click.command("drill", cls=DrillCommand)
 @click.argument("names", nargs=-1, metavar="DRILL...", shell_complete=drill_names)
 @shared_options
+@messaging_options
 @click.option(
     "--list",
     "listing",
@@ -195,6 +197,7 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
                 say(f"warning: {unknown_timing}")
         _report_fragile_groups(session, say)
         report_endpoints(session.fleet, session.connections, say)
+        session.messaging.report(say)
         codes += _report_privileges(session, playbooks, say)
         for refusal in session.refusals() if rehearse or session.fleet.externally_managed else ():
             say(f"blocker: {refusal}")

@@ -22,6 +22,7 @@ from .dry_run_cluster import (
     PlanStep,
     fresh_view,
 )
+from .messaging import DryRunMessaging
 from .other_clusters import DryRunOtherClusters
 
 if TYPE_CHECKING:
@@ -39,6 +40,7 @@ if TYPE_CHECKING:
     from raftfleet.playbook.module import Module
     from raftfleet.systems.protocol import Node, System
     from raftfleet.transport.protocol import Transport
+    from raftfleet.workload.messaging.settings import Selection
 
 
 __all__ = ["DryRun", "dry_run", "inspect_cluster", "query_timing"]
@@ -78,6 +80,12 @@ class RelatedClusters(Protocol):
     def nodes_named(self, name: str) -> tuple[System, Sequence[Node]]: ...
 
 
+class Messaging(Protocol):
+    """The source of the messaging workloads that a dry run lists."""
+
+    def selection(self, nodes: Sequence[Node]) -> Selection: ...
+
+
 class Session(Protocol):
     """The methods and attributes of `raftfleet.session.Session` that a dry run uses."""
 
@@ -86,6 +94,9 @@ class Session(Protocol):
 
     @property
     def fleet(self) -> Fleet: ...
+
+    @property
+    def messaging(self) -> Messaging: ...
 
     @property
     def related(self) -> RelatedClusters: ...
@@ -210,6 +221,7 @@ def dry_run(
     view = view or fresh_view(system, nodes)
     cluster = DryRunCluster(system, nodes, view, session.limited_nodes(), lacks, seen)
     cluster.watchdogs = session.watchdogs
+    cluster.messaging = DryRunMessaging(cluster, session.messaging.selection(nodes))
     related = session.related
     cluster.other_clusters = DryRunOtherClusters(
         cluster, related.selected_name, related.topology, related.nodes_named

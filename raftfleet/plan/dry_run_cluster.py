@@ -38,6 +38,7 @@ from raftfleet.record import Record
 from raftfleet.systems import needed
 from raftfleet.workload.verification import REQUEST_TIMEOUT, Verification
 
+from .messaging import DryRunMessaging
 from .operations import DryRunOperations
 from .predicted_state import healthy, predict_state
 from .supervision import DryRunSupervision
@@ -181,6 +182,7 @@ class DryRunCluster:
         self.triggers = DryRunTriggers(self)
         self.supervision = DryRunSupervision(self)
         self.waits = DryRunWaits(self)
+        self.messaging = DryRunMessaging(self)
         self.operations = DryRunOperations(self, self.supervision.warn)
         self.upgrades = DryRunUpgrades(
             self, {node.name: self._seen.node(node.name).version for node in self.nodes}
@@ -238,6 +240,7 @@ class DryRunCluster:
             limit = f", at most {entries} entries while a node is down" if entries else ""
             does = f"write {drill.rates.total:g} times a second through every node{limit}"
             self.note("all", does, _FIRST_WRITES, "removed at the end, unless keep_data is set")
+        self.messaging.begin(needed=drill.writes)
 
     def finish(self, drill: Declaration) -> None:
         """Record a drill's cleanup in the dry run: undo faults, verify writes and collect logs."""
@@ -248,6 +251,7 @@ class DryRunCluster:
             undo(cast("Control", self))
         watch = self.reaction if drill.watch is None else drill.watch
         self.note("all", "observe the cluster for delayed effects", watch, usual=watch)
+        self.messaging.finish(keep_data=drill.keep_data)
         if drill.writes and self.system.writes:
             self.note("all", "stop writing", _WRITE)
             self.read_back(None)
@@ -602,6 +606,11 @@ class DryRunCluster:
             self.wipe([name])
         self.start([name])
         self.change_member(name, MemberState.VOTER, None)
+
+    @property
+    def only_messages(self) -> bool:
+        """Whether the drill would send messages, on a product that has no key-value writes."""
+        return self.messaging.is_running and self.system.writes is None
 
     def recovery(self, node: str, timeout: float | None) -> None:
         """Record a dry-run step that waits until a node accepts writes again."""

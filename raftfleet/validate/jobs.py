@@ -95,7 +95,10 @@ class Survey(Record, frozen=True):
         prepared = session.prepare(
             [drill.step(session.options.extra_vars) for drill in self.drills]
         )
-        for omitted in session.messaging.selection().omitted:
+        selection = session.messaging.selection()
+        if any(workload.optional for workload in selection.workloads):
+            plan.messaging = tuple(workload.name for workload in selection.workloads)
+        for omitted in selection.omitted:
             if omitted.reason:
                 warn(f"{plan.name}: message delivery will not be tested: {omitted.reason}")
         plan.machines = tuple(dict.fromkeys([*plan.machines, *_addresses(session)]))

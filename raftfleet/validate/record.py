@@ -72,6 +72,7 @@ class ClusterPlan(msgspec.Struct, kw_only=True):
         machines: The inventory names and the addresses of the cluster's hosts.
         depends_on: The names of the clusters that elect this cluster's leader.
         holds_data: False if the cluster accepts no writes, which is the case for Redis Sentinels.
+        messaging: The messaging clients that drills run, if `drill` would need `--messaging` for them.
         limits: The user's limits in seconds, under keys such as ``failover`` and ``outage``.
         problem: Why the cluster cannot be drilled (any further), or "" if it can.
         recommendations: The changes of settings that follow from the configuration alone.
@@ -82,6 +83,7 @@ class ClusterPlan(msgspec.Struct, kw_only=True):
     machines: tuple[str, ...] = ()
     depends_on: tuple[str, ...] = ()
     holds_data: bool = True
+    messaging: tuple[str, ...] = ()
     limits: dict[str, float] = {}
     accepted: tuple[Acceptance, ...] = ()
     drills: list[PlannedDrill] = []

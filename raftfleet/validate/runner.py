@@ -171,7 +171,9 @@ class Runner:
 
         def start(cluster: str, drill: str | None) -> None:
             suite = None if drill is None else self._drills[drill]
-            job = Recover() if suite is None else Drill(suite, argv_of(cluster, suite))
+            clients = next(plan.messaging for plan in validation.clusters if plan.name == cluster)
+            more = [f"--messaging={','.join(clients)}"] if clients else []
+            job = Recover() if suite is None else Drill(suite, (*argv_of(cluster, suite), *more))
             self._workers.start(cluster, job, options)
 
         state = _Run(

@@ -98,3 +98,8 @@ def test_errors_give_their_position(
     assert str(caught.value.mark).endswith(f"serve.yml:{place}")
     assert message in caught.value.message
     assert (hint or "") in (caught.value.hint or "")
+
+
+def test_a_schedule_selects_messaging_clients(tmp_path: Path) -> None:
+    (schedule,) = read(tmp_path, "drills: [{drill: crash, every: 5m, messaging: true}]").schedules
+    assert schedule.variables == {"raft_messaging_clients": True}

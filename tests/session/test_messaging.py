@@ -10,9 +10,11 @@ import yaml
 
 from raftfleet import redaction
 from raftfleet.errors import UsageError
+from raftfleet.plan.dry_run import dry_run
 from raftfleet.session import RunOptions, Session
 from raftfleet.session.shipped_drills import Step
 from raftfleet.shipped import shipped
+from tests.systems.described.examples import STORE
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -117,3 +119,18 @@ def test_clients_follow_the_ssh_and_tls_settings_of_the_nodes(tmp_path: Path) ->
     assert (address.target.address, address.target.options["tls"]) == ("127.0.0.1:4222", True)
     assert address.target.options["server_name"] == "127.0.0.2"
     assert own.servers == ("127.0.0.1:9,127.0.0.2:9,127.0.0.3:9",)
+
+
+def test_a_product_with_only_messages_skips_no_task_that_writes(tmp_path: Path) -> None:
+    tasks = "[raft_write: {count: 3, kind: register}, raft_read_back: ]"
+    drill = tmp_path / "drill.yml"
+    drill.write_text(
+        f"- {{hosts: raft, gather_facts: false, drill: {{id: d, expects: [progress]}}, tasks: {tasks}}}"
+    )
+    (tmp_path / "systems").mkdir()
+    messaging = f"messaging: {{own: {{port: 9, client: '{FAKE}:FakeClient', default: true}}}}"
+    (tmp_path / "systems/store.yml").write_text(STORE.partition("writes:")[0] + messaging)
+    with session_with(tmp_path, raft_system="store") as session:
+        (plan,) = dry_run(session, [Step(drill)])
+    assert (plan.skipped, plan.failures) == ({}, [])
+    assert any("produce and consume messages with own" in str(step) for step in plan.actions)

@@ -39,7 +39,7 @@ class RaftReadBack(RaftModule):
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Count the acknowledged writes that are missing from each node's local data."""
         control = self.checked_control(context)
-        if control.system.writes is None and not control.system.messaging:
+        if control.system.writes is None and not control.writes.only_messages:
             return self.skip_unsupported("writes")
         if context.check_mode:
             return Result(values={"lacks": {}, "at_rest": True})

@@ -50,7 +50,7 @@ class RaftWrite(RaftModule):
         """Send `count` writes to the cluster. The task fails if none of them is acknowledged."""
         control, count = self.checked_control(context), arguments["count"]
         writes = control.system.writes
-        if writes is None and not control.system.messaging:
+        if writes is None and not control.writes.only_messages:
             return self.skip_unsupported("writes")
         if count < 1:
             raise TaskError(
