@@ -21,6 +21,8 @@ all:
         kafka_heartbeat_interval: 500   # milliseconds; default 2000
         kafka_replication_factor: 3     # default 1
         kafka_min_insync_replicas: 2    # default 1
+        raft_messaging:                 # the clients give up on an unresponsive broker sooner than by default
+          kafka: {socket.timeout.ms: 4000, session.timeout.ms: 6000, heartbeat.interval.ms: 1000}
       hosts:
         n1: {ansible_host: 10.77.30.11, raft_node_id: 1}
         n2: {ansible_host: 10.77.30.12, raft_node_id: 2}

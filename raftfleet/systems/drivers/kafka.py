@@ -53,12 +53,18 @@ After any other error, such as NOT_LEADER_OR_FOLLOWER, the message can be in the
 returns it for requests that were waiting for replicas, and the library reports only the last retry.
 """
 _ADMIN_SECONDS: Final = 30.0
+_SOCKET_TIMEOUT_MS: Final = 25_000
+"""A limit for one request that is shorter than the 30 s for which a broker waits for its replicas.
+
+With librdkafka's default of 60 s, a partitioned leader responds first, and the library keeps
+retrying there instead of looking for a new leader. The Java client disconnects after 30 s.
+"""
 
 
 class KafkaClient(MessagingClient):
     """Produces to a Kafka topic of the drill's own, and consumes it in a consumer group.
 
-    The library's timeouts and retries keep their defaults, so stalls are those of an application.
+    The library retries and finds new leaders by itself, so stalls are those of an application.
     Every option with a dot in its name, such as `security.protocol`, is passed to librdkafka.
     """
 
@@ -181,6 +187,7 @@ class KafkaClient(MessagingClient):
             "bootstrap.servers": ",".join(servers),
             "client.id": "raftfleet",
             "allow.auto.create.topics": False,  # a late request must not recreate a deleted topic
+            "socket.timeout.ms": _SOCKET_TIMEOUT_MS,
             **defaults,
             **self._library,
             "logger": logging.getLogger("confluent_kafka"),

@@ -206,9 +206,10 @@ class _Roles:
 
 
 def _client_options(node: Node, _nodes: Sequence[Node]) -> dict[str, object]:
-    """Return the messaging client's login and its discovered CA: those of the status requests."""
+    """Return the messaging client's default options. It logs in as the status requests do."""
     variables = read_variables(node)
-    options: dict[str, object] = {}
+    # After a broker hangs, a request and then a consumer's session of 45 s have to time out.
+    options: dict[str, object] = {"recovery_timeout": "150s"}
     if variables.client_sasl:
         options |= {"user": variables.user, "password": variables.password}
         options["sasl.mechanism"] = variables.client_sasl
