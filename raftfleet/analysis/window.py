@@ -15,6 +15,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ISOLATING, ProcessState
 from raftfleet.journal.endpoint_events import EndpointRead, EndpointWrite
 from raftfleet.journal.fold import advance
+from raftfleet.journal.messaging_events import MessageReceived, MessagesAcknowledged, MessageSent
 from raftfleet.record import Record
 
 from .absences import Absence, FaultSpan, absences, fault_spans
@@ -38,7 +39,17 @@ __all__ = ["Step", "View", "Window"]
 E = TypeVar("E", bound=ev.Event)
 
 _CAUSED_BY_DRILL = {"stop", "kill", "removal", *ISOLATING}
-_OF_CLIENTS = frozenset({ev.WriteEnded, ev.ReadEnded, EndpointWrite, EndpointRead})
+_OF_CLIENTS = frozenset(
+    {
+        ev.WriteEnded,
+        ev.ReadEnded,
+        EndpointWrite,
+        EndpointRead,
+        MessageSent,
+        MessageReceived,
+        MessagesAcknowledged,
+    }
+)
 _JUST_BEFORE = 10.0
 """`Window.away` also accepts times up to this many seconds before the start of the drill."""
 

@@ -77,7 +77,8 @@ def stall_text(results: Sequence[MessagingResult]) -> tuple[str, Verdict]:
     else:
         text = f"producers stalled {_stall(producers)}, consumers {_stall(consumers)}"
     if any(result.recovered is False for result in results):
-        return f"did NOT recover: {text}", Verdict.FAIL
+        in_time = "" if any(not stall.ended for stall in stalls) else " in time"
+        return f"did NOT recover{in_time}: {text}", Verdict.FAIL
     return text, Verdict.PASS
 
 

@@ -31,7 +31,8 @@ def drill(*, key_value: bool = False, **limits: float) -> Story:
     story.record(replace(cluster, inapplicable=() if key_value else ("writes",)))
     stated = {name: f"max_{name} {seconds:g}s" for name, seconds in limits.items()}
     if key_value:
-        return story.running().drill(budget=limits, stated=stated)
+        story.running().drill(budget=limits, stated=stated)
+        return story.writer("n1").writes(0.5).writer_stops("n1")
     return story.running().drill(*KEY_VALUE_CHECKS, evidence=EVIDENCE, budget=limits, stated=stated)
 
 

@@ -50,6 +50,7 @@ def test_without_key_value_writes_the_verdict_describes_the_messages(journal: Jo
     assert lines["lost"] == (
         "yes, as configured: 10 of 100 acknowledged messages; to prevent that, use acks=all"
     )
+    assert lines["latency"].endswith("; 40 messages failed")  # lost messages are not failed sends
     assert lines["measured"] == "with bus producers and consumers"
     assert not [text for text in lines.values() if "write" in text]
     cells = table_cells(summary.whole)

@@ -54,14 +54,15 @@ class Deliveries:
             if stall.on_faulty_node:
                 self._cut_off[stall.node].append((stall.start, stall.end))
         self._samples: dict[str, list[Sample]] = defaultdict(list)
-        self._to_absent: list[Sample] = []
+        self._left_out: list[Sample] = []
         # The first messages wait for the consumers to join, which is not a delay of the cluster.
         first: dict[tuple[str, str], float] = {}
         for receipt in history.receipts:
             first.setdefault((receipt.subscription, receipt.partition), receipt.t)
         began = {partition: t for (_, partition), t in first.items()}
+        self._began = max(began.values(), default=0.0)
         for send in history.measured:
-            if send.sent >= began.get(send.partition, 0.0):
+            if send.intended >= began.get(send.partition, 0.0):
                 self._add(send)
 
     def _is_cut_off(self, node: str, start: float, end: float) -> bool:
@@ -78,12 +79,12 @@ class Deliveries:
                 history.consumer_nodes.get(receipt.consumer, ""), send.sent, receipt.t
             )
         ]
-        if arrivals:
-            sample = Sample(send.intended, max(arrivals), "ok")
-        else:
-            sample = Sample(send.intended, send.t, "ok" if receipts else "unknown")
-        if (receipts and not arrivals) or self._is_cut_off(send.node, send.intended, sample.ended):
-            self._to_absent.append(sample)
+        ended = max(arrivals, default=send.t)
+        sample = Sample(send.intended, ended, "ok" if receipts else "unknown")
+        # A lost message has no latency, and its send did not fail either.
+        no_latency = not arrivals and (bool(receipts) or send.outcome == "ok")
+        if no_latency or self._is_cut_off(send.node, send.intended, ended):
+            self._left_out.append(sample)
         else:
             self._samples[send.partition].append(sample)
 
@@ -109,7 +110,7 @@ class Deliveries:
         """
         history = self._history
         samples = [sample for each in self._samples.values() for sample in each]
-        to_absent = list(self._to_absent)
+        left_out = list(self._left_out)
         skipped, writing = history.of(ev.MessagesSkipped), []
         for producer in history.described.producers:
             spans = history.producing(producer.name)
@@ -117,9 +118,12 @@ class Deliveries:
             sends: Sequence[ev.MessageSent] = history.by_producer[producer.name]
             sent = sorted([*(send.sent for send in sends), *(stop for _, stop in spans)])
             for event in skipped:
-                if event.producer == producer.name and event.until < history.drain_began:
+                if (
+                    event.producer == producer.name
+                    and self._began <= event.intended < history.drain_began
+                ):
                     cut_off = self._is_cut_off(producer.node, event.intended, event.t)
-                    (to_absent if cut_off else samples).extend(skipped_samples(event, sent))
+                    (left_out if cut_off else samples).extend(skipped_samples(event, sent))
         seen, unseen = partition_by_overlap(sorted(samples), history.unobserved)
         name = history.described.workload
-        return WritePath(name, MESSAGES, seen, sorted(to_absent), unseen, joined(writing))
+        return WritePath(name, MESSAGES, seen, sorted(left_out), unseen, joined(writing))
