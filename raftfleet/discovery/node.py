@@ -185,7 +185,9 @@ def query_node(system: System, member: FoundNode) -> FoundNode:
             cluster_id = system.cluster_id(access, timeout=_STATUS_TIMEOUT)
     finally:
         access.close()
-    views = statuses.values()
+    # The replicas of a partition or queue are not the members of the cluster.
+    fixed = system.groups if system.dynamic_groups else statuses
+    views = [view for group, view in statuses.items() if group in fixed]
     return replace(
         _with_settings(system, member),
         voters=frozenset(voter for view in views for part in view.voters or () for voter in part),

@@ -151,6 +151,11 @@ class Kafka(System):
         rules = shipped_rules(self.name, (*names, "brokers"))
         return tuple(evaluate_rules(rules, {**known, "brokers": self._roles.brokers}, version))
 
+    def start_timeout(self, node: Node) -> float:
+        """Return five minutes, because a broker that was killed first has to recover its logs."""
+        del node
+        return 300.0
+
     def may_forget(self, node: Node) -> MayLose | None:
         """Return that a power failure is allowed to lose messages, because Kafka does not sync them."""
         del node

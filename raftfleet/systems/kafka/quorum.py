@@ -58,6 +58,7 @@ class QuorumView:
             last_applied=committed,
             last_log=end,
             voters=(listed,) if listed else None,
+            learners=tuple(sorted(quorum.observers)) if quorum and quorum.observers else None,
         )
 
     def of_broker(self, node: str) -> GroupStatus:
@@ -65,7 +66,9 @@ class QuorumView:
         with self._lock:
             leader, epoch = self._followed.get(node, (None, None))
             end, committed = self._positions.get(node, (None, None))
-        return GroupStatus(epoch, Role.LEARNER, leader, last_log=end, last_applied=committed)
+        return GroupStatus(
+            epoch, Role.LEARNER, leader, last_log=end, last_applied=committed, learners=(node,)
+        )
 
     def _note(self, leader: str, quorum: Quorum) -> None:
         for node, end in {**quorum.observers, **quorum.voters}.items():

@@ -127,7 +127,9 @@ def test_a_node_that_is_only_a_broker_is_a_learner(kafka: System) -> None:
     broker = Replay("healthy", 1, kafka_roles="broker")
     del broker.responses["controller"]
     quorum(kafka, Replay("healthy", 2))
-    assert quorum(kafka, broker) == GroupStatus(1, Role.LEARNER, "2", last_log=26, last_applied=26)
+    assert quorum(kafka, broker) == GroupStatus(
+        1, Role.LEARNER, "2", last_log=26, last_applied=26, learners=("1",)
+    )
     assert [port.name for port in kafka.ports(broker.node)] == ["client"]
 
 
