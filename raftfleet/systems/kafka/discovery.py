@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import posixpath
 import re
-from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from raftfleet.errors import UsageError
@@ -60,7 +60,7 @@ class Discovery:
         variables = {
             "raft_node_id": settings.get("node.id") or settings.get("broker.id"),
             "kafka_roles": roles,
-            "kafka_data_dir": str(PurePosixPath(process.folder, data.split(",")[0].strip())),
+            "kafka_data_dir": _path(process.folder, data.split(",")[0].strip()),
             "kafka_voters": [
                 int(voter)
                 for voter in re.findall(r"(\d+)@", settings.get("controller.quorum.voters", ""))
@@ -69,7 +69,7 @@ class Discovery:
             **variables_in(settings, TIMEOUTS),
         }
         if directory := options_in(process.arguments).get("Dkafka.logs.dir"):
-            variables["kafka_logs"] = str(PurePosixPath(process.folder, directory, "server.log"))
+            variables["kafka_logs"] = _path(process.folder, directory, "server.log")
         return {name: value for name, value in variables.items() if value}
 
 
@@ -80,6 +80,11 @@ def _settings(process: RunningProcess) -> dict[str, str]:
     settings = {key: re.sub(r"\\([:=])", r"\1", value) for key, value in _PROPERTY.findall(text)}
     overrides = re.findall(r"\0--override[\0=]([^=\0]+)=([^\0]*)", "\0".join(process.arguments))
     return settings | dict(overrides)
+
+
+def _path(*parts: str) -> str:
+    """Join the parts of a path and resolve `..`, which Kafka's start script puts into its paths."""
+    return posixpath.normpath(posixpath.join(*parts))
 
 
 def _words(text: str) -> list[str]:

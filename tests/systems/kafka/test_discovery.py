@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 JAVA = [
     "java",
     "-Xmx1G",
-    "-Dkafka.logs.dir=/opt/kafka/logs",
+    "-Dkafka.logs.dir=/opt/kafka/bin/../logs",
     "-Dlog4j.configuration=file:l.properties",
 ]
 COMMAND = [*JAVA, "-cp", "/opt/kafka/libs/kafka_2.13-4.1.0.jar", "kafka.Kafka", "config/server"]
