@@ -89,7 +89,10 @@ def _recovery(window: DrillFacts, result: MessagingResult) -> Iterator[Finding]:
         else:
             yield _gap(result, text, "raise the drill's `watch:` time to see whether it recovers")
     else:
-        text = "delivery was not tested after the faults, because the cluster did not recover"
+        text = (
+            "delivery was not tested after the faults, because the cluster did not recover "
+            "or the drill was interrupted"
+        )
         yield _gap(result, text, "run `raftfleet status` to check the cluster")
 
 

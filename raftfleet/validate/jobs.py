@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 from raftfleet.checks.recommendations import from_configuration
 from raftfleet.errors import ExitCode, RaftfleetError, TaskError, UnreachableError, UsageError
 from raftfleet.journal.events import DrillStarted
+from raftfleet.journal.messaging_events import MessagingDescribed, MessagingOmitted
 from raftfleet.record import Record
 from raftfleet.redaction import mask_concealed
 from raftfleet.report import LiveConsole, Terminal
@@ -142,6 +143,10 @@ class Drill(Record, frozen=True):
                 console = LiveConsole(Terminal(colour=False), verbose=session.options.verbose)
                 session.recorder.subscribe(stack.enter_context(console))
             result = session.run(session.prepare([self.drill.step(options.extra_vars)]))
+        started = {event.workload for event in result.journal.of(MessagingDescribed)}
+        for omitted in result.journal.of(MessagingOmitted):
+            for client in started.intersection(omitted.workloads):
+                warn(f"{name}: message delivery was not tested with {client}: {omitted.reason}")
         left_down = any(drill.leaves == "down" for drill in result.journal.of(DrillStarted))
         return result.exit_code is ExitCode.PASSED and not left_down
 
