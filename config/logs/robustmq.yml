@@ -10,6 +10,7 @@
 #   during   Makes a line benign only while a node is down, starting, paused, partitioned or slowed down,
 #            and for a minute afterwards. The value selects which node has to be affected:
 #            away (the node that logged the line), peer-away (that node or the peer in the line), fault (any node).
+#   violates With `replicas-in-sync`, the line fails the drills that expect that check.
 #   why      An explanation that is shown with the line.
 #
 # Warnings and errors that match no rule are shown if they may explain a violation.
@@ -56,6 +57,11 @@
 
 # --- harmless, but may explain a violation ------------------------------------------------------
 
+- name: replication-failed
+  judge: note
+  message: 'acks=all timed out|NotEnoughReplicas'
+  violates: replicas-in-sync
+  why: too few replicas were in sync to acknowledge a message with acks=all
 - name: join-refused
   judge: note
   levels: [WARN]

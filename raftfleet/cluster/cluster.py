@@ -284,6 +284,10 @@ class Cluster:
         self.process(name)
         return self._accesses[name]
 
+    def simulated(self) -> list[str]:
+        """Return the names of the nodes that run a simulator instead of the real product."""
+        return simulated_nodes(self.system, self._accesses, timeout=_VERSION)
+
     def describe(self) -> None:
         """Write the cluster's nodes, versions and timing to the journal, for later evaluation."""
         versions = self.read_versions(self.names)
@@ -294,7 +298,7 @@ class Cluster:
                 self.settings.nodes,
                 period=max(self._period, EVERY) if self.system.asked_by_host else self._period,
                 build=" and ".join(sorted({*versions.values()})),
-                simulated=simulated_nodes(self.system, self._accesses, timeout=_VERSION),
+                simulated=self.simulated(),
                 settings=tunable_settings(self.system, self.settings.nodes, versions),
             )
         )

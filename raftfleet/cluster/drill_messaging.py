@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.concurrently import on_each
+from raftfleet.errors import TaskError, UsageError
 from raftfleet.journal.messaging_events import MessagingOmitted
-from raftfleet.workload.messaging.settings import Selection
+from raftfleet.workload.messaging.sample import sample_delivery
+from raftfleet.workload.messaging.settings import Selection, Workload
 from raftfleet.workload.messaging.traffic import MessagingTraffic
+from raftfleet.workload.messaging.workers import Context
 
 if TYPE_CHECKING:
     import threading
@@ -17,6 +20,8 @@ if TYPE_CHECKING:
     from raftfleet.cluster.cluster import Cluster
 
 __all__ = ["DrillMessaging"]
+
+_SIMULATED: Final = "the nodes run the simulator, which carries no messages"
 
 
 class DrillMessaging:
@@ -47,16 +52,15 @@ class DrillMessaging:
             return None
         for omitted in selection.omitted:
             cluster.recorder.record(omitted)
-        for workload in selection.workloads:
-            self._started += 1
-            self._traffic[workload.name] = MessagingTraffic(
-                workload,
-                cluster.recorder,
-                cluster.clock,
-                prefix=f"raftfleet-{self._token}-m{self._started}-",
-                wait_timeout=cluster.settings.wait_timeout,
-                stop=self._stop,
+        if selection.workloads and cluster.simulated():
+            names = tuple(workload.name for workload in selection.workloads)
+            reason, covered = _SIMULATED * selection.requested, cluster.system.writes_cover
+            cluster.recorder.record(
+                MessagingOmitted(workloads=names, reason=reason, covered=covered)
             )
+            return None
+        for workload in selection.workloads:
+            self._add(workload)
         problems = self._on_each(MessagingTraffic.begin)
         usable = any(traffic.can_send for traffic in self._traffic.values())
         for name, problem in problems.items():
@@ -67,6 +71,54 @@ class DrillMessaging:
                 cluster.recorder.record(MessagingOmitted(workloads=(name,), reason=problem))
                 del self._traffic[name]
         return None if usable else _joined(problems)
+
+    def _new_prefix(self) -> str:
+        self._started += 1
+        return f"raftfleet-{self._token}-m{self._started}-"
+
+    def _add(self, workload: Workload) -> MessagingTraffic:
+        cluster = self._cluster
+        traffic = self._traffic[workload.name] = MessagingTraffic(
+            workload,
+            cluster.recorder,
+            cluster.clock,
+            prefix=self._new_prefix(),
+            wait_timeout=cluster.settings.wait_timeout,
+            stop=self._stop,
+        )
+        return traffic
+
+    def workload(self, name: str) -> Workload:
+        """Return the workload of a messaging client. Raises `UsageError` if it cannot run."""
+        workload = self.selection().workload(name)
+        if self._cluster.simulated():
+            raise UsageError(_SIMULATED)
+        return workload
+
+    def await_replicas(self, workload: Workload, timeout: float | None) -> str:
+        """Wait until the in-sync replicas are those on running nodes. Return the problem, or "".
+
+        The workload is started first if it is not running.
+        """
+        if workload.name not in self._traffic and (problem := self._add(workload).begin()):
+            return problem
+        names = {node.identity.id: node.name for node in self._cluster.settings.nodes}
+        return self._traffic[workload.name].await_replicas(names, timeout)
+
+    def sample(self, workload: Workload, node: str, count: int, limit: float) -> str:
+        """Exchange ``count`` messages between new clients of a node. Return the problem, or "".
+
+        ``limit`` is the limit for their p99 latency in seconds, which is recorded for the checks.
+        """
+        cluster = self._cluster
+        if not workload.addresses.keys() & {"", node}:
+            raise TaskError(
+                f"{node} does not accept {workload.name} clients", hint="choose another `node`"
+            )
+        context = Context(workload, self._new_prefix(), cluster.recorder, cluster.clock)
+        timeout = workload.recovery_timeout or cluster.settings.wait_timeout
+        sampled = sample_delivery(context, node, count, limit, timeout, self._stop)
+        return "" if self._stop.is_set() else cluster.recorder.record(sampled).problem
 
     def _on_each(self, act: Callable[[MessagingTraffic], str | None]) -> dict[str, str]:
         """Call ``act`` for all workloads in parallel, and return the problems that it returns."""

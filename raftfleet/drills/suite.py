@@ -33,6 +33,7 @@ REQUIREMENTS: Final = (
     "known-log-size",
     "maintenance",
     "membership-changes",
+    "real-product",
     "replicated-writes",
     "separate-controller",
     "shared-hosts",

@@ -51,6 +51,8 @@ class LogRule(msgspec.Struct, frozen=True, omit_defaults=True):
             ``peer`` extracts the ID or address of the node that the line is about.
         during: The situations in which the line is expected. At other times it is reported like a
             line that matches no rule. If empty, the line is always expected.
+        violates: The name of a check that a matching line fails, although it proves no product bug
+            in other drills.
         why: An explanation for reports.
     """
 
@@ -61,6 +63,7 @@ class LogRule(msgspec.Struct, frozen=True, omit_defaults=True):
     message: str = ""
     during: tuple[LogWindow, ...] = ()
     why: str = ""
+    violates: str = ""
 
 
 class LineBurst(msgspec.Struct, frozen=True, array_like=True):

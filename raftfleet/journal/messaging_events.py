@@ -16,6 +16,7 @@ __all__ = [
     "ConsumerConnected",
     "ConsumerDisconnected",
     "DeliveryChecked",
+    "DeliverySampled",
     "DrainBegan",
     "DrainEnded",
     "MessageReceived",
@@ -30,6 +31,7 @@ __all__ = [
     "Producer",
     "ProducerStarted",
     "ProducerStopped",
+    "ReplicasAwaited",
     "UnexpectedMessage",
 ]
 
@@ -263,6 +265,36 @@ class MessagingAwaited(Event, frozen=True, kw_only=True, tag="messaging.awaited"
     since: float
     timeout: float
     without: str = ""
+    problem: str = ""
+
+
+class ReplicasAwaited(Event, frozen=True, kw_only=True, tag="messaging.replicas_awaited"):
+    """From ``since`` to ``t``, a drill waited for the in-sync replicas to be those on running nodes.
+
+    ``down`` lists the nodes that were not running. ``problem`` is "" unless the wait timed out.
+    """
+
+    workload: str
+    since: float
+    down: tuple[str, ...] = ()
+    problem: str = ""
+
+
+class DeliverySampled(Event, frozen=True, kw_only=True, tag="messaging.sampled"):
+    """From ``since`` to ``t``, new clients of ``node`` exchanged ``count`` messages, one at a time.
+
+    Attributes:
+        limit: The limit for the p99 of ``latencies``, in seconds.
+        latencies: The seconds from send to receipt, for each message that arrived.
+        problem: Why the remaining messages did not arrive, or "" if all of them did.
+    """
+
+    workload: str
+    node: str
+    since: float
+    count: int
+    limit: float
+    latencies: tuple[float, ...] = ()
     problem: str = ""
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, Protocol
 
-from raftfleet.workload.messaging.settings import Selection
+from raftfleet.workload.messaging.settings import Selection, Workload
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -36,6 +36,23 @@ class DryRunMessaging:
         if self.is_running:
             does = f"create topics or queues, and produce and consume messages with {names}"
             self._plan.note("all", does, _SET_UP, "removed at the end, unless keep_data is set")
+
+    def workload(self, name: str) -> Workload:
+        """Return the workload of a messaging client. Raises `UsageError` if it cannot run."""
+        return self._selection.workload(name)
+
+    def await_replicas(self, workload: Workload, timeout: float | None) -> str:
+        """Record a wait for the in-sync replicas, which starts the workload if necessary."""
+        self.is_running = True
+        does = f"send {workload.name} messages, and wait for the in-sync replicas"
+        self._plan.note("all", does, timeout or self._plan.wait_timeout)
+        return ""
+
+    def sample(self, workload: Workload, node: str, count: int, limit: float) -> str:
+        """Record that new clients of a node exchange ``count`` messages."""
+        does = f"send and receive {count} {workload.name} messages"
+        self._plan.note(node, does, _SET_UP + count * limit, "their topics are removed afterwards")
+        return ""
 
     def finish(self, *, keep_data: bool) -> None:
         """Record the wait for undelivered messages, and the removal of the topics and queues."""

@@ -219,6 +219,10 @@ def _membership_changes(control: Control) -> str:
     return _first(RemoveMember.cannot_put_back(control, node) for node in control.view.voters)
 
 
+def _real_product(control: Control) -> str:
+    return "the nodes run the simulator" if control.cluster.simulated() else ""
+
+
 def _replicated_writes(control: Control) -> str:
     votes = control.system.votes(control.cluster.settings.nodes[0])
     if votes.to_go_on(len(control.nodes)) > 1:
@@ -262,6 +266,7 @@ _REQUIREMENTS: Final[Mapping[str, Callable[[Control], str]]] = {
     "known-log-size": _known_log_size,
     "maintenance": _maintenance,
     "membership-changes": _membership_changes,
+    "real-product": _real_product,
     "replicated-writes": _replicated_writes,
     "separate-controller": _separate_controller,
     "shared-hosts": _shared_hosts,

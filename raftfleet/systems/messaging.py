@@ -15,7 +15,7 @@ from .client import BaseClient
 from .listener import Listener
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from .protocol import Refused, Unknown
 
@@ -110,6 +110,13 @@ class MessagingClient(BaseClient):
         The default of 0 suits a broker that repeats it as soon as a consumer has reconnected.
         """
         return 0.0
+
+    def replicas(self) -> Mapping[str, Mapping[str, bool]]:
+        """Return the replicas of each partition: their nodes' ids, and whether each is in sync.
+
+        The default is an empty mapping, for a protocol that does not report replicas.
+        """
+        return {}
 
     def clean_up(self, subscriptions: Sequence[str]) -> None:
         """Delete these subscriptions and everything that `set_up` created. Called once per drill."""

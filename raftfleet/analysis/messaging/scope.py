@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.journal.messaging_events import MessagingDescribed, MessagingOmitted
+from raftfleet.journal.messaging_events import DeliverySampled, MessagingDescribed, MessagingOmitted
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -32,12 +32,13 @@ class MessagingScope(Record, frozen=True):
 
 def messaging_scope(window: Window) -> MessagingScope:
     """Return which of the product's messaging clients a drill ran."""
-    tested = tuple(event.workload for event in window.of(MessagingDescribed))
+    events = (*window.of(MessagingDescribed), *window.of(DeliverySampled))
+    tested = tuple(dict.fromkeys(event.workload for event in events))
     omitted, cluster = window.of(MessagingOmitted), window.cluster
     no_writes = cluster is not None and "writes" in cluster.inapplicable
     return MessagingScope(
         tested=tested,
-        untested=tuple(name for event in omitted for name in event.workloads),
+        untested=tuple(name for event in omitted for name in event.workloads if name not in tested),
         only_messages=no_writes and bool(tested or omitted),
         covered=next((event.covered for event in omitted), ""),
     )

@@ -20,6 +20,7 @@ from .check_cluster import check_cluster
 from .check_host import host_command, problems_of
 from .config_files import SERVER, files_of
 from .discovery import PRESET, Discovery
+from .messaging import LISTENERS
 from .program_version import SIMULATOR_NAME, program_name, program_version
 from .settings import settings_of
 from .status import Leadership, read_status
@@ -60,6 +61,8 @@ class RobustMQ(System):
     groups = ("metadata_0", "offset_0", "data_0")
     vote_order = VOTE_ORDER
     log_rules_in = "config/logs/robustmq.yml"
+    messaging = LISTENERS
+    writes_cover = "the meta service"
     why_lacking = MappingProxyType({"timing": UNKNOWN})
 
     def __init__(self) -> None:

@@ -9,7 +9,7 @@ from raftfleet.systems.protocol import Refused, Unknown
 from raftfleet.workload.connection import BaseConnection, ClientError
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
 __all__ = ["MessagingConnection"]
 
@@ -64,6 +64,11 @@ class MessagingConnection(BaseConnection):
     def acknowledge(self, messages: Sequence[Message]) -> None:
         """Tell the broker that these messages were processed."""
         self._call("acknowledge", messages)
+
+    def replicas(self) -> Mapping[str, Mapping[str, bool]]:
+        """Return the replicas of each partition: their nodes' ids, and whether each is in sync."""
+        replicas: Mapping[str, Mapping[str, bool]] = self._call("replicas", extra_seconds=1)
+        return replicas
 
     def clean_up(self, subscriptions: Sequence[str]) -> None:
         """Delete these subscriptions and the drill's topics or queues."""

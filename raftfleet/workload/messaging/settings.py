@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import re
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -104,6 +105,13 @@ class Selection:
     workloads: tuple[Workload, ...] = ()
     omitted: tuple[MessagingOmitted, ...] = ()
     requested: bool = False
+    builders: Mapping[str, Callable[[], Workload]] = field(default_factory=dict, compare=False)
+
+    def workload(self, name: str) -> Workload:
+        """Return the workload of any client, selected or not. Raises `UsageError` if it cannot run."""
+        if name not in self.builders:
+            raise UsageError(f"the product has no messaging client named {name}")
+        return self.builders[name]()
 
 
 def select_workloads(
@@ -144,10 +152,13 @@ def select_workloads(
             if name not in optional or is_mistake:
                 raise
             reason = "; ".join(filter(None, (error.message, error.hint)))
-            omitted.append(MessagingOmitted(workloads=(name,), reason=reason))
+            omitted.append(
+                MessagingOmitted(workloads=(name,), reason=reason, covered=system.writes_cover)
+            )
     if unselected := tuple(name for name in clients if name not in (*names, *optional)):
         omitted.append(MessagingOmitted(workloads=unselected, covered=system.writes_cover))
-    return Selection(tuple(workloads), tuple(omitted), bool(names) and wanted is not None)
+    builders = {n: partial(c.workload, nodes, route, optional=False) for n, c in clients.items()}
+    return Selection(tuple(workloads), tuple(omitted), bool(names) and wanted is not None, builders)
 
 
 def _chosen(system: System, clients: Mapping[str, _Client], wanted: object) -> list[str]:

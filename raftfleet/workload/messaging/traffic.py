@@ -20,7 +20,7 @@ from .residue import remove_partitions
 from .workers import Burst, Consumer, Context, Producer, stop_all
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
@@ -220,6 +220,39 @@ class MessagingTraffic:
     def _is_sending(self) -> bool:
         """Return whether delivery worked before the first fault, and the producers are not paused."""
         return self._works and self._running
+
+    def await_replicas(self, names: Mapping[str, str], timeout: float | None) -> str:
+        """Wait until the in-sync replicas are those on running nodes. Return the problem, or "".
+
+        ``names`` maps the id of each node to its name.
+        """
+        live, since = self._recorder.cluster_state.live(), self._clock.monotonic()
+        nodes, timeout = cycle(self._healthy_nodes() or self._nodes), timeout or self._timeout
+
+        def wrong_replica() -> str:
+            # A new connection keeps a library from answering out of its cache.
+            with closing(self._context.connection(next(nodes))) as connection:
+                try:
+                    replicas = connection.replicas()
+                except ClientError as error:
+                    return f"the replicas could not be listed: {error}"
+            for partition in self._described.partitions:
+                if len(replicas.get(partition, ())) < 2:
+                    return f"{partition} is not reported to have more than one replica"
+                for node_id, in_sync in replicas[partition].items():
+                    if in_sync != ((node := names.get(node_id, node_id)) in live):
+                        return f"{partition} lists {node} as {'in' if in_sync else 'out of'} sync"
+            return ""
+
+        with self._recorder.waiting("the in-sync replicas to be the running ones", timeout) as wait:
+            problem = self._until(wrong_replica, timeout, _RETRY_INTERVAL)
+            wait.met, wait.last_seen = not problem, problem
+        if not self._stop.is_set():
+            name, down = self.workload.name, tuple(n for n in names.values() if n not in live)
+            self._recorder.record(
+                ev.ReplicasAwaited(workload=name, since=since, down=down, problem=problem)
+            )
+        return problem
 
     def _restart_after_wipe(self) -> str:
         """Create the partitions and subscriptions again if the drill has deleted all nodes' data."""

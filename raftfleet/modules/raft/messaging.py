@@ -1,0 +1,87 @@
+"""`raft_replicas` and `raft_deliver`: examine a message broker through one of its messaging clients."""
+
+from __future__ import annotations
+
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any
+
+from raftfleet.cluster import select
+from raftfleet.errors import TaskError, UsageError
+from raftfleet.playbook.module import Argument, Result
+
+from .base import RaftModule
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from raftfleet.playbook.module import ModuleContext
+    from raftfleet.workload.messaging.settings import Workload
+
+__all__ = ["RaftDeliver", "RaftReplicas"]
+
+
+class _MessagingModule(RaftModule):
+    def with_client(
+        self, name: str, context: ModuleContext, act: Callable[[Workload], str]
+    ) -> Result:
+        """Call ``act`` with a messaging client. It returns a problem, which the drill's checks judge."""
+        control = self.checked_control(context)
+        if not control.in_drill:
+            raise TaskError(f"{self.name} works only in a drill", hint="add `drill:` to the play")
+        try:
+            workload = control.writes.messaging.workload(name)
+        except UsageError as error:
+            return self.skipped("; ".join(filter(None, (error.message, error.hint))))
+        problem = "" if context.check_mode else act(workload)
+        return Result(msg=problem, values={"met": not problem}, timed_out=bool(problem))
+
+
+class RaftReplicas(_MessagingModule):
+    """Wait until the in-sync replicas of each of the drill's partitions are those on running nodes.
+
+    The task first starts the messaging workload of ``client``, if the drill does not run it yet. A
+    timeout fails the check `replicas-in-sync`. The result has the key `met`.
+    """
+
+    name = "raft_replicas"
+    arguments = MappingProxyType({"client": Argument(required=True), "timeout": Argument("float")})
+
+    def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
+        """Wait for the lists of in-sync replicas to shrink or to recover."""
+        messaging, timeout = self.control.writes.messaging, arguments["timeout"]
+        return self.with_client(
+            arguments["client"], context, lambda each: messaging.await_replicas(each, timeout)
+        )
+
+
+class RaftDeliver(_MessagingModule):
+    """Send ``count`` messages through ``node`` to a new subscriber there, and measure their latency.
+
+    The check `delivery-sample` fails if a message does not arrive, or if the p99 latency exceeds
+    ``max_latency`` seconds. The result has the key `met`, which is true if all messages arrived.
+    """
+
+    name = "raft_deliver"
+    arguments = MappingProxyType(
+        {
+            "client": Argument(required=True),
+            "node": Argument(required=True),
+            "count": Argument("int", default=100),
+            "max_latency": Argument("float", default=0.5),
+        }
+    )
+
+    def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
+        """Send the messages, and record how long each took to arrive."""
+        count, limit = arguments["count"], arguments["max_latency"]
+        if count < 1 or limit <= 0:
+            raise TaskError(f"{self.name}: `count` and `max_latency` must be greater than 0")
+
+        def sample(workload: Workload) -> str:
+            nodes = select(self.control.view, arguments["node"])
+            messaging = self.control.writes.messaging
+            return "; ".join(
+                filter(None, (messaging.sample(workload, node, count, limit) for node in nodes))
+            )
+
+        return self.with_client(arguments["client"], context, sample)

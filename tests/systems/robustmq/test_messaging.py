@@ -1,0 +1,32 @@
+"""RobustMQ's messaging clients follow the node's settings, and plain drills do not run them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from raftfleet.systems.robustmq.adapter import RobustMQ
+from raftfleet.workload.messaging.settings import Route, Selection, select_workloads
+
+if TYPE_CHECKING:
+    from tests.systems.conftest import MakeNode
+
+
+def selected(node: Any, **how: Any) -> Selection:
+    return select_workloads(RobustMQ(), [node], lambda _, port: Route("127.0.0.1", port), **how)
+
+
+def test_a_plain_drill_covers_only_the_meta_service(make_node: MakeNode) -> None:
+    selection = selected(make_node())
+    (omitted,) = selection.omitted
+    assert not selection.workloads
+    assert (omitted.workloads, omitted.covered) == (("mqtt", "kafka"), "the meta service")
+
+
+def test_the_clients_use_the_configured_ports_and_login(make_node: MakeNode) -> None:
+    config = {"mqtt_runtime": {"auth": {"default_password": "other-password"}}}
+    node = make_node(raft_port_offset=10, robustmq_config=config)
+    mqtt, kafka = selected(node, everything=True).workloads
+    assert (mqtt.servers, kafka.servers) == (("127.0.0.1:1893",), ("127.0.0.1:9102",))
+    options = mqtt.addresses[node.name].target.options
+    assert (options["password"], options["admin_port"]) == ("other-password", 18090)
+    assert "replicas=1" in kafka.unconnected().guarantees().settings
