@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from .acknowledged_by_majority import ACKNOWLEDGED_BY_MAJORITY
 from .api_servers import API_SERVERS
+from .broker_recovery import DELIVERY_SAMPLE, REPLICAS_IN_SYNC
 from .bystanders_alive import BYSTANDERS_ALIVE
 from .cache_agrees import CACHE_AGREES
 from .converges import CONVERGES
@@ -79,6 +80,8 @@ CHECKS: Mapping[str, Check] = {
         PROBES,
         ENDPOINTS,
         MESSAGE_FLOW,
+        DELIVERY_SAMPLE,
+        REPLICAS_IN_SYNC,
         REJOINS,
         CONVERGES,
         STORES_EQUAL,

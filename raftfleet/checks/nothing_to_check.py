@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
+from raftfleet.journal.messaging_events import DeliverySampled, ReplicasAwaited
 from raftfleet.journal.probe_events import ProbeStarted
 
 from .finding import Finding, Severity
@@ -64,6 +65,16 @@ _PREREQUISITES = {
             "the drill sent no messages",
             "run the drill with `--messaging` (docs/messaging.md)",
         ),
+    ),
+    "replicas-in-sync": _Prerequisite(
+        lambda window: window.of(ReplicasAwaited),
+        "the drill did not wait for in-sync replicas",
+        "add a `raft_replicas` task that is not skipped",
+    ),
+    "delivery-sample": _Prerequisite(
+        lambda window: window.of(DeliverySampled),
+        "the drill sent no sample of messages",
+        "add a `raft_deliver` task that is not skipped",
     ),
     "latency": _Prerequisite(
         lambda window: "latency" in window.drill.budget,

@@ -6,11 +6,13 @@ from raftfleet.checks import CHECKS
 from raftfleet.checks.message_findings import MESSAGING_CHECKS
 
 _OPTIONAL = {
+    "delivery-sample",
     "endpoints",
     "latency",
     "leader-steps-down",
     "maintenance-completes",
     "probes",
+    "replicas-in-sync",
     "switchover-completes",
     "watches-complete",
     *MESSAGING_CHECKS,

@@ -314,6 +314,14 @@ class KafkaClient(MessagingClient):
             if error.args[0].code() != KafkaError._STATE:  # noqa: SLF001
                 raise
 
+    def replicas(self) -> Mapping[str, Mapping[str, bool]]:
+        """Return each partition's replicas from a broker's metadata, and whether they are in the ISR."""
+        partitions = self._fetch_topic(self._producer, self.target.timeout).partitions.values()
+        return {
+            f"{self._topic}-{each.id}": {str(node): node in each.isrs for node in each.replicas}
+            for each in partitions
+        }
+
     def clean_up(self, subscriptions: Sequence[str]) -> None:
         """Delete the drill's topic and its consumer groups."""
         admin = AdminClient(self._config({}))

@@ -1,0 +1,70 @@
+"""`replicas-in-sync` and `delivery-sample`: judge the tasks `raft_replicas` and `raft_deliver`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.analysis.percentiles import percentile
+from raftfleet.analysis.spans import overlapping, within
+from raftfleet.journal.messaging_events import DeliverySampled, ReplicasAwaited
+from raftfleet.journal.values import Interval
+
+from .finding import Check, Finding, Severity
+from .logs_clean import about_lines
+from .missing_evidence import HINT_GAP
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.analysis.drill import DrillFacts
+
+__all__ = ["DELIVERY_SAMPLE", "REPLICAS_IN_SYNC"]
+
+_REPLICAS: Final = "replicas-in-sync"
+_SAMPLE: Final = "delivery-sample"
+
+
+def _judge_replicas(window: DrillFacts) -> Iterator[Finding]:
+    for wait in window.of(ReplicasAwaited):
+        when = f"while {', '.join(wait.down)} was down" if wait.down else "with all nodes running"
+        if wait.problem:
+            text = f"the in-sync replicas were still wrong after {wait.t - wait.since:.0f} s {when}"
+            yield _failure(window, _REPLICAS, wait, f"{text}: {wait.problem}")
+    for lines in window.log_lines:
+        if lines.rule and lines.rule.violates == _REPLICAS:
+            finding = about_lines(window, lines, Severity.VIOLATION)
+            yield Finding(_REPLICAS, finding.severity, finding.message, finding.node, t=finding.t)
+
+
+def _judge_samples(window: DrillFacts) -> Iterator[Finding]:
+    for sample in window.of(DeliverySampled):
+        text = f"{len(sample.latencies)} of {sample.count} messages arrived through {sample.node}"
+        if sample.problem:
+            yield _failure(window, _SAMPLE, sample, f"{text}: {sample.problem}")
+            continue
+        p99 = percentile([Interval(each, each) for each in sample.latencies], 99).seconds.hi
+        text += f" with a p99 latency of {p99 * 1000:.0f} ms (limit {sample.limit * 1000:g} ms)"
+        if p99 > sample.limit:
+            yield _failure(window, _SAMPLE, sample, text)
+        else:
+            yield Finding(_SAMPLE, Severity.NOTE, f"{sample.workload}: {text}", t=sample.t)
+
+
+def _failure(
+    window: DrillFacts, check: str, event: DeliverySampled | ReplicasAwaited, text: str
+) -> Finding:
+    """Return a violation, unless a problem before the first fault or on the controller explains it."""
+    gaps, text = window.observation_gaps, f"{event.workload}: {text}"
+    if not any(fault.start < event.t for fault in window.fault_periods):
+        hint = "check the cluster's configuration and the client options in `raft_messaging`"
+        return Finding(check, Severity.GAP, f"{text}, even before the first fault", hint=hint)
+    if within(gaps.late_ticks, event.since, event.t) or overlapping(gaps.hosts, event.t, event.t):
+        text += ". The cluster could not be observed for part of that time"
+        return Finding(check, Severity.GAP, text, t=event.t, hint=HINT_GAP)
+    return Finding(check, Severity.VIOLATION, text, t=event.t)
+
+
+REPLICAS_IN_SYNC = Check(
+    _REPLICAS, _judge_replicas, hint="read the logs of the partition's replicas in logs/"
+)
+DELIVERY_SAMPLE = Check(_SAMPLE, _judge_samples, hint="read the node's log in logs/")
