@@ -92,8 +92,8 @@ class SessionMessaging:
                 f"{', '.join(workload.servers)}; partitions: {len(plan.partitions)}; {plan.settings}"
             )
         for omitted in selection.omitted:
-            why = omitted.reason or "add `--messaging` to test message delivery"
-            say(f"messaging {', '.join(omitted.workloads)}: not run; {why}")
+            if omitted.reason:
+                say(f"messaging {', '.join(omitted.workloads)}: not run; {omitted.reason}")
 
     def remove_residue(
         self, recorder: Recorder, clock: Clock, report: Callable[[str], None]

@@ -22,12 +22,14 @@ class MessagingScope(Record, frozen=True):
         only_messages: Whether the product has no key-value writes, so that the outage and the data
             loss are those of the messages.
         covered: The part of the product that key-value writes reach, if the product names it.
+        simulated: Whether the nodes ran a simulator, which carries no messages.
     """
 
     tested: tuple[str, ...] = ()
     untested: tuple[str, ...] = ()
     only_messages: bool = False
     covered: str = ""
+    simulated: bool = False
 
 
 def messaging_scope(window: Window) -> MessagingScope:
@@ -41,6 +43,7 @@ def messaging_scope(window: Window) -> MessagingScope:
         untested=tuple(name for event in omitted for name in event.workloads if name not in tested),
         only_messages=no_writes and bool(tested or omitted),
         covered=next((event.covered for event in omitted), ""),
+        simulated=bool(omitted and cluster and cluster.simulated),
     )
 
 
@@ -54,4 +57,5 @@ def combined_scope(scopes: Iterable[MessagingScope]) -> MessagingScope:
         untested=tuple(name for name in untested if name not in tested),
         only_messages=any(scope.only_messages for scope in each),
         covered=max((scope.covered for scope in each), default=""),
+        simulated=any(scope.simulated for scope in each),
     )
