@@ -135,13 +135,15 @@ class DrillMessaging:
         """Stop all producers and wait for their messages in flight, or start them again."""
         self._on_each(lambda traffic: traffic.set_paused(paused))
 
-    def await_delivery(self, without: str = "", *, judged: bool = True) -> str | None:
+    def await_delivery(
+        self, without: str = "", unjudged_timeout: float | None = None
+    ) -> str | None:
         """Wait until new messages are delivered on all healthy nodes. Return a message on timeout.
 
-        ``without`` names a node that is still unavailable. If ``judged`` is true, the wait is
-        recorded for the checks.
+        ``without`` names a node that is still unavailable. The wait is recorded for the checks,
+        unless a task sets its own ``unjudged_timeout``.
         """
-        return _joined(self._on_each(lambda each: each.await_delivery(without, judged=judged)))
+        return _joined(self._on_each(lambda each: each.await_delivery(without, unjudged_timeout)))
 
     def burst(self, count: int, nodes: Sequence[str]) -> int:
         """Send ``count`` extra messages with the first client; return how many were acknowledged."""

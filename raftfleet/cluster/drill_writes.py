@@ -235,7 +235,7 @@ class DrillWrites:
             if missing:
                 return missing
         if self.only_messages:
-            missing = self.messaging.await_delivery(judged=False)
+            missing = self.messaging.await_delivery(unjudged_timeout=wanted)
             self._waits.raise_if_interrupted()
             if missing:
                 return missing

@@ -194,15 +194,17 @@ class MessagingTraffic:
         for worker in workers:
             worker.connection.await_closed(deadline.left)
 
-    def await_delivery(self, without: str = "", *, judged: bool = True) -> str:
+    def await_delivery(self, without: str = "", unjudged_timeout: float | None = None) -> str:
         """Wait until new messages are delivered on all healthy nodes. Return the problem, or "".
 
-        ``without`` names a node that is still unavailable. If ``judged`` is true, the wait is
-        recorded for the checks. Nothing is awaited if delivery did not work before the first fault.
+        ``without`` names a node that is still unavailable. The wait is recorded for the checks,
+        unless a task sets its own ``unjudged_timeout``. Nothing is awaited if delivery did not work
+        before the first fault.
         """
         if not self._is_sending():
             return ""
-        name, since, timeout = self.workload.name, self._clock.monotonic(), self._timeout
+        name, since, judged = self.workload.name, self._clock.monotonic(), unjudged_timeout is None
+        timeout = self._timeout if unjudged_timeout is None else unjudged_timeout
         what = f"{name} messages to be delivered {f'without {without}' if without else 'again'}"
         with self._recorder.waiting(what, timeout) as wait:
             problem = self._restart_after_wipe() or self._until(
