@@ -6,8 +6,8 @@
 
 # A directory on the controller with Kafka's jars, such as `libs` of a Kafka download. They are copied to /opt/kafka/libs.
 kafka_jars: ""
-# A small heap, one simple compiler and a quick start, because all nodes share the machine.
-kafka_java_options: -Xmx256m -Xmn96m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-BytecodeVerificationRemote
+# A small heap and one simple compiler, because all nodes share the machine.
+kafka_java_options: -Xmx256m -Xmn96m -XX:+UseSerialGC -XX:TieredStopAtLevel=1
 kafka_cluster_id: cmFmdGZsZWV0LWthZmthIQ
 # Additional server.properties settings, for example {log.flush.interval.messages: 1}.
 kafka_config: {}
