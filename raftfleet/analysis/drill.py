@@ -60,7 +60,7 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
     @cached_property
     def acknowledged(self) -> Sequence[float]:
-        """The sorted times at which writes were acknowledged, or messages if the product has no writes."""
+        """The sorted times at which writes were acknowledged, or messages if the drill has no writes."""
         if self.has_only_messages:
             return sorted(send.t for send in self.of(MessageSent) if send.outcome == "ok")
         return super().acknowledged
@@ -69,7 +69,7 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
     def outages(self) -> tuple[Outage, ...]:
         """The periods without an acknowledged write, for each node and for the whole cluster.
 
-        For a product without key-value writes, these are the stalls of its producers and consumers.
+        For a drill without key-value writes, these are the stalls of its producers and consumers.
         """
         if self.has_only_messages:
             return tuple(as_outages(stall for each in self.messaging for stall in each.stalls))
@@ -148,7 +148,7 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
     @property
     def has_only_messages(self) -> bool:
-        """Whether the product has messaging clients but no key-value writes."""
+        """Whether the drill is judged by its messages, because it has no key-value writes."""
         return self.messaging_scope.only_messages
 
     @cached_property

@@ -55,7 +55,9 @@ def _omitted(window: DrillFacts) -> Iterator[Finding]:
             text = f"message delivery was not tested with {', '.join(omitted.workloads)}"
             text += f": {omitted.reason}" if omitted.reason else ""
             untested = window.has_only_messages and not window.messaging
-            hint = "run the drill with `--messaging`; docs/messaging.md lists the prerequisites"
+            hint = "run the drill with `--messaging`"
+            if omitted.reason:
+                hint = "fix that cause, or correct the client's settings in `raft_messaging`"
             severity = Severity.GAP if untested else Severity.WARNING
             yield Finding(_NAME, severity, text, stated=True, hint=hint)
 
@@ -115,7 +117,8 @@ def _outage(window: DrillFacts, result: MessagingResult) -> Iterator[Finding]:
             f"exceeded the limit ({source})"
         )
         unobserved = any(stall.unobserved for stall in healthy)
-        yield _gap(result, text, HINT_GAP if unobserved else "run the drill again")
+        hint = "raise the client's `rate` in `raft_messaging` to measure stalls more precisely"
+        yield _gap(result, text, HINT_GAP if unobserved else hint)
 
 
 def _residue(window: DrillFacts, result: MessagingResult) -> Iterator[Finding]:

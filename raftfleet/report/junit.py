@@ -291,7 +291,7 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
             suite.cases.append(Case(check, where, 0.0, "skipped", "a health probe ended the drill"))
             continue
         if not bad and drill.messaging_scope.only_messages and NEEDS.get(check) == "writes":
-            reason = "the product has no key-value writes"
+            reason = "the drill had no key-value writes"
             suite.cases.append(Case(check, where, 0.0, "skipped", reason))
             continue
         if not bad:

@@ -19,6 +19,7 @@ from raftfleet.report.terminal import Terminal
 from raftfleet.report.verdict_lines import headline, result_rows, table_cells
 from raftfleet.report.verdict_screen import show_verdict_screen
 from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.testing.journal import Story
 from raftfleet.validate.record import Attempt
 from raftfleet.validate.result import attempt_result
 from tests.checks.messaging_story import ACKS_1, MessagingStory, drill
@@ -62,6 +63,12 @@ def test_beside_key_value_writes_the_messages_have_their_own_line() -> None:
     assert lines["messages"].startswith("bus: lost as configured: 10 of 100 acknowledged messages")
     assert "producers stalled 1.9-2.1 s" in lines["messages"]
     assert lines["measured"] == "directly on the nodes, and with bus producers and consumers"
+
+
+def test_a_drill_that_sends_only_messages_has_no_lines_about_writes() -> None:
+    lines = rows(MessagingStory(Story().running().drill()).works().end())
+    assert lines["outage"] == "no stall longer than 0.2 s"
+    assert lines["lost"] == "none of 80 acknowledged messages"
 
 
 def test_a_drill_that_omits_messaging_passes_and_states_its_scope() -> None:

@@ -19,8 +19,8 @@ class MessagingScope(Record, frozen=True):
     """The messaging clients that one or more drills ran, and those of the product that they did not.
 
     Attributes:
-        only_messages: Whether the product has no key-value writes, so that the outage and the data
-            loss are those of the messages.
+        only_messages: Whether there were no key-value writes, so that the outage and the data loss
+            are those of the messages.
         covered: The part of the product that key-value writes reach, if the product names it.
         simulated: Whether the nodes ran a simulator, which carries no messages.
     """
@@ -37,11 +37,12 @@ def messaging_scope(window: Window) -> MessagingScope:
     events = (*window.of(MessagingDescribed), *window.of(DeliverySampled))
     tested = tuple(dict.fromkeys(event.workload for event in events))
     omitted, cluster = window.of(MessagingOmitted), window.cluster
-    no_writes = cluster is not None and "writes" in cluster.inapplicable
+    cannot_write = cluster is not None and "writes" in cluster.inapplicable
+    did_not_write = bool(window.of(MessagingDescribed)) and not window.writes_via
     return MessagingScope(
         tested=tested,
         untested=tuple(name for event in omitted for name in event.workloads if name not in tested),
-        only_messages=no_writes and bool(tested or omitted),
+        only_messages=did_not_write or (cannot_write and bool(tested or omitted)),
         covered=next((event.covered for event in omitted), ""),
         simulated=bool(omitted and cluster and cluster.simulated),
     )
@@ -49,13 +50,13 @@ def messaging_scope(window: Window) -> MessagingScope:
 
 def combined_scope(scopes: Iterable[MessagingScope]) -> MessagingScope:
     """Return the scope of several drills. A client is tested if any of the drills ran it."""
-    each = list(scopes)
+    each = [scope for scope in scopes if scope.tested or scope.untested]
     tested = dict.fromkeys(name for scope in each for name in scope.tested)
     untested = dict.fromkeys(name for scope in each for name in scope.untested)
     return MessagingScope(
         tested=tuple(tested),
         untested=tuple(name for name in untested if name not in tested),
-        only_messages=any(scope.only_messages for scope in each),
+        only_messages=bool(each) and all(scope.only_messages for scope in each),
         covered=max((scope.covered for scope in each), default=""),
         simulated=any(scope.simulated for scope in each),
     )
