@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.journal.cluster_state import ClusterState
 from raftfleet.journal.fold import fold
-from raftfleet.journal.messaging_events import MessageSent, MessagingDescribed, MessagingOmitted
+from raftfleet.journal.messaging_events import MessageSent, MessagingDescribed
 from raftfleet.journal.values import Interval
 
 from .allowed_losses import AllowedLosses
@@ -138,7 +138,7 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
                 self.excluded_from_limits,
             )
             for described in self.of(MessagingDescribed)
-            if not any(described.workload in each.workloads for each in self.of(MessagingOmitted))
+            if described.workload in self.messaging_scope.tested
         ]
 
     @cached_property

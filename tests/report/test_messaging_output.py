@@ -82,6 +82,15 @@ def test_a_drill_that_omits_messaging_passes_and_states_its_scope() -> None:
     assert judgement_json(judge(journal))["drills"][0]["untested_messaging"] == ["bus"]
 
 
+def test_a_client_that_the_drill_gave_up_is_untested_and_leaves_the_verdict_alone() -> None:
+    story = MessagingStory(drill(key_value=True)).story
+    story.record(ev.DeliveryChecked(workload="bus", since=0.0, timeout=1.0, problem="denied"))
+    story.record(ev.MessagingOmitted(workloads=("bus",), reason="denied"))
+    judgement = judge(story.end().journal())
+    (judged,) = judgement_json(judgement)["drills"]
+    assert (judgement.verdict, judged["untested_messaging"]) == (Verdict.PASS, ["bus"])
+
+
 def test_the_machine_readable_outputs_agree(journal: Journal) -> None:
     judgement = judge(journal)
     (judged,) = judgement_json(judgement)["drills"]

@@ -35,8 +35,12 @@ class MessagingScope(Record, frozen=True):
 def messaging_scope(window: Window) -> MessagingScope:
     """Return which of the product's messaging clients a drill ran."""
     events = (*window.of(MessagingDescribed), *window.of(DeliverySampled))
-    tested = tuple(dict.fromkeys(event.workload for event in events))
     omitted, cluster = window.of(MessagingOmitted), window.cluster
+    # A drill gives up an optional client that it has started, if that client cannot send.
+    omitted_at = {name: event.seq for event in omitted for name in event.workloads}
+    tested = tuple(
+        dict.fromkeys(e.workload for e in events if e.seq > omitted_at.get(e.workload, 0))
+    )
     cannot_write = cluster is not None and "writes" in cluster.inapplicable
     did_not_write = bool(window.of(MessagingDescribed)) and not window.writes_via
     return MessagingScope(
