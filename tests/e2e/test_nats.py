@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 import socket
 from functools import partial
 from itertools import count
@@ -11,8 +12,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from raftfleet.inventory import load_inventory
+from raftfleet.journal import messaging_events, read_journal
+from tests.published.releases import go_installed
 from tests.requirements import need
 
+from .clean_drills import check_clean_drills
 from .client_loop import NatsServer
 from .conftest import Fleet, only_in_soak, shipped_fleet
 from .many_kills import check_many_kills
@@ -21,6 +25,7 @@ from .test_planted_defects import violated
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
 pytestmark = pytest.mark.hosts
 
@@ -34,6 +39,12 @@ RESTART_ALL = """
     - raft_stop: {node: all}
     - raft_start: {node: all}
     - raft_wait: {for: converged}
+"""
+NO_FAULT = """
+- hosts: raft
+  gather_facts: false
+  drill: {id: no-fault, expects: [terms-monotonic], watch: 0.5}
+  tasks: []
 """
 
 
@@ -78,10 +89,32 @@ def violations_of(nats: Fleet, drill: str) -> list[dict[str, Any]]:
     ]
 
 
+def check_that_messages_are_delivered_and_their_streams_removed(nats: Fleet) -> None:
+    drill = nats.write("no-fault.yml", NO_FAULT)
+    output = nats.run("drill", "--messaging", drill, "-i", nats.inventory)
+    assert output.code == 0, output.text
+    journal = read_journal(nats.runs / "latest")
+    assert [drain.outcome for drain in journal.of(messaging_events.DrainEnded)] == ["complete"]
+    assert len({receipt.partition for receipt in journal.of(messaging_events.MessageReceived)}) == 3
+    assert [event.reason for event in journal.of(messaging_events.MessagingRemoved)] == [""]
+
+
 @pytest.mark.parametrize("drill", ["a-remove", pytest.param("d-rolling", marks=only_in_soak)])
 def test_graceful_stops_lose_nothing(nats: Fleet, drill: str) -> None:
+    check_that_messages_are_delivered_and_their_streams_removed(nats)
     assert violations_of(nats, drill) == []
     assert nats.summary()["failovers"]
+
+
+@only_in_soak
+def test_clean_drills_with_messages_raise_no_false_alarm(tmp_path: Path) -> None:
+    """Debian's 2.9.10 fails these drills, because the replicas of its key-value stream diverge."""
+    need("nats-server")
+    if shutil.which("go") is None:
+        pytest.skip("install Go, which builds NATS 2.10")
+    server = go_installed("github.com/nats-io/nats-server/v2", "v2.10.29")
+    with shipped_fleet(tmp_path, "nats", server_program=str(server)) as nats:
+        check_clean_drills(nats, "--messaging")
 
 
 @only_in_soak
