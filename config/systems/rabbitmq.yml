@@ -15,22 +15,22 @@ variables:
   rabbitmq_user: guest
   rabbitmq_password: guest
   rabbitmq_vhost: /
-  rabbitmq_erlang_cookie: ""               # empty: read `rabbitmq_erlang_cookie_file` as `rabbitmq_system_user`
+  rabbitmq_erlang_cookie: ""        # empty: read `rabbitmq_erlang_cookie_file` as `rabbitmq_system_user`
   rabbitmq_erl_args: ""             # the value of RABBITMQ_CTL_ERL_ARGS, for example for TLS between the nodes
   rabbitmq_queues: ""               # a regular expression for the queues to observe; empty: all, unless there are over 100
+  rabbitmq_prefix: ""               # the directory with bin/erl, for a node that is down when a run begins; empty: use PATH
   rabbitmq_start_timeout: 120
   # These are read from the node's process and its rabbitmq-env.conf.
   rabbitmq_node_name: rabbit        # NAME or NAME@HOST
   rabbitmq_system_user: rabbitmq
   rabbitmq_erlang_cookie_file: /var/lib/rabbitmq/.erlang.cookie
-  rabbitmq_erl: erl
+  rabbitmq_erl: "{{ rabbitmq_prefix ~ '/bin/erl' if rabbitmq_prefix else 'erl' }}"
   # These are read from the running node.
   rabbitmq_port: 5672
   rabbitmq_distribution_port: 25672
   rabbitmq_data_dir: ""
   rabbitmq_logs: /var/log/rabbitmq/*@*.log
   rabbitmq_poll_interval: 5000      # raft.adaptive_failure_detector.poll_interval, in milliseconds
-  rabbitmq_net_ticktime: 60
 
 ports: {amqp: "{{ rabbitmq_port }}", distribution: "{{ rabbitmq_distribution_port }}"}
 programs: [beam.smp rabbit boot]
@@ -128,14 +128,12 @@ settings:
         ports => maps:from_list([{element(3, L), element(6, L)} || L <- rabbit_networking:node_listeners(node())]),
         data_dir => unicode:characters_to_binary(rabbit:data_dir()),
         logs => [unicode:characters_to_binary(File) || File = "/" ++ _ <- rabbit:log_locations()],
-        poll_interval => application:get_env(aten, poll_interval, 5000),
-        net_ticktime => net_kernel:get_net_ticktime()}).
+        poll_interval => application:get_env(aten, poll_interval, 5000)}).
   rabbitmq_port: json.ports.amqp | default(json.ports['amqp/ssl'])
   rabbitmq_distribution_port: json.ports.clustering
   rabbitmq_data_dir: json.data_dir | regex_replace('/[^/]*@[^/]*$', '')
   rabbitmq_logs: (json.logs + ['output'])[0] | regex_replace('@[^/]*[.]log$', '@*.log')
   rabbitmq_poll_interval: json.poll_interval
-  rabbitmq_net_ticktime: json.net_ticktime
 
 # The query reads only the node's own tables and counters. A deposed leader raises its term just before it changes its role,
 # so each Raft group is read twice, and the second reading counts only if the term has not changed. The queues of

@@ -1,4 +1,4 @@
-"""Sandbox clusters of RabbitMQ from conda-forge, and access to them through RabbitMQ's own CLI."""
+"""Sandbox clusters of RabbitMQ from conda-forge, and command lines for RabbitMQ's own tools."""
 
 from __future__ import annotations
 

@@ -62,3 +62,13 @@
     daemon_reload: true
     enabled: true
     state: started
+
+# raftfleet reads the node's settings from the command line of the Erlang VM.
+- name: Wait until the start script has started the Erlang VM
+  shell: grep -qx beam.smp "/proc/$(systemctl show --property=MainPID --value rabbitmq-server)/comm"
+  register: rabbitmq_process
+  until: rabbitmq_process.rc == 0
+  retries: 60
+  delay: 1
+  changed_when: false
+  when: not ansible_check_mode

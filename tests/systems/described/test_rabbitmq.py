@@ -91,7 +91,6 @@ def test_the_settings_also_hold_for_a_node_that_is_down() -> None:
         "rabbitmq_data_dir": "/var/lib/rabbitmq/mnesia",
         "rabbitmq_logs": "/var/log/rabbitmq/rabbit@*.log",
         "rabbitmq_poll_interval": 1000,
-        "rabbitmq_net_ticktime": 10,
     }
 
 
@@ -113,6 +112,11 @@ def test_discovery_finds_the_node_name_and_the_cookie(
         "rabbitmq_erlang_cookie_file": "/srv/mq/.erlang.cookie",
         "rabbitmq_erl": "/usr/lib/erlang/bin/erl",
     }
+
+
+def test_a_stopped_node_is_queried_with_the_erlang_that_the_role_uses() -> None:
+    assert "erl" in status_query().program
+    assert "/opt/mq/bin/erl" in status_query(rabbitmq_prefix="/opt/mq").program
 
 
 def test_other_erlang_programs_are_not_taken_for_a_node() -> None:
