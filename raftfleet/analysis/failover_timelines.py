@@ -32,6 +32,7 @@ class GroupMoved(Record, frozen=True):
         raised: When a surviving node first reported a higher term.
         elected: When a surviving node first reported itself as leader.
         agreed: When a majority of the live voters reported that leader.
+        group_label: The Raft group's name in metrics, which all dynamic Raft groups share.
     """
 
     group: str
@@ -41,6 +42,7 @@ class GroupMoved(Record, frozen=True):
     raised: Interval | None
     elected: Interval | None
     agreed: Interval | None
+    group_label: str = ""
 
 
 class Timeline(Record, frozen=True):
@@ -135,6 +137,7 @@ def _moved(window: DrillFacts, failover: Failover) -> GroupMoved:
         raised,
         _after(failover.counted_from, failover.elected) if failover.new_leader else None,
         _after(failover.counted_from, failover.agreed) if failover.new_leader else None,
+        failover.group_label,
     )
 
 

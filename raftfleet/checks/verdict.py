@@ -52,6 +52,7 @@ from .parallel import can_fork, in_parallel
 from .probes import ended_by_probe, without_gaps_of_early_end
 from .progress import longest_outage
 from .recommendations import Recommendation, distinct, from_drill
+from .similar_findings import merge_similar
 from .trigger_timing import trigger_findings
 from .unseen_paths import arbitrator_notes, incomplete_partitions
 
@@ -281,6 +282,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         *log_hints(window, checked),
     )
     findings = tuple(without_gaps_of_early_end(window, explained_by_faults(window, findings)))
+    findings = merge_similar(window.after, findings)
     violated = Verdict.of(findings) is Verdict.FAIL
     refusal = () if violated else tuple(why_not_started(window))
     findings = refusal or findings  # everything else that is missing follows from the refusal

@@ -46,7 +46,7 @@ def drill_samples(
     started = journal.events[span.start]
     yield from _outcome(drill, labels, offset)
     for failover in drill.failovers:
-        yield from _failover(failover, (*labels, failover.group, failover.cause), offset)
+        yield from _failover(failover, (*labels, failover.group_label, failover.cause), offset)
     unobserved = [failover.counted_from for failover in drill.failovers if failover.unobserved]
     if drill.failovers:
         yield Sample("raftfleet_failovers_unobserved", labels, len(unobserved))
@@ -152,9 +152,10 @@ def _phases(timeline: Timeline, outages: Sequence[Outage], labels: Labels) -> It
     A phase is skipped unless both its start and its end were observed.
     """
     write = _first_acknowledgement(timeline, outages)
-    for moved in timeline.groups:
-        if moved.new_leader is None:
-            continue
+    # Of the dynamic Raft groups, which share one series, only the last to be elected is exported.
+    for moved in {
+        moved.group_label: moved for moved in timeline.groups if moved.new_leader
+    }.values():
         stamps = (
             ("exit", timeline.signalled, timeline.gone),
             ("detection", timeline.gone, moved.raised),
@@ -165,7 +166,7 @@ def _phases(timeline: Timeline, outages: Sequence[Outage], labels: Labels) -> It
         for phase, begin, end in stamps:
             if begin is not None and end is not None and not (begin.imprecise or end.imprecise):
                 seconds = max(0.0, end.middle - begin.middle)
-                series = (*labels, moved.group, timeline.cause, phase)
+                series = (*labels, moved.group_label, timeline.cause, phase)
                 yield Sample("raftfleet_failover_phase_last_seconds", series, seconds)
 
 

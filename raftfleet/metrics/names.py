@@ -102,7 +102,7 @@ class Metric(Record, frozen=True):
 LABELS = {
     "cluster": "the cluster's name: `raft_cluster` in the inventory, or else its inventory group",
     "drill": "the id of the drill",
-    "group": "a Raft group",
+    "group": "a Raft group, or `(dynamic)` for all queues and partitions together",
     "node": "a node, by its name in the inventory; only on gauges",
     "cause": "stop, kill, crash, or the kind of fault (pause, partition...); for a rejoin also gone or start",
     "class": "the class of an exit: graceful, slow, forced, killed, crashed, none, unknown",

@@ -19,7 +19,7 @@ from .names import METRICS, Kind
 from .run_samples import cluster_name, cluster_of, run_metrics
 from .state_file import StateFile, encode, load, stored_cluster, to_state_file
 from .values import MetricValues, Sample
-from .zero_counters import zeros
+from .zero_counters import group_labels, zeros
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -62,7 +62,9 @@ def single_run(judgement: Judgement, journal: Journal) -> StateFile:
     cluster, nodes = cluster_of(journal), tuple(node.name for node in described[-1].nodes)
     run = run_metrics(judgement, journal)
     run.values.pop("raftfleet_build", None)
-    run.add(zeros(cluster, described[-1].groups, {drill.drill for drill in judgement.drills}))
+    run.add(
+        zeros(cluster, group_labels(described[-1]), {drill.drill for drill in judgement.drills})
+    )
     return to_state_file(run, cluster=cluster, nodes=nodes, runs=(judgement.run,))
 
 
@@ -103,7 +105,7 @@ class MetricsState:
             kept = self.read()
             self._check(kept, cluster, nodes)
             before = kept.metric_values()
-            after = zeros(cluster, described.groups, [drill])
+            after = zeros(cluster, group_labels(described), [drill])
             after.add(before)
             if after == before:
                 return None

@@ -17,6 +17,7 @@ from raftfleet.analysis.operations import SWITCHOVER
 from raftfleet.checks import CAUSES, CHECKS, EVIDENCE, ExitClass, Verdict, adds_up
 from raftfleet.errors import ExitCode
 from raftfleet.journal.cluster_state import ISOLATING
+from raftfleet.journal.dynamic_groups import DYNAMIC
 from raftfleet.journal.log_rules import LogVerdict
 
 from .drill_samples import COUNTED, LEVELS, WRITES
@@ -25,14 +26,21 @@ from .values import MetricValues, Sample
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
+    from raftfleet.journal.events import ClusterDescribed
+
     from .values import Labels
 
-__all__ = ["zeros"]
+__all__ = ["group_labels", "zeros"]
 
 _SURVIVED = {*ISOLATING, LOST, PROCESS_KILL, SWITCHOVER}
 """The faults that a process survives, and that are therefore not followed by a rejoin."""
 _POLLS = ("polls", "missed_polls")
 _STATUSES = ("ok", "changed", "failed", "skipped", "unreachable", "ignored", "rescued")
+
+
+def group_labels(cluster: ClusterDescribed) -> tuple[str, ...]:
+    """Return the values that the metric label `group` can have for a cluster."""
+    return (*cluster.groups, DYNAMIC) if cluster.dynamic_groups else cluster.groups
 
 
 def zeros(cluster: str, groups: Iterable[str], drills: Iterable[str]) -> MetricValues:

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from raftfleet.checks import Failover
 
-__all__ = ["describe_dynamic", "notable"]
+__all__ = ["describe_dynamic", "describe_groups", "notable"]
 
 _MOST: Final = 5
 
@@ -32,6 +32,13 @@ def notable(failovers: Sequence[Failover]) -> list[Failover]:
     if len(dynamic) > _MOST:
         dynamic = [*dynamic[:1], *filter(_is_unexpected, dynamic[1:])][:_MOST]
     return [failover for failover in failovers if not failover.dynamic or failover in dynamic]
+
+
+def describe_groups(failovers: Sequence[Failover]) -> str:
+    """Return the slowest failover of each Raft group such as a controller, and a summary of the rest."""
+    slowest = {each.group: each for each in sorted(failovers, key=_duration) if not each.dynamic}
+    fixed = [f"{one_line(group)} {seconds(each.elected)}" for group, each in slowest.items()]
+    return f"{describe_dynamic(failovers)}{''.join(f'; {text}' for text in fixed)}"
 
 
 def describe_dynamic(failovers: Iterable[Failover]) -> str:

@@ -12,6 +12,7 @@ from raftfleet.journal.values import Interval
 
 from .endpoint_lines import endpoint_text, scope_of
 from .latency_text import latency_table
+from .many_failovers import describe_dynamic, notable
 from .messaging_lines import messaging_details
 from .probe_lines import describe_probe
 from .summary_footer import show_closing
@@ -114,10 +115,12 @@ def _show_failovers(out: Terminal, failovers: Sequence[Failover]) -> None:
     if not measured:
         return
     head = ("group", "leader", "term", "elected after", "agreed after", "expected", "cause")
-    rows = [head, *(_failover_row(failover) for failover in measured)]
+    rows = [head, *(_failover_row(failover) for failover in notable(measured))]
     out.line("  failovers")
     for row, line in zip(rows, aligned(rows), strict=True):
         out.line(f"    {line}", "dim" if row is head else "")
+    if len(rows) <= len(measured):
+        out.line(f"    dynamic Raft groups (all are in summary.json): {describe_dynamic(measured)}")
 
 
 def _failover_row(failover: Failover) -> tuple[str, ...]:

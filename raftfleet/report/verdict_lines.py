@@ -15,6 +15,7 @@ from raftfleet.errors import ExitCode
 
 from .endpoint_lines import endpoint_text, scope_text
 from .latency_text import latency_line
+from .many_failovers import describe_groups
 from .messaging_lines import (
     by_workload,
     faulty_node_text,
@@ -199,6 +200,8 @@ def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
             f", drill: {next(drill.drill for drill in summary.drills if drill.slowest is slowest)}"
         )
     yield ResultRow("failover", f"{text})")
+    if sum(failover.dynamic for failover in whole.failovers) > 1:
+        yield ResultRow("groups", describe_groups(whole.failovers))
     yield ResultRow("expected", *_expected(whole))
 
 

@@ -16,6 +16,7 @@ from raftfleet.clock import SystemClock
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import ExitCode, SourceError, UsageError
 from raftfleet.journal import Recorder
+from raftfleet.journal.dynamic_groups import DYNAMIC
 from raftfleet.metrics import MetricValues
 from raftfleet.metrics.state import MetricsState, state_path
 from raftfleet.metrics.zero_counters import zeros
@@ -288,7 +289,8 @@ class _Server:
         """
         cluster = self._monitor.watch.cluster
         self._state = MetricsState(state_path(PROJECT, cluster.display_name))
-        self._zeros = zeros(cluster.display_name, cluster.system.groups, self._files.drills())
+        groups = (*cluster.system.groups, *([DYNAMIC] if cluster.system.dynamic_groups else []))
+        self._zeros = zeros(cluster.display_name, groups, self._files.drills())
 
     def _past_drill_metrics(self) -> MetricValues:
         """Return the metrics of past drills, with zeros for scheduled drills that never ran.

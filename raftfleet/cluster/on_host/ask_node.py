@@ -44,6 +44,7 @@ BOOT_CLOCK = 7  # Python 3.6 has no name for it
 PARTIAL_CHAIN = 0x80000  # trusts a certificate without its issuer; Python 3.6 has no name for it
 SILENCE = 6
 SIGN_OF_LIFE = 0.1
+BYTES_PER_SECOND = 400000  # large responses, such as a list of all queues, are polled less often
 CTRL_C = 0.2  # seconds for a program to exit after SIGINT
 STDERR_GRACE = 0.3  # seconds to wait for a response after output on stderr
 LATE = "no answer in time"
@@ -649,6 +650,8 @@ def watch(node: Node, order: Any) -> None:
         # Poll less often if the node is slow, or if its client program keeps failing to start.
         failed = any(response.get("unsent") for response in answers)
         pause = min(1.0, 10 * took) if failed else min(0.25, 2 * took)
+        size = sum(len(response.get("text", "")) for response in answers)
+        pause = max(pause, min(0.25, size / BYTES_PER_SECOND))
         due = max(due + order["every"], began + pause, now())
         time.sleep(max(0.0, due - now()))
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from raftfleet.checks import Outcome
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
+from raftfleet.report.many_failovers import notable
 from raftfleet.report.text import seconds
 
 if TYPE_CHECKING:
@@ -39,6 +40,8 @@ class FailoverRow(Record, frozen=True):
     drill: str
     failover: Failover
     phases: tuple[Phase, ...]
+    folded: bool = False
+    """Whether it is one of many ordinary failovers, which are hidden until the reader expands them."""
 
     @property
     def until(self) -> float:
@@ -51,8 +54,11 @@ class FailoverRow(Record, frozen=True):
 def failover_rows(judgement: Judgement) -> list[FailoverRow]:
     """Return the measured failovers of all drills, in chronological order."""
     return [
-        FailoverRow(drill.drill, failover, tuple(_phases(failover, drill.timelines)))
+        FailoverRow(
+            drill.drill, failover, tuple(_phases(failover, drill.timelines)), failover not in shown
+        )
         for drill in judgement.drills
+        for shown in [notable(drill.failovers)]
         for failover in drill.failovers
         if failover.outcome in _MEASURED
     ]

@@ -38,7 +38,7 @@ class Lane(msgspec.Struct, frozen=True, omit_defaults=True):
 
     ``group`` is set if the lane concerns a single Raft group. If ``by_group`` is true, the lane has
     one row per Raft group. If ``steps`` is true, the page's Next and Previous buttons jump between
-    the lane's bars and points.
+    the lane's bars and points. A ``folded`` lane is hidden until the reader asks for its Raft group.
     """
 
     section: str
@@ -47,6 +47,7 @@ class Lane(msgspec.Struct, frozen=True, omit_defaults=True):
     group: str = ""
     by_group: bool = False
     steps: bool = False
+    folded: bool = False
 
 
 def in_rows(marks: list[Mark]) -> list[Mark]:

@@ -11,6 +11,7 @@ from raftfleet.analysis.write_paths import path_name
 from raftfleet.checks import Severity
 from raftfleet.journal import events as ev
 from raftfleet.report.latency_text import COLUMNS, phase_cells, recovery_text
+from raftfleet.report.many_failovers import describe_dynamic
 from raftfleet.report.messaging_lines import (
     PARTITION_COLUMNS,
     messaging_text,
@@ -105,6 +106,7 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
         partition_cells=partition_cells,
         worst_first=worst_first,
         failovers=rows,
+        dynamic_failovers=describe_dynamic(row.failover for row in rows),
         longest=max((row.until for row in rows), default=1.0),
         logs=_logs(journal),
         repeat=_command(summary.argv),

@@ -15,6 +15,7 @@ from raftfleet.report.text import duration_range
 
 from .application_lanes import EndpointLanes, probe_lanes
 from .curves import Curve, curves, shaded_faults
+from .group_lanes import dynamic_lane, folded_groups, main_groups
 from .marks import Lane, Mark, in_rows
 from .messaging_lanes import messaging_lanes
 from .node_states import NodeStates
@@ -47,6 +48,8 @@ class Timeline(msgspec.Struct, frozen=True):
     whole: tuple[float, float]
     drills: tuple[float, float]
     groups: list[str]
+    main_groups: list[str]
+    """The Raft groups whose roles are drawn in the nodes' lanes unless the reader selects another."""
     lanes: list[Lane]
     curves: list[Curve]
     faults: list[tuple[float, float, str]]
@@ -77,6 +80,7 @@ def timeline(judgement: Judgement, journal: Journal) -> Timeline:
         whole=(began - zero, ended - zero),
         drills=(0.0, drills_end - zero),
         groups=roles.groups,
+        main_groups=main_groups(journal, roles.groups),
         lanes=[_counted_from(zero, lane) for lane in lanes if lane.marks],
         curves=curves(judgement, zero),
         faults=shaded_faults(judgement, zero),
@@ -117,9 +121,18 @@ def _lanes(
     for drill in judgement.drills:
         for failover in drill.failovers:
             failovers.setdefault(failover.group, []).extend(_failover(failover, drill.end))
-    for group in roles.groups:
+    main = main_groups(journal, roles.groups)
+    dynamic = [group for group in roles.groups if group not in main]
+    folded = folded_groups(judgement, dynamic)
+
+    def leaders(group: str) -> Lane:
         marks = [*roles.of_group(group, over), *failovers.get(group, ())]
-        yield Lane("Leaders", group, marks, group=group, steps=True)
+        return Lane("Leaders", group, marks, group=group, steps=True, folded=group in folded)
+
+    yield from map(leaders, main)
+    if folded:
+        yield dynamic_lane(judgement, len(dynamic))
+    yield from map(leaders, sorted(dynamic, key=folded.__contains__))
     for node in nodes:
         silent = [
             Mark("silent", lo, hi or over, f"{node} gave no status response", "no response")

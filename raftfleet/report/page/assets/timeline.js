@@ -7,6 +7,7 @@
   const svg = d3.select("#timeline svg");
   const note = document.getElementById("about");
   const filter = document.getElementById("group");
+  const unfold = document.getElementById("unfold");
 
   const LANE = 22, GROUP_ROW = 7, GAP = 4, SECTION = 20, STRIP = 26, AXIS = 24, SHORTEST = 0.002;
   // The vertical extent of a mark as fractions of its row. Kinds that are not listed fill the row.
@@ -96,14 +97,14 @@
     let y = STRIP + AXIS, section = "";
     lanes = [];
     for (const lane of data.lanes) {
-      if (group && lane.group && lane.group !== group) continue;
+      if (group ? lane.group && lane.group !== group : lane.folded && !unfold.checked) continue;
       if (lane.section !== section) {
         y += SECTION;
         section = lane.section;
       }
-      const marks = lane.marks.filter(shown);
       const split = lane.by_group && !group;
-      const rows = split ? data.groups.length : 1 + d3.max(marks, (mark) => mark.row || 0) || 1;
+      const marks = lane.marks.filter((mark) => shown(mark) && !(split && mark.group && !data.main_groups.includes(mark.group)));
+      const rows = split ? data.main_groups.length : 1 + d3.max(marks, (mark) => mark.row || 0) || 1;
       const height = split ? Math.max(LANE, rows * GROUP_ROW) : rows * LANE;
       lanes.push({ lane, marks, split, y, height, row: height / rows, section });
       y += height + GAP;
@@ -115,7 +116,7 @@
 
   function place(track, mark) {
     const [top, bottom] = partOf(mark);
-    const row = track.split ? data.groups.indexOf(mark.group) : mark.row || 0;
+    const row = track.split ? data.main_groups.indexOf(mark.group) : mark.row || 0;
     const all = track.split && !mark.group;
     const y = track.y + (all ? 0 : row * track.row), height = all ? track.height : track.row;
     const air = track.split || all ? 0.5 : 1;
@@ -436,7 +437,8 @@
 
   for (const name of data.groups) filter.add(new Option(name, name));
   filter.parentElement.hidden = data.groups.length < 2;
-  filter.addEventListener("change", () => {
+  unfold.parentElement.hidden = !data.lanes.some((lane) => lane.folded);
+  for (const control of [filter, unfold]) control.addEventListener("change", () => {
     group = filter.value;
     drawFrame();
     show(view);
