@@ -44,5 +44,5 @@ def _merged(similar: list[Finding]) -> list[Finding]:
     if len(groups) <= _FEW:
         return similar
     others = some_of(groups[1:], 20 if first.severity is Severity.VIOLATION else 3)
-    text = f"{len(groups)} Raft groups, such as {first.message}. The others are {others}"
+    text = f"in {len(groups)} Raft groups, for example: {first.message}. The others are {others}"
     return [replace(first, message=text)]

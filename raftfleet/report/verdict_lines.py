@@ -200,9 +200,9 @@ def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
             f", drill: {next(drill.drill for drill in summary.drills if drill.slowest is slowest)}"
         )
     yield ResultRow("failover", f"{text})")
+    yield ResultRow("expected", *_expected(whole))
     if sum(failover.dynamic for failover in whole.failovers) > 1:
         yield ResultRow("groups", describe_groups(whole.failovers))
-    yield ResultRow("expected", *_expected(whole))
 
 
 def _hidden_failover(drill: DrillSummary) -> str:

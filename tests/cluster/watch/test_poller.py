@@ -24,6 +24,7 @@ from raftfleet.journal.events import (
 )
 from raftfleet.journal.values import GroupStatus, Incarnation, Interval
 from raftfleet.systems.protocol import AccessError, SeenStatus
+from raftfleet.testing.story_system import story_cluster
 from raftfleet.testing.system import FakeSystem, toy_node, toy_status
 from tests.cluster.bench import E, events_of
 
@@ -48,7 +49,7 @@ class Watched:
         self.lasting = 0.004
         self.error: Exception | None = None
         self.terms: list[tuple[float, int]] = [(0.0, 1)]
-        system = FakeSystem()
+        system = self.system = FakeSystem()
         system.answers["n1"] = self._answer
         node = toy_node("n1", 1, PurePosixPath("/opt/toy"), 1)
         self.asked: list[float] = []
@@ -377,3 +378,15 @@ def test_clients_on_the_host_are_restarted_until_a_new_process_responds(
     role[0] = toy_status().role
     poll_for(0.2)
     assert poll_for(3) == 0
+
+
+def test_a_dynamic_raft_group_is_recorded_only_for_its_replicas(watched: Watched) -> None:
+    watched.record(replace(story_cluster(("n1", "n2"), ("main",), None), dynamic_groups=True))
+    here, elsewhere = toy_status(1, 1, (1, 2), 1), toy_status(1, 1, (2, 3), 2)
+    reported = {"main": elsewhere, "here": here, "elsewhere": elsewhere}
+    watched.system.answers["n1"] = lambda: reported
+    watched.polls(1)
+    assert watched.recorder.cluster_state.groups == ("here", "main")
+    del reported["here"]
+    watched.polls(1)
+    assert watched.recorder.cluster_state.groups == ("main",)
