@@ -19,6 +19,11 @@
   levels: [WARN]
   message: 'Performing controller activation|Attempting to close NetworkClient that has already been closed'
   why: every new active controller, and every shutdown, logs a warning
+- name: topic-changed
+  judge: benign
+  levels: [WARN]
+  message: 'Received UNKNOWN_TOPIC_(OR_PARTITION|ID) from the leader'
+  why: the brokers do not apply the creation or deletion of a topic at the same moment
 
 # --- harmless, but may explain a violation ------------------------------------------------------
 
@@ -30,6 +35,10 @@
   judge: note
   message: 'Fencing broker \d+.* because its session has timed out'
   why: the controller received no heartbeat from the broker within broker.session.timeout.ms
+- name: slow-controller
+  judge: note
+  message: Exceptionally slow controller event
+  why: the controller was short of CPU time, or could not reach a majority
 
 # --- expected during a fault --------------------------------------------------------------------
 
@@ -37,6 +46,11 @@
   judge: benign
   levels: [WARN]
   message: 'could not be established|Error in response for fetch request'
+  during: fault
+- name: role-lost
+  judge: benign
+  levels: [WARN]
+  message: 'Renouncing the leadership|This is not the correct coordinator'
   during: fault
 - name: controller-changed
   judge: benign
