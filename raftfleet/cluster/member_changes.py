@@ -122,8 +122,14 @@ class MemberChanges:
                         ev.MemberChangeFailed(node=name, to=to, reason=reason, refused=refused)
                     )
                     if stopped:
-                        raise InterruptedRun(f"interrupted before {name} was {_WORDS[to]}")
-                    raise TaskError(f"{name} was not {_WORDS[to]} within {timeout:g} s: {reason}")
+                        raise InterruptedRun(
+                            f"the run was interrupted before {name} was {_WORDS[to]}",
+                            hint="check the cluster's members with `raftfleet status`",
+                        )
+                    raise TaskError(
+                        f"{name} was not {_WORDS[to]} within {timeout:g} s: {reason}",
+                        hint="check the cluster's members with `raftfleet status`. If the change is only slow, raise the task's `timeout`",
+                    )
                 if ask.passed:
                     outcome = self._ask(name, to)
                     reason = "" if isinstance(outcome, Ack) else outcome.reason

@@ -55,7 +55,7 @@ def check_fault_allowed(cluster_state: ClusterState, nodes: Sequence[str]) -> No
         )
     if reason := no_successor(cluster_state, *nodes):
         raise TaskError(
-            f"{names} would not be replaced: {reason}",
+            f"refusing to take down the leader: {names} would not be replaced: {reason}",
             hint="fix that first, or set `allow_quorum_loss: true` under `drill:`",
         )
 

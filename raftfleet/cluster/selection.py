@@ -202,7 +202,7 @@ def select(view: RaftView, wanted: str | Sequence[str]) -> tuple[str, ...]:
     known = [*view.nodes, *SELECTORS]
     close = nearest(word, known)
     hint = f"did you mean {close}?" if close else f"known: {', '.join(known)}"
-    raise TaskError(f"no node is called {word!r}", hint=hint)
+    raise TaskError(f"the task cannot select its target: no node is called {word!r}", hint=hint)
 
 
 def in_words(wanted: str | Sequence[str]) -> str:
@@ -250,7 +250,10 @@ def _selector(value: object) -> str:
 
 def _first(nodes: Sequence[str], what: str) -> str:
     if not nodes:
-        raise TaskError(f"the task cannot select a node: there is no {what}")
+        raise TaskError(
+            f"the task cannot select a node: there is no {what}",
+            hint="check the nodes with `raftfleet status`, or name a node in the task's `node`",
+        )
     return nodes[0]
 
 
@@ -294,6 +297,7 @@ def _leader(view: RaftView, word: str) -> str:
     leader = view.all_leaders[group]
     if leader is None:
         raise TaskError(
-            f"the Raft group {group} has no leader right now, so the task cannot select its leader"
+            f"the Raft group {group} has no leader right now, so the task cannot select its leader",
+            hint="check the cluster with `raftfleet status`, or put `raft_wait: {for: leader}` before the task",
         )
     return leader

@@ -292,7 +292,9 @@ class Starter:
                     wait.met = False
                     return
                 if stop is not None and stop.is_set():
-                    raise InterruptedRun(f"interrupted while waiting for {names}")
+                    raise InterruptedRun(
+                        f"the run was interrupted while waiting for {names} to start"
+                    )
                 if deadline.passed:
                     raise self._timeout_error(timeout)
                 wakeup = threading.Condition()

@@ -278,7 +278,10 @@ class Recorder:
             self._kept.append(event)
             return
         if self._file is None:
-            raise JournalError(f"cannot record an event: the journal in {self.folder} is closed")
+            raise JournalError(
+                f"cannot record an event: the journal in {self.folder} is closed",
+                hint="its run has already ended. Record events only while the run is in progress",
+            )
         self._unwritten += encode(event) + b"\n"
         with suppress(OSError):  # the next event retries it, and `close` reports it
             self._write_out()

@@ -295,7 +295,10 @@ class DryRunCluster:
 
     def transport(self, name: str) -> Transport:
         """Raise `UnreachableError`, because a dry run does not connect to hosts."""
-        raise UnreachableError(f"{name}: a dry run does not connect to hosts")
+        raise UnreachableError(
+            f"{name}: this task needs a connection to the host, but a dry run does not connect to hosts",
+            hint="`--plan` cannot predict this task. It runs normally in a real drill",
+        )
 
     # --- actions -----------------------------------------------------------------------------
 

@@ -662,7 +662,7 @@ def needed(part: Part | None, name: str, system: System) -> Part:
     if part is None:
         raise TaskError(
             f"the adapter of {system.name} does not implement `{name}`, which this task needs",
-            hint=f"`{name}` is an optional adapter component; raftfleet/systems/protocol.py describes how to implement it",
+            hint=f"remove the task, or add `{name}` to the adapter as docs/adding-a-system.md explains",
         )
     return part
 

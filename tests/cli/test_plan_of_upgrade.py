@@ -55,7 +55,9 @@ def test_the_leader_comes_last(plan: Plan) -> None:
 
 def test_a_custom_order_can_omit_nodes(plan: Plan) -> None:
     assert "n1, n3  upgrade to 3.7.1, 2 times" in plan("order=n1,n3")
-    assert "it would fail: no node is called 'n4'" in plan("order=n1,n4", code=2)
+    assert "it would fail: the task cannot select its target: no node is called 'n4'" in plan(
+        "order=n1,n4", code=2
+    )
 
 
 def test_the_first_node_can_be_rolled_back(plan: Plan) -> None:

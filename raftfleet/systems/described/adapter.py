@@ -231,7 +231,7 @@ class Described(System):
         template = self.description.data
         directory = str(Scope((settings_of(self.description, node),)).template(template) or "")
         if directory and not directory.startswith("/"):
-            text = f"{node.name}: data must be an absolute path, not {directory!r}"
+            text = f"{node.name}: in the YAML system description, `data` must be an absolute path, not {directory!r}"
             raise setting_error(text, mark_of(template))
         return directory.rstrip("/") or directory
 

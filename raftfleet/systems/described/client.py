@@ -109,7 +109,7 @@ class Expressions:
         value = self.value(expression)
         if value is None or isinstance(value, bool):
             return value
-        problem = f"{value!r} is neither true nor false"
+        problem = f"the condition evaluates to {value!r}, which is neither true nor false"
         raise UnexpectedResponseError(TemplatingError(problem, mark_of(expression)))
 
 

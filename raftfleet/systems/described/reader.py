@@ -211,11 +211,13 @@ class _Reader:
             raise SourceError(
                 "a system that is described in the inventory needs a name",
                 self._top.mark,
-                hint="for example name: mydb",
+                hint="add a key such as `name: mydb` to the description",
             )
         if name and declared != name:
             raise self._top.error(
-                "name", f"is {str(declared)!r}, but the file is called {name}.yml"
+                "name",
+                f"is {str(declared)!r}, but the file is called {name}.yml",
+                "rename the file, or change `name` to match it",
             )
         if not _NAME.fullmatch(declared):
             raise self._top.error(
@@ -266,7 +268,11 @@ class _Reader:
         }
         for key in unsupported[kind]:
             if key in section:
-                raise section.error(key, f"cannot be used with {kind}")
+                raise section.error(
+                    key,
+                    f"cannot be used with {kind}",
+                    f"remove `{key}` from this connection method",
+                )
         quotes, denied = section.word("quotes", QUOTES), self._denied(section)
         # `until` is later combined with another pattern, and global flags are valid only at the
         # start of a pattern. Convert them to scoped flags.
@@ -276,7 +282,9 @@ class _Reader:
             login = section.template("login", self._known)
             if login and not until:
                 raise section.error(
-                    "login", "needs until, to detect the end of the login's response"
+                    "login",
+                    "needs until, to detect the end of the login's response",
+                    "set `until` to a regular expression that matches the end of a response",
                 )
             greeting = _FLAGS.sub(r"(?\1:\2)", section.pattern("greeting"))
             way = ConnectionMethod(
@@ -292,7 +300,11 @@ class _Reader:
             )
         mark = section.template("mark", (*self._known, "mark"))
         if "{{" not in mark:
-            raise section.error("mark", "has to print {{ mark }}")
+            raise section.error(
+                "mark",
+                "has to print {{ mark }}",
+                'raftfleet finds the end of each response by that text. Use a query such as "ECHO {{ mark }}"',
+            )
         program = section.texts("program", self._known)
         user = section.template("user", self._known)
         way = ConnectionMethod(
@@ -316,7 +328,9 @@ class _Reader:
         section.need(key)
         if not self._ways:
             raise section.error(
-                key, "needs a connection method, but the description defines none under `ways`"
+                key,
+                "needs a connection method, but the description defines none under `ways`",
+                "add one under `ways`, with the key `program`, `http` or `tcp`",
             )
         query = section.section(key, self._ways)
         if len(query.given) != 1:
@@ -369,7 +383,11 @@ class _Reader:
         section = self._top.section("lacks", _OPTIONAL_PARTS)
         for part in section:
             if part in self._top:
-                raise self._top.error(part, "is defined, but is also listed in `lacks`")
+                raise self._top.error(
+                    part,
+                    "is defined, but is also listed in `lacks`",
+                    f"`lacks` lists the parts that the product does not have: remove `{part}` from one of the two places",
+                )
         return {part: str(section.text(part)) for part in section}
 
     def _status(self) -> StatusSection:
@@ -382,7 +400,9 @@ class _Reader:
         for key in _LEADER_KEYS if "takes_writes" in section else ():
             if key in section:
                 raise section.error(
-                    key, "cannot be used with takes_writes, because there is no leader"
+                    key,
+                    "cannot be used with takes_writes, because there is no leader",
+                    "`takes_writes` is for products without a leader: remove one of the two keys",
                 )
         also, given = self._also(section), section.names("values")
         names = (*self._known, *ANSWER, *also, *given, "node_id", "node_ids", "prometheus")
@@ -477,14 +497,22 @@ class _Reader:
         if "switchover" not in self._top:
             return None
         if "takes_writes" in self._top.names("status"):
-            raise self._top.error("switchover", "cannot be used in a system without a leader")
+            raise self._top.error(
+                "switchover",
+                "cannot be used in a system without a leader",
+                "remove `switchover`, or replace `status.takes_writes` with `status.leader`",
+            )
         section = self._top.section(
             "switchover", ("name", *_OPERATION, "needs_candidate", "may_lose")
         )
         operation = self._operation(section, _CANDIDATE)
         takes, needs = _uses(operation.command.ask, _CANDIDATE), section.switch("needs_candidate")
         if needs and not takes:
-            raise section.error("ask", "must contain {{ candidate }} or {{ candidate_address }}")
+            raise section.error(
+                "ask",
+                "must contain {{ candidate }} or {{ candidate_address }}",
+                "name the new leader in the query, or remove `needs_candidate`",
+            )
         name = str(section.text("name", "switchover"))
         return SwitchoverSection(name, operation, takes, needs, section.switch("may_lose"))
 
@@ -636,13 +664,21 @@ class _Reader:
         ask = self._ask(section, values=(*values, *more))
         for value in values:
             if not _uses(ask, (value,)):
-                raise section.error("ask", f"must contain {{{{ {value} }}}}")
+                raise section.error(
+                    "ask",
+                    f"must contain {{{{ {value} }}}}",
+                    f"raftfleet replaces this placeholder with the {value} of each request",
+                )
         return WriteSection(ask, *(section.expression(name, names) for name in _CHANGE))
 
     def _swap(self, writes: Section) -> WriteSection:
         part = self._change(writes, "swap", ("key", "value"), ("expected", "revision"))
         if not _uses(part.ask, ("expected", "revision")):
-            raise writes.error("swap", "must contain {{ expected }} or {{ revision }}")
+            raise writes.error(
+                "swap",
+                "must contain {{ expected }} or {{ revision }}",
+                "a compare-and-swap query has to state the value or revision that it replaces",
+            )
         return part
 
     def _read_many(self, writes: Section) -> ReadSection:

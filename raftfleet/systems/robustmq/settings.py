@@ -166,7 +166,7 @@ def _accepted(node: str, key: Key, value: object, mark: Mark | None) -> Value:
         raise setting_error(
             f"{node}: {_OVERLAY}: {key.name} cannot be set directly",
             mark,
-            f"it is derived from {key.fixed}",
+            f"remove it: it is derived from {key.fixed}",
         )
     try:
         return checked(key, value)

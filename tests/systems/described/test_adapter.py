@@ -169,7 +169,7 @@ def test_the_data_directory_is_rendered_from_the_settings() -> None:
     system = described(STORE.replace("status:\n", 'data: "{{ store_timeout }}"\nstatus:\n'))
     assert system.data_folder(node("n1", store_timeout="/srv/data/")) == "/srv/data"
     assert system.data_folder(node("n1", store_timeout="")) == described().data_folder(node("n1"))
-    with pytest.raises(UsageError, match="n1: data must be an absolute path, not 'data'"):
+    with pytest.raises(UsageError, match=r"n1: .* `data` must be an absolute path, not 'data'"):
         system.data_folder(node("n1", store_timeout="data"))
 
 
