@@ -55,7 +55,7 @@ ways:
     user: "{{ '' if rabbitmq_erlang_cookie else rabbitmq_system_user }}"
     login: "{{ '{' }}{{ [rabbitmq_node_name, rabbitmq_erlang_cookie, rabbitmq_erlang_cookie_file] | map('string') | map('to_json') | join(', ') }}}."
     mark: '"{{ mark }}".'
-    timeout: 30
+    timeout: 20
     error: "error: "
     program:
       - env

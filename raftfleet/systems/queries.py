@@ -64,8 +64,8 @@ class ProgramQuery:
             the program print the constant `MARK` on a line of its own.
         user: The user who runs the program, by default the SSH login user.
         login: Text that is sent once, when the program starts.
-        timeout: The minimum seconds that the program is given to start and respond before it is
-            killed, even if the caller stops waiting sooner.
+        timeout: The minimum seconds that the program is given to start and respond, even if the
+            caller's timeout is shorter.
     """
 
     program: tuple[str, ...]

@@ -66,6 +66,8 @@ class HostQueries:
     def ask(self, question: Query, *, timeout: float) -> Response:
         """Run a query once and return the response. Raises the errors of `HelperSession.ask`."""
         question = self._in_container(question)
+        if isinstance(question, ProgramQuery):
+            timeout = max(timeout, question.timeout)
         return self._helper([question]).ask(self._message(question), timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:

@@ -12,7 +12,6 @@ import sys
 import threading
 import time
 from contextlib import contextmanager
-from dataclasses import replace
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
@@ -334,17 +333,10 @@ def test_a_client_program_that_times_out_is_interrupted_first(
     until(told.exists, "what an interrupted program does")
 
 
-def test_a_client_program_with_its_own_timeout_outlives_a_query(
-    node: HostQueries, tmp_path: Path
-) -> None:
-    ready, answered = tmp_path / "ready", tmp_path / "answered"
-    slow_start = f"until [ -e {ready} ]; do sleep 0.05; done; exec sh"
-    question = ProgramQuery(("sh", "-c", slow_start), f"touch {answered}", f"echo {MARK}")
-    node.ask(ProgramQuery(("sh",), "", f"echo {MARK}"), timeout=TIMEOUT)  # starts the helper
-    with pytest.raises(AccessError):
-        node.ask(replace(question, timeout=60), timeout=0.3)
-    ready.touch()
-    until(answered.exists, "the late query")
+def test_a_client_program_with_its_own_timeout_can_start_slowly(node: HostQueries) -> None:
+    slow = ("sh", "-c", "sleep 0.3; exec sh")
+    question = ProgramQuery(slow, "echo ready", f"echo {MARK}", timeout=60)
+    assert node.ask(question, timeout=0.05).text == "ready\n"
 
 
 @pytest.mark.parametrize("way", ["http", "program"])
