@@ -1,0 +1,94 @@
+"""Apache Kafka from Maven's jars, set up by its role."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from raftfleet.errors import ExitCode
+
+from .conftest import REPOSITORY, only_in_soak
+from .kafka import (
+    TIMEOUTS,
+    Application,
+    client_config,
+    client_options,
+    delete_topic,
+    kafka_fleet,
+    stored_payloads,
+    topics,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator
+
+    from .conftest import Fleet
+
+pytestmark = pytest.mark.hosts
+
+
+def messages(
+    fleet: Fleet, drill: str, violated: Collection[str] = (), **options: object
+) -> dict[str, Any]:
+    """Run a drill that passes all checks except ``violated``, and return its messaging results."""
+    settings = client_options(**options)
+    output = fleet.run("drill", drill, "-i", fleet.inventory, "-e", settings, timeout=300)
+    print(output.text[output.text.rfind("verdict:") :])  # noqa: T201 - shown on failure
+    assert output.code in {0, ExitCode.DRILL_FAILED}, output.text
+    findings = fleet.summary()["findings"]
+    assert {each["check"] for each in findings if each["severity"] == "violation"} <= {*violated}
+    (result,) = fleet.summary()["drills"][0]["messaging"]
+    assert result["acknowledged"] > 20
+    return result
+
+
+@pytest.fixture(scope="module")
+def kafka(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
+    with kafka_fleet(tmp_path_factory.mktemp("kafka")) as fleet:
+        yield fleet
+
+
+def test_a_crash_moves_the_controller_and_the_partitions(kafka: Fleet) -> None:
+    result = messages(kafka, "crash")
+    assert (result["lost"], result["lost_as_configured"], result["drain"]) == (0, 0, "complete")
+    moved = {failover["group"] for failover in kafka.summary()["failovers"]}
+    assert "controller" in moved
+    assert moved & {partition["name"] for partition in result["partitions"]}
+
+
+@only_in_soak
+def test_lost_messages_are_those_that_an_independent_consumer_misses(kafka: Fleet) -> None:
+    # The old leader keeps acknowledging, so its producer never moves and delivery does not recover.
+    options = {"acks": 1, "client": "tests.e2e.kafka:KeepingClient", "recovery_timeout": "12s"}
+    result = messages(kafka, "isolate-leader", violated={"message-flow"}, **options)
+    lines = [line.split() for line in (kafka.folder / "acknowledged").read_text().splitlines()]
+    (topic,), config = {topic for topic, _ in lines}, client_config(kafka)
+    missing = {bytes.fromhex(payload) for _, payload in lines} - stored_payloads(config, topic)
+    delete_topic(config, topic)
+    print(f"an independent consumer misses {len(missing)} of {len(lines)}")  # noqa: T201
+    assert missing
+    assert (result["lost"], result["lost_as_configured"]) == (0, len(missing))
+
+
+@only_in_soak
+@pytest.mark.parametrize("drill", ["isolate-leader"])
+def test_stalls_agree_with_an_independent_client(kafka: Fleet, drill: str) -> None:
+    config = client_config(kafka)
+    application = Application(config, f"orders-{drill}")
+    with application.running():
+        result = messages(kafka, drill)
+    assert (result["lost"], result["lost_as_configured"], result["undelivered"]) == (0, 0, 0)
+    # The drill's consumer is in a group, and can also have to wait for a new group coordinator.
+    for side, rejoining in (("producer", 0), ("consumer", TIMEOUTS["session.timeout.ms"] / 1000)):
+        (lo, hi), measured = result[f"{side}_stall"], application.longest_stall(side)
+        print(f"{side}: {lo:.1f}-{hi:.1f} s, independently {measured:.1f} s")  # noqa: T201
+        # The library looks for a new leader about once a second, with a random delay.
+        assert lo - rejoining - 2 < measured < hi + 2
+    assert topics(config) == {"__consumer_offsets"}
+
+
+@only_in_soak
+def test_the_role_is_idempotent(kafka: Fleet) -> None:
+    output = kafka.run("play", REPOSITORY / "playbooks/set-up.yml", "-i", kafka.inventory)
+    assert output.text.count("changed=0") == 3, output.text
