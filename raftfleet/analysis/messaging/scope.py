@@ -34,7 +34,8 @@ class MessagingScope(Record, frozen=True):
 
 def messaging_scope(window: Window) -> MessagingScope:
     """Return which of the product's messaging clients a drill ran."""
-    events = (*window.of(MessagingDescribed), *window.of(DeliverySampled))
+    events: list[MessagingDescribed | DeliverySampled] = [*window.of(MessagingDescribed)]
+    events += window.of(DeliverySampled)
     omitted, cluster = window.of(MessagingOmitted), window.cluster
     # A drill gives up an optional client that it has started, if that client cannot send.
     omitted_at = {name: event.seq for event in omitted for name in event.workloads}
