@@ -17,6 +17,10 @@ _BOTTLENECKS: Final = {
     "throttled": "",
     "unknown": "the limit is not known: ",
 }
+_NEXT_STEPS: Final = {
+    "cluster": "; check the nodes, or lower `write_rate`",
+    "controller": "; use a less busy controller",
+}
 
 
 def lowest_write_rate(rates: Iterable[WriteRate | None]) -> WriteRate | None:
@@ -39,8 +43,6 @@ def describe_write_rate(rate: WriteRate) -> str:
     if rate.bottleneck is None:
         return f"{text}; {rate.reason}" if rate.reason else text
     text = f"SHORTFALL: {text}; {_BOTTLENECKS[rate.bottleneck]}{rate.reason}"
-    return (
-        f"{text}; each write took a thread, because {rate.unavailable}"
-        if rate.unavailable
-        else text
-    )
+    if rate.unavailable:
+        return f"{text}; each write took a thread, because {rate.unavailable}"
+    return text + _NEXT_STEPS.get(rate.bottleneck, "")

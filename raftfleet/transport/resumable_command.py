@@ -95,7 +95,7 @@ exit "$rf_status"
 """
 
 _REASONS = {
-    "restarted": "the host restarted while the connection was down",
+    "restarted": "the host has rebooted, so it is unknown whether the command completed",
     "ended": "the command died with its connection, and no exit status was recorded",
 }
 

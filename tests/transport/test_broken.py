@@ -223,7 +223,7 @@ def test_a_command_is_not_repeated_after_a_host_restart_removed_its_record(
     line = counting(folder, f"{forget}; sleep 1")
     outcome = transport.run(Command(line, resumable=True), timeout=TIMEOUT)
     assert isinstance(outcome, Lost)
-    assert "host restarted" in outcome.reason
+    assert "host has rebooted" in outcome.reason
     assert begun(folder) == 1
 
 
