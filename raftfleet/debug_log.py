@@ -170,11 +170,11 @@ class _FileHandler(_Handler):
 
 
 class _Capture(logging.Handler):
-    """The handler of the `raftfleet` logger while `debug.log` or `--debug` output is being written.
+    """A log handler that copies raftfleet's log records to `debug.log` and the `--debug` output.
 
-    It passes all records and uncaught thread exceptions to those outputs, which requires the
-    logger's level to be DEBUG. If raftfleet is used as a library, the application's own handlers
-    still receive only the levels that it configured.
+    It also logs uncaught exceptions of threads. While it is installed, the `raftfleet` logger's
+    level is DEBUG. An application that uses raftfleet as a library is not affected by that: its own
+    handlers still receive only the levels that it configured.
     """
 
     def __init__(self) -> None:

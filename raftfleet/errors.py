@@ -109,7 +109,7 @@ def nearest(word: str, known: Iterable[str]) -> str | None:
 
 
 class DecryptedText(str):
-    """The content of a file that was encrypted with ansible-vault. Errors never quote its lines."""
+    """The plaintext of an ansible-vault file. This type stops error messages from quoting it."""
 
     __slots__ = ()
 

@@ -112,9 +112,9 @@ def boot_id() -> str:
 
 
 def pid_namespace() -> str:
-    """Return a name that is equal for two processes only if they see the same process IDs.
+    """Return an ID of this process's PID namespace, to check whether a recorded PID is valid here.
 
-    The name differs between machines, boots and containers. It is "" if it cannot be determined.
+    The ID differs between machines, boots and containers. It is "" if it cannot be determined.
     """
     with suppress(OSError):
         return f"{boot_id()}/{Path('/proc/self/ns/pid').readlink()}".replace(" ", "")
@@ -187,10 +187,10 @@ def cpu_count() -> int:
 
 
 def pin_thread_to_one_cpu() -> None:
-    """Pin the calling thread to one CPU, which is the same for all threads that call this.
+    """Pin the calling thread to one CPU. Every thread that calls this gets the same CPU.
 
-    Python threads run one at a time anyway, and waking each other costs less on one CPU. Does
-    nothing on macOS and in containers that forbid it.
+    Python threads run one at a time anyway, and switching between them is faster on one CPU. This
+    does nothing on macOS, or in a container that does not permit setting the CPU affinity.
     """
     with suppress(AttributeError, OSError):
         allowed = sorted(os.sched_getaffinity(0))
@@ -198,7 +198,11 @@ def pin_thread_to_one_cpu() -> None:
 
 
 def lower_priority(niceness: int) -> None:
-    """Lower this process's CPU priority. Only a process in a session of its own should call this."""
+    """Lower this process's CPU priority by ``niceness``, as nice(1) does.
+
+    On Linux this also lowers the priority of every other process in the same session. Call it only
+    from a process that has its own session (see setsid(2)).
+    """
     with suppress(OSError):
         os.nice(niceness)
         Path("/proc/self/autogroup").write_text(str(niceness))  # Linux schedules by session

@@ -104,14 +104,14 @@ def _is_secret_in_log(name: str) -> bool:
 
 
 def secrets_in(value: Any, *, secret: bool, for_log: bool = False) -> Iterator[str]:
-    """Yield the strings to mask in nested data, such as the values under a `password` key.
+    """Yield the secret strings in nested dicts and lists, such as the value of a `password` key.
 
-    If ``secret`` is true, all values count as secrets. Very short values are omitted, because
-    masking them would corrupt unrelated text.
+    If ``secret`` is true, values count as secrets whatever their keys are. Very short values are
+    omitted, because masking them would corrupt unrelated text.
 
-    Set ``for_log`` when collecting secrets for the debug log. More key names then count as secret.
-    Only plain dicts are then searched, because reading another kind of mapping can send a request
-    to the cluster.
+    Set ``for_log`` if the secrets are to be masked in the debug log. This has two effects. A wider
+    set of key names counts as secret. Mappings other than dicts are skipped, because some compute
+    their values on access by querying the cluster.
     """
     if isinstance(value, dict if for_log else Mapping):
         is_secret = _is_secret_in_log if for_log else is_secret_name

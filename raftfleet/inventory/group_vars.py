@@ -84,9 +84,10 @@ class VarsFolder:
         return list(_inside(path)) if path.is_dir() else [path]
 
     def _entries(self, kind: str) -> dict[str, str]:
-        """List the directory ``kind`` (`group_vars` or `host_vars`) as {name to look up: real name}.
+        """List the subdirectory ``kind``, which is `group_vars` or `host_vars`.
 
-        The two names differ only for an upper-case extension: `all.yml` also finds `all.YML`.
+        The result maps the name by which a file can be looked up to its real name. A file with an
+        upper-case extension has two entries: both "all.yml" and "all.YML" map to "all.YML".
         """
         if kind not in self._listed:
             folder = self.root / kind

@@ -67,7 +67,10 @@ class InventorySources(Record, frozen=True):
         return self.adjusted(playbook_folders=folders)
 
     def adjusted(self, **changes: Any) -> Inventory:
-        """Build an inventory from a copy of this `InventorySources`, with the given fields replaced."""
+        """Build an inventory with some of this object's fields overridden, such as ``aliases``.
+
+        ``changes`` maps field names to their new values. This object is not modified.
+        """
         # Copy the tree, because tasks can add hosts to it during a run.
         return structs.replace(self, tree=self.tree.copy(), **changes).inventory()
 

@@ -85,8 +85,9 @@ class VaultPassword:
 class EncryptedValue(MarkedStr):
     """A placeholder for a `!vault` value that could not be decrypted.
 
-    The error ``problem`` is raised only if the value is used. To achieve that, the placeholder
-    looks like a Jinja template, so every use passes through template evaluation.
+    ``problem`` is the decryption error, which is raised only if a task uses the value. The
+    placeholder's text looks like a Jinja template. Any use therefore reaches the template engine,
+    which raises the error.
     """
 
     __slots__ = ("ciphertext", "problem")
@@ -194,7 +195,10 @@ class Vault:
 
 
 class DecryptedValue(str):
-    """The plaintext of a `!vault` value, which is never templated, and its ``ciphertext``."""
+    """A decrypted `!vault` string. It is never evaluated as a Jinja template.
+
+    ``ciphertext`` holds the original encrypted text.
+    """
 
     __slots__ = ("ciphertext",)
     ciphertext: str

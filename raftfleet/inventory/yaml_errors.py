@@ -66,7 +66,11 @@ def _tab(mark: Mark) -> Mark | None:
 
 
 def _separates(line: str, space: re.Match[str]) -> bool:
-    """Return whether a character such as a no-break space stands where YAML needs a plain space."""
+    """Return whether a Unicode space, such as a no-break space, is used as YAML syntax in ``line``.
+
+    ``space`` is the regex match of that character. The result is true if it is part of the
+    indentation, follows `:` or `-`, or precedes `:`. YAML accepts only a plain space there.
+    """
     before = line[: space.start()].rstrip(" ")
     return before[-1:] in {"", ":", "-"} or line.startswith(":", space.end())
 

@@ -108,9 +108,10 @@ def _fault(intent: FaultIntent, begin: float | None, end: float | None) -> Itera
 
 
 def _elections(judgement: Judgement, events: Sequence[Event]) -> Iterator[Annotation]:
-    """Yield a Grafana annotation for each leader election.
+    """Yield a Grafana annotation for each leader election during a run.
 
-    Initial leaders are not annotated, nor are the many leaders of queues and partitions.
+    The leader at the start of the run gets no annotation. Neither do the leaders of a message
+    broker's individual queues or topic partitions, because there are too many of them.
     """
     measured = {
         (failover.group, failover.new_term): failover

@@ -68,8 +68,8 @@ def _pieces(judgement: Judgement, journal: Journal, folder: Path) -> Iterator[by
 def _add_state_samples(spool: Spool, journal: Journal, seconds: range, offset: float) -> None:
     """Replay a run's journal, and sample the cluster state (roles, terms) once per second.
 
-    The samples are added to the output buffer ``spool``. ``seconds`` holds Unix times, and
-    ``offset`` is the Unix time minus the journal's own time.
+    The samples are added to the output buffer ``spool``. ``seconds`` is the range of Unix times at
+    which to sample. Adding ``offset`` to a journal timestamp converts it to Unix time.
     """
     live_series = _LiveSeries(spool)
     cluster_state, progress, position = ClusterState(), DrillProgress(), 0
@@ -159,9 +159,10 @@ def _add_result_samples(
 def _add_current_values(
     spool: Spool, metric_values: MetricValues, shown: MetricValues, second: int
 ) -> None:
-    """Add current values from ``metric_values`` to the buffer ``spool``, at Unix time ``second``.
+    """Add one sample per selected time series to the output buffer ``spool``.
 
-    ``shown`` only selects which time series get a sample. Its values are ignored.
+    The time series that occur in ``shown`` are selected. Each sample takes its value from
+    ``metric_values``, and has the Unix time ``second`` as its timestamp.
     """
     for name, values in shown.values.items():
         for labels in values:

@@ -173,8 +173,9 @@ def _phases(timeline: Timeline, outages: Sequence[Outage], labels: Labels) -> It
 def _first_acknowledgement(timeline: Timeline, outages: Sequence[Outage]) -> Interval | None:
     """Return when a client write first succeeded after the old leader failed.
 
-    Returns None if writes did not resume. It also returns None if raftfleet was not observing for
-    part of the outage, because writes might have been possible earlier.
+    The time is returned as an interval of length 0. The result is None if writes did not resume. It
+    is also None if raftfleet was not observing the cluster for part of the outage, because writes
+    might then have been possible earlier.
     """
     at = min((first.hi for first in timeline.first_writes.values() if first), default=None)
     gaps = (gap for outage in outages if not outage.via for gap in outage.gaps)

@@ -1,4 +1,4 @@
-"""Computes the metric samples of a drill's client endpoints."""
+"""Computes a drill's metric samples for client endpoints, such as a load balancer's address."""
 
 from __future__ import annotations
 
@@ -18,7 +18,11 @@ __all__ = ["endpoint_samples"]
 
 
 def endpoint_samples(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
-    """Yield the outage, recovery and lost writes of each client endpoint. Unknown values are omitted."""
+    """Yield metric samples for each address through which clients reached the cluster in a drill.
+
+    The samples give the longest outage, whether the address recovered, and the number of lost
+    writes. A value that could not be measured gets no sample.
+    """
     for endpoint in drill.endpoints:
         series = (*labels, endpoint.name)
         for connection, bounds in endpoint.longest.items():

@@ -20,7 +20,10 @@ __all__ = ["latency_samples"]
 
 
 def latency_samples(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
-    """Yield a drill's latency and throughput gauges. With several faults, each has the worst value."""
+    """Yield gauge samples for the write latency and throughput during a drill.
+
+    If the drill injected several faults, each gauge reports the worst value among those faults.
+    """
     for path in drill.latency:
         yield from _path(path, (*labels, path.endpoint or "direct", path.connection or "direct"))
     if counted := drill.longest.get("latency"):

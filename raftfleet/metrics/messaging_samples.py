@@ -1,6 +1,6 @@
-"""Computes the metric samples of a drill's producers and consumers.
+"""Computes a drill's metric samples for the producers and consumers of a message broker.
 
-Partitions are not a label, because their names differ in every drill.
+The metrics have no label for the topic partition, because its name differs in every drill.
 """
 
 from __future__ import annotations
@@ -21,7 +21,11 @@ __all__ = ["messaging_samples"]
 
 
 def messaging_samples(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
-    """Yield the message counts, stalls and recovery of each workload. Unknown values are omitted."""
+    """Yield metric samples for each producer and consumer workload that a drill ran on a broker.
+
+    The samples count acknowledged messages and anomalies, such as lost or duplicated messages. They
+    also give the longest stall and whether the workload recovered, if these could be measured.
+    """
     for result in drill.messaging:
         if result.bug:
             continue

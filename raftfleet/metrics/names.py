@@ -68,11 +68,12 @@ class Metric(Record, frozen=True):
     """The definition of a Prometheus metric.
 
     * ``name`` omits the type's suffix, such as `_total`.
-    * ``buckets`` holds a histogram's bucket bounds.
-    * ``kept`` makes a gauge keep its value if a later run of the drill does not measure it. By
-      default, the gauge is then removed.
-    * ``first_observation_of`` is set on a gauge that holds the time of a histogram's first observation, and is
-      the name of that histogram. PromQL queries use the gauge to detect a new or reset histogram.
+    * ``buckets`` holds the upper limits (`le`) of a histogram's buckets.
+    * ``kept`` applies to a gauge for which a later run of the same drill has no value. If it is
+      true, the gauge keeps its old value. Otherwise the gauge is removed.
+    * ``first_observation_of`` names a histogram. It marks this metric as the gauge that holds the
+      time of that histogram's first observation. PromQL queries use such a gauge to detect a new or
+      reset histogram.
     """
 
     name: str

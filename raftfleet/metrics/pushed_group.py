@@ -68,11 +68,12 @@ def merge(pushed: MetricValues, local: StateFile, runs: Iterable[StateFile]) -> 
 
 
 def _take_counted_runs(totals: MetricValues, cluster: str) -> tuple[dict[str, float], float | None]:
-    """Remove the series that list which runs ``totals`` includes, and return (runs, cutoff).
+    """Return (runs, cutoff), which identify the runs that a Pushgateway's ``totals`` include.
 
-    ``runs`` maps each run's name to its start time. The list has a limited length, so any run that
-    started at or before the Unix time ``cutoff`` also counts as included. Older versions of
-    raftfleet pushed only the name of their latest run.
+    This information is stored as extra time series, which the call removes from ``totals``.
+    ``runs`` maps the names of recent runs to their start times. Older runs are not listed: any run
+    that started at or before the Unix time ``cutoff`` counts as included. For totals from an older
+    raftfleet version, ``runs`` holds only the latest run.
     """
     counted = {name: started for (_, name), started in totals.values.pop(_RUN, {}).items()}
     cutoff = totals.values.pop(_CUTOFF, {}).get((cluster,))
@@ -93,11 +94,11 @@ def _zeroed_counters(metric_values: MetricValues) -> MetricValues:
 
 
 def _restore(totals: MetricValues, local: MetricValues, nodes: tuple[str, ...]) -> MetricValues:
-    """Recover the counts that a restarted Pushgateway lost from ``totals``, using ``local`` totals.
+    """Return a Pushgateway's ``totals`` with the counts restored that it lost in a restart.
 
-    Both can include the same runs, so they are not summed. Each counter and histogram takes the
-    larger value, and each gauge takes the newer value. ``totals`` must already have every counter
-    of ``local``.
+    ``local`` holds the totals that are stored on this machine. The two sets can include the same
+    runs, so they are not summed. Each counter and histogram takes the larger value, and each gauge
+    takes the newer value. Every counter series in ``local`` must already exist in ``totals``.
     """
     counters = {name for name in local.values if METRICS[name].kind is Kind.COUNTER}
     gauges = {name: series for name, series in local.values.items() if name not in counters}

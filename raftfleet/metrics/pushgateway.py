@@ -157,11 +157,11 @@ class Pushgateway:
                 self._clock.wait(condition, random.SystemRandom().uniform(0.05, 1.0))
 
     def _read_if_only_claim(self, claim: dict[str, str]) -> MetricValues | None:
-        """Return a cluster's metrics on the Pushgateway, or None if locking them failed.
+        """Return a cluster's pushed metrics if this process holds their lock, or else None.
 
-        Each process requests the lock by pushing an empty metrics group, and ``claim`` is the
-        grouping key of this process's request. The lock is granted if there is no other request.
-        Expired requests, which killed processes leave behind, are deleted.
+        A process requests the lock by pushing an empty metrics group, called a claim. ``claim`` is
+        the grouping key of the one that this process pushed. This process holds the lock if no
+        other claim exists for the cluster. Expired claims of killed processes are deleted first.
         """
         groups = [group for group in self._groups() if group.key.get("cluster") == claim["cluster"]]
         claims = [group for group in groups if group.key.get("job") == _LOCK_JOB]

@@ -55,7 +55,11 @@ def cluster_samples(described: ClusterDescribed) -> Iterator[Sample]:
 
 
 def _product_labels(described: ClusterDescribed) -> tuple[str, str]:
-    """Return the metric labels `system` (the product under test) and `build` (or "simulator")."""
+    """Return the values of the metric labels `system` and `build` for a cluster.
+
+    `system` is the product under test. `build` identifies the product's build, or is "simulator" if
+    the nodes are simulated.
+    """
     return described.system, "simulator" if described.simulated else described.build
 
 

@@ -218,10 +218,11 @@ def _sweep(path: Path) -> None:
 
 
 def _is_older_than_remembered(run: str, runs: tuple[str, ...]) -> bool:
-    """Return whether ``run`` predates ``runs``, the size-limited list of runs in the totals.
+    """Return whether a run is too old to determine if the accumulated metrics already include it.
 
-    If so, it is unknown whether the totals already include the run. Run names start with a
-    timestamp, so they sort by age.
+    ``runs`` holds the names of the most recent runs that are included, up to a fixed limit. The
+    result is true if that list is full and the name ``run`` sorts before all of them. Run names
+    start with a timestamp, so they sort by age.
     """
     return len(runs) >= REMEMBERED and run < runs[0]
 
@@ -270,12 +271,17 @@ def scope(metric: Metric, labels: Labels) -> Labels:
 def _values_to_add(
     name: str, run: MetricValues, before: MetricValues, newer: set[Labels]
 ) -> dict[Labels, float]:
-    """Return the values of the metric ``name`` to merge from ``run`` into the totals ``before``.
+    """Return one run's values of the metric ``name`` that should be merged into the totals.
 
-    * Counters: all values.
-    * Gauges with the time of a histogram's first observation: only if the histogram is new.
-    * Other timestamp gauges: the later of the two times.
-    * Other gauges: only for the clusters and drills in ``newer``, for which this run is the newest.
+    ``run`` holds the run's metrics, and ``before`` holds the totals of the other runs. ``newer``
+    lists the clusters and drills for which this run is the most recent. The result depends on the
+    kind of metric:
+
+    * A counter: all of the run's values.
+    * A gauge with the time of a histogram's first observation: the run's value, unless ``before``
+      already has that histogram.
+    * Any other timestamp gauge: the later of the times in ``run`` and ``before``.
+    * Any other gauge: the run's values for the clusters and drills in ``newer``.
     """
     metric, series = METRICS[name], run.values[name]
     if metric.kind is Kind.COUNTER:

@@ -42,9 +42,9 @@ def write_shared(
     Metrics without a `cluster` label are omitted, because node_exporter rejects a series that
     occurs in the files of two clusters.
 
-    ``counted_in`` is the path of the cluster's metrics state file, and is noted in the textfile. If
-    the existing textfile names another state file that still exists, two clusters have the same
-    name, and `UsageError` is raised.
+    ``counted_in`` is the file in which this cluster's metrics accumulate over runs. Its path is
+    written into the textfile, to detect two clusters with the same name. `UsageError` is raised if
+    the existing textfile has a different path, and the file at that path still exists.
     """
     values = {
         name: series for name, series in metric_values.values.items() if name != "raftfleet_build"

@@ -87,10 +87,10 @@ def join(variables: Iterable[Mapping[str, object]]) -> None:
 
 
 def _is_alive(name: str, host: SandboxHost) -> bool:
-    """Return whether a sandbox host's init process is running.
+    """Return whether the init process of a host in the sandbox ``name`` is running.
 
-    In an unprivileged user's sandbox, the recorded PID is valid only in the sandbox's PID
-    namespace.
+    If an unprivileged user created the sandbox, the process is looked up in the sandbox's own PID
+    namespace, because its recorded PID is valid only there.
     """
     if not owner.ROOTLESS:
         return host.alive

@@ -144,10 +144,10 @@ def remove_routes(name: str, *, lock_fd: int) -> list[str]:
 
 
 def _mark(name: str) -> str:
-    """Return "metric N proto 77", the `ip route` arguments that tag a route as this sandbox's.
+    """Return the `ip route` arguments that identify a route as belonging to the sandbox ``name``.
 
-    N is derived from the sandbox's name, so that cleanup can find the route. It is above 0, so that
-    the direct route through the sandbox's bridge takes precedence over a tagged route.
+    The result is "metric N proto 77". N is derived from the name, so that cleanup can find the
+    route. N is above 0, so the route is only a fallback for the route through the sandbox's bridge.
     """
     return f"metric {int(link_prefix(name)[3:], 16) | 1 << 16} proto {_PROTOCOL}"
 

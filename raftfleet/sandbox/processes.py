@@ -124,9 +124,10 @@ def _system_call(*arguments: int) -> int:
 
 
 def find_tagged(sandbox: str, kind: str = TAG) -> dict[Process, str]:
-    """Find a sandbox's processes by a tag in their environment. Return {process: host name}.
+    """Find a sandbox's processes by an environment variable. Return {process: host name}.
 
-    The tag looks like ``RAFTFLEET_SANDBOX=SANDBOX/HOST``. ``kind`` is the name of the variable.
+    ``kind`` is the name of that variable, by default ``RAFTFLEET_SANDBOX``. Its value has the form
+    ``SANDBOX/HOST``, such as ``demo/n1``.
     """
     tag = f"{kind}={sandbox}/".encode()
     uid = os.geteuid()

@@ -165,7 +165,10 @@ class Daemon:
         return metric_values
 
     def show(self, recorder: Recorder) -> None:
-        """Make `/metrics` report on a running drill, whose events ``recorder`` receives."""
+        """Make `/metrics` show the live cluster state of a drill that is running.
+
+        ``recorder`` is the object that records the drill's events.
+        """
         self._live = Live(recorder, self._clock)
 
     # --- main loop and signals ------------------------------------------------------------

@@ -66,7 +66,10 @@ class SelfMetrics:
             self._skips[schedule, reason] += 1
 
     def reloaded(self, wall: float | None) -> None:
-        """Record a configuration reload. ``wall`` is its Unix time, or None if it failed."""
+        """Record the result of a configuration reload in the metrics.
+
+        ``wall`` is the Unix time of a successful reload. Pass None if the reload failed.
+        """
         with self._lock:
             self._reload_succeeded = wall is not None
             self._last_reload = self._last_reload if wall is None else wall

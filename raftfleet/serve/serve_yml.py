@@ -244,7 +244,10 @@ class _Reader:
         return int(given)
 
     def variables(self) -> Mapping[str, Any]:
-        """Return the extra variables from `vars:`, with the one that `messaging:` stands for."""
+        """Return the extra variables for a schedule's drills, from the schedule's `vars:` key.
+
+        If the schedule has a `messaging:` key, its value is added as `raft_messaging_clients`.
+        """
         given = self.given.get("vars") or {}
         if not isinstance(given, dict):
             raise self.wrong("vars", "a mapping of variables")

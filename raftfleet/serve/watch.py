@@ -55,9 +55,10 @@ class ClusterMonitor:
     keeps its files on the hosts.
 
     Attributes:
-        paused: Set this event to suspend the process checks during a drill, which has its own.
-        host_errors: The nodes whose hosts could not be checked, such as
-            ``{"n1": ("authentication", "ERROR MESSAGE")}``.
+        paused: A `threading.Event` that suspends the process checks while it is set. Set it during
+            a drill, because the drill checks the processes itself.
+        host_errors: The reason and error message for each node whose host could not be checked,
+            such as ``{"n1": ("authentication", "ERROR MESSAGE")}``.
     """
 
     def __init__(
@@ -197,7 +198,7 @@ class ClusterMonitor:
             self._sleep(_HOST_CHECK_SECONDS)
 
     def _sleep(self, seconds: float) -> None:
-        """Sleep for a number of seconds, or until the watch is stopped."""
+        """Sleep for ``seconds``, or return early if monitoring is stopped."""
         deadline = Deadline.after(seconds, self._clock)
         with self._wakeup:
             while not (self._ending or deadline.passed):

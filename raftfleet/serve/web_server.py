@@ -203,7 +203,11 @@ class _Server(HTTPServer):
         self._pause = threading.Event()
 
     def clear_stats(self) -> None:
-        """Disable cheroot's statistics, which prevent garbage collection of the server."""
+        """Switch off the statistics of the HTTP server library cheroot.
+
+        cheroot's own version of this method keeps references that stop the server from being
+        garbage-collected.
+        """
         self._start_time = None
         self._run_time = 0
         self.stats = {"Enabled": False}
@@ -216,7 +220,11 @@ class _Server(HTTPServer):
         return self._listener
 
     def stop_now(self) -> None:
-        """Stop the server without waiting for the thread that accepts connections to time out."""
+        """Stop the HTTP server immediately.
+
+        The listening socket is shut down first. This wakes the thread that accepts connections,
+        which would otherwise delay the stop until its timeout expires.
+        """
         with suppress(OSError):
             self._listener.shutdown(socket.SHUT_RDWR)
         self.stop()
@@ -334,7 +342,10 @@ class _Connection(HTTPConnection):
 
 
 class _HttpRequest(HTTPRequest):
-    """A cheroot request that sends its responses in this server's format."""
+    """One HTTP request in the server library cheroot, extended to send this server's responses.
+
+    Error responses for malformed requests are sent in the same way as normal responses.
+    """
 
     method = b""
 

@@ -88,9 +88,9 @@ class Cache:
 class Pusher:
     """Sends tenant, node and topic changes from the leader to every broker's cache, in order.
 
-    Changes that are committed during startup, before `start` is called, are queued. Set ``refuses``
-    to imitate a bug of the real broker, which returns an error for those writes although they are
-    committed.
+    Changes that are committed during startup are queued until `start` is called. If ``refuses`` is
+    true, the simulator imitates a bug of the real broker: the client of a write during startup
+    receives an error, although the write is committed.
     """
 
     def __init__(

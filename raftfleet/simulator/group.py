@@ -134,10 +134,10 @@ class Group:
         return not self._stopped and self.core.role == LEADER
 
     def answer(self, method: str, body: list[Json]) -> Json:
-        """Handle a Raft RPC from a peer, and return the reply or an awaitable reply.
+        """Handle a Raft RPC from a peer, and return the reply.
 
-        The reply is an awaitable just after the process has resumed from SIGSTOP, when a simulated
-        node responds with a delay. Raises `RefusedError` if the Raft group has stopped.
+        Just after it resumes from SIGSTOP, a simulated node delays its replies. The result is then
+        an awaitable that produces the reply. Raises `RefusedError` if the Raft group has stopped.
         """
         self._run_due_tick()
         handler = getattr(self, f"_{method}_arrived")

@@ -117,7 +117,10 @@ class Connection(asyncio.Protocol):
         self._serve()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Cancel the handler of the client's current request, without undoing its changes."""
+        """Cancel the request in progress because the client has disconnected.
+
+        Any writes that the request has already made are not undone.
+        """
         del exc
         if self._task:
             self._task.cancel()

@@ -86,7 +86,10 @@ class HeartbeatTracker:
 
 
 async def _removed(removal: Awaitable[None]) -> bool:
-    """Await a broker's removal. Return False if this node lost leadership in the meantime."""
+    """Await the Raft write that unregisters a dead broker, and return whether it succeeded.
+
+    The write is refused if this node is no longer the leader.
+    """
     try:
         await removal
     except RefusedError:

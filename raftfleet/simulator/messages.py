@@ -28,11 +28,12 @@ class VoteRequest(NamedTuple):
 class VoteReply(NamedTuple):
     """The reply to a RequestVote request.
 
-    ``granted`` says whether the candidate receives the vote. ``last`` is the ID of the voter's last
-    log entry. ``vote`` is the voter's current term and the node that it supports.
+    ``granted`` is whether the candidate receives the vote. ``last`` is the ID of the voter's last
+    log entry. ``vote`` is the voter's current term and the node that it supports in that term.
 
-    Only ``granted`` counts in an election. ``vote`` can name the candidate even in a refusal,
-    because a deposed leader copies that value from a follower without checking the candidate's log.
+    A candidate must count only ``granted``, because ``vote`` can name the candidate even in a
+    refusal. This happens if the voter is a deposed leader. It adopted ``vote`` from a follower's
+    reply when it stepped down, and did not check the candidate's log at that time.
     """
 
     granted: bool

@@ -237,9 +237,10 @@ class MetaService:
         self._log.info(SERVICES, f"Node {node} ({address}) successfully joined the cluster")
 
     async def _leave(self, body: Json) -> None:
-        """Remove a node from every Raft group, unless fewer than two voters would remain in one.
+        """Remove a node from every Raft group.
 
-        If the leader removes itself, it steps down and the remaining voters hold an election.
+        Raises `RefusedError` if any Raft group would be left with fewer than two voters. If the
+        leader removes itself, it steps down and the remaining voters hold an election.
         """
         node = body["node_id"]
         members = [g for g in self.groups.values() if node in g.core.membership.voters]

@@ -77,9 +77,9 @@ class Preset(NamedTuple):
 
     @property
     def longer_log_wait(self) -> float:
-        """The extra seconds that a candidate waits to retry after it saw a node with a newer log.
+        """The extra seconds that a candidate with an outdated log waits before its next election.
 
-        The delay gives that node time to win the election.
+        This applies after a voter has reported a newer log. It gives that voter time to be elected.
         """
         return 2 * self.election[1]
 

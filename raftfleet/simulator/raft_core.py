@@ -193,10 +193,11 @@ class Core:
         return vote.committed or vote.term > self.vote.term or is_candidate
 
     def vote_answered(self, peer: int, requested: Vote, reply: VoteReply, now: float) -> None:
-        """Count a RequestVote reply, and become leader if a quorum has granted the vote.
+        """Count a peer's RequestVote reply, and become leader if a quorum has granted the vote.
 
-        This node ends its candidacy if the voter reports a newer term, or supports a leader or a
-        candidate with a higher node ID in the same term.
+        ``requested`` identifies the election, so that a reply to an earlier election is ignored.
+        This node ends its candidacy if the peer reports a newer term. It also does so if, in the
+        same term, the peer supports either an elected leader or a candidate with a higher node ID.
         """
         if self.granted is None or requested != self.vote:
             self.observer.stale(requested, "VoteResponse")

@@ -83,11 +83,11 @@ class Log:
         return self.entries[low : max(low, end - self.first)]
 
     def needed_from(self, previous: LogId, committed: int) -> int:
-        """Return the index from which the leader must resend after a failed consistency check.
+        """Return the index from which the leader must resend after a rejected AppendEntries.
 
-        ``previous`` is the leader's log ID that did not match. If this log ends before that ID, the
-        result is its next free index. Otherwise it is the first index of the conflicting term. The
-        result is always above the commit index ``committed``.
+        ``previous`` is the request's prevLogIndex and term, which did not match this follower's
+        log. If the log is too short, the result is the index after its last entry. Otherwise it is
+        the first index of the conflicting term. It is always above the commit index ``committed``.
         """
         index = min(previous.index, self.next)
         wrong = self.at(index)

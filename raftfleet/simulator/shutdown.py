@@ -82,7 +82,10 @@ class Shutdown:
         self._node.node_log.info(DAEMON, text)
 
     async def _next_poll(self) -> None:
-        """Sleep for a random time, because the real broker notices a signal only by polling."""
+        """Delay the reaction to a shutdown signal by a random part of one polling interval.
+
+        This imitates the real broker, which only checks for signals periodically.
+        """
         await asyncio.sleep(self._random.uniform(0, self._preset.poll))
 
     async def _stop(self) -> None:

@@ -96,10 +96,11 @@ async def _bind(
 
 
 async def _check_port(node: Node, server: str, port: int) -> None:
-    """Imitate the real broker's check that its own port is open, which sometimes needs a retry.
+    """Imitate the delay and the log line of the real broker's check that its own port is open.
 
-    The random retry staggers nodes that start simultaneously. The fastest node can then find no
-    peer and bootstrap the cluster, and the other nodes join it.
+    The real check sometimes needs a retry, so this function sleeps at random. The delay staggers
+    nodes that start simultaneously. The fastest node then finds no running peer and bootstraps the
+    cluster, and the other nodes join it.
     """
     if node.random(server).random() >= FIRST_CHECK_SUCCEEDS:
         await asyncio.sleep(node.preset.look)

@@ -31,9 +31,9 @@ MQTT = "MqttService"
 async def create_topics(node: Node, topics: Sequence[str]) -> None:
     """Create the system topics that are missing from this broker's cache, or raise `StartError`.
 
-    The broker waits until the leader pushes each new topic to its cache. Like the real broker, it
-    has a race here. It misses the push, and fails to start, if another broker creates the topic
-    just before this broker registers.
+    After creating a topic, the broker waits until the leader sends that topic to its cache. This
+    reproduces a race in the real broker. If another broker creates the topic just before this one
+    registers with the cluster, the leader's update never arrives and startup fails.
     """
     random = node.random("topics")
     if "engine" not in node.settings.tree["roles"] or not node.settings.engine_paths:

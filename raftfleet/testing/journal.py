@@ -148,7 +148,7 @@ class Story:
         return self.let(1.0)
 
     def found(self, node: str) -> None:
-        """Record that raftfleet checked whether a node's process is running, and what it found."""
+        """Record a process check of a simulated node, which reports whether the node is running."""
         shown = self.lives[node] if node in self.up else None
         self.record(NodeFound(node=node, incarnation=shown))
 
@@ -163,9 +163,10 @@ class Story:
         return self.let(1.0)
 
     def say(self, node: str, group: str | None = None, **changes: Any) -> Self:
-        """Record that a node reports its Raft status, changed by the fields given in ``changes``.
+        """Change a simulated node's Raft status, and record that the node reports the new status.
 
-        The changes apply to the Raft group ``group``, or to all Raft groups if it is None.
+        ``changes`` are the status fields to set, such as ``term=2``. They apply to the Raft group
+        ``group``, or to all Raft groups if it is None.
         """
         groups = self.groups if group is None else (group,)
         for name in groups:
@@ -287,8 +288,9 @@ class Story:
     ) -> Self:
         """Record that a node starts and is ready after ``took`` seconds.
 
-        The node then reports the Raft status that it had before, with any fields in ``view``
-        replaced.
+        ``lines`` selects the startup messages that the node logs. The node then reports its earlier
+        Raft status. Additional keyword arguments override fields of that status, such as
+        ``term=2``.
         """
         self.spawn(node, lines=lines)
         self.let(took)
@@ -400,7 +402,10 @@ class Story:
         return self
 
     def end(self, *, aborted: str = "", missing: Iterable[str] = ()) -> Self:
-        """Record that raftfleet checks which nodes run, fetches their logs and ends the drill."""
+        """Record the end of a drill, after a final process check and log download for every node.
+
+        ``aborted`` is the reason if the drill ended early. Nodes in ``missing`` have no log file.
+        """
         for name in self.nodes:
             self.found(name)
         self.collect(missing=missing)
@@ -512,9 +517,9 @@ class Story:
         return self
 
     def share(self, via: str) -> Story:
-        """Record that a client compares and swaps a key, then acquires and releases a lock.
+        """Record a compare-and-swap of a key, followed by the acquisition and release of a lock.
 
-        All three requests go through the node ``via`` and succeed.
+        A client sends all three requests through the node ``via``, and they succeed.
         """
         sent = self.now
         self.let(0.01)

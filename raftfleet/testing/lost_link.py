@@ -122,10 +122,10 @@ class _Rewriter:
             self._lists.pop(event.node, None)
 
     def _lost_at(self) -> list[float]:
-        """Return the times at which the rewritten journal reports a disconnected host as unreachable.
+        """Return the times of the "host unreachable" events for a simulated disconnection.
 
-        raftfleet notices a simulated disconnection when its connection times out, and also at the
-        end of each drill that finishes while the host is disconnected.
+        One event is due when the connection to the host times out. Another is due at the end of
+        each drill that finishes while the host is still disconnected.
         """
         first = min(self._cut.lo + _HOST_TIMEOUT, self._cut.hi)
         return sorted({min([first, *self._ends]), *self._ends})

@@ -20,7 +20,8 @@ class RecordedAccess:
 
     ``answers`` scripts the HTTP requests. It maps (port name, path) to a response, an exception to
     raise, or a list of successive responses. Any other request fails as if the connection were
-    refused. ``said`` is a function that returns the response to each `Query` object.
+    refused. ``said`` scripts the queries that are sent with the method `ask`. It is a function that
+    takes the `Query` and returns the response.
 
     Tests can inspect past calls in the lists ``requests``, ``headers``, ``timeouts`` and
     ``questions``.

@@ -276,7 +276,11 @@ class ToyLogs:
 
 
 class ToyTimings:
-    """The fake test nodes' election timeout (0.1 to 0.2 s) and shutdown time limit (``bound``)."""
+    """Provides the election and shutdown timing of fake test nodes.
+
+    The election timeout is 0.1 to 0.2 s. ``bound`` is the time limit for a graceful exit, in
+    seconds.
+    """
 
     def __init__(self, bound: float) -> None:
         self._bound = bound

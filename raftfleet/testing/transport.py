@@ -216,7 +216,10 @@ class FakeTransport:
         return outcome
 
     def answer(self, command: Command, stdin: bytes) -> Outcome:
-        """Return the result that the test scripted for a command, without adding to ``self.calls``."""
+        """Return the result that the test scripted for a command.
+
+        Unlike `run`, this does not record the command in the fake transport's list of calls.
+        """
         return self._answer(command, stdin)[0]
 
     def _answer(self, command: Command, stdin: bytes) -> tuple[Outcome, float]:

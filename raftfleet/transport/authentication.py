@@ -282,7 +282,12 @@ class Keyring:
     def _raise_if_fatal(
         self, transport: FixedTransport, tried: list[str], error: Exception
     ) -> None:
-        """Raise the error of a failed SSH login attempt, unless another key can still be tried."""
+        """Raise an exception if ``error``, from trying one SSH key, must end the whole login.
+
+        That is the case if the SSH agent refused to sign, or if the connection closed or timed out.
+        If the server only rejected the key, return normally, so that the caller can try the next
+        key. ``tried`` describes the keys tried so far, for the error message.
+        """
         if "cannot be used for signing" in str(error):
             raise self._failure(tried, "the SSH agent refused to sign with that key") from error
         if disconnect_reason := transport.disconnect_reason:

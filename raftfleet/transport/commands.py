@@ -49,10 +49,11 @@ class CommandTransport(abc.ABC):
     def __init__(
         self, host: str, sudo_password: Password = _NO_PASSWORD, *, place: str = "", user: str = ""
     ) -> None:
-        """Create the transport for the inventory host ``host``.
+        """Create the transport for the inventory host ``host``, without connecting.
 
-        ``place`` (the host's address) and ``user`` (the login user) identify the account, so that a
-        rejected sudo password is not sent to it again.
+        ``place`` is the host's network address, and ``user`` is the login user. If sudo rejects
+        ``sudo_password``, these two values identify the account. The password is then not tried on
+        that account again for a while, to avoid a lockout.
         """
         self._host = host
         self._sudo_password = sudo_password
@@ -86,10 +87,11 @@ class CommandTransport(abc.ABC):
         return self._perform(command, BytesFeed(stdin), out, timeout, capture=out)
 
     def _prepared(self, command: Command, timeout: float) -> Command:
-        """Return a copy of a command that is ready to send to the host.
+        """Return a copy of a command with sudo set up and with no secrets in its arguments.
 
-        If `become` is `ROOT_IF_PASSWORD`, it becomes root only if sudo needs a password and one was
-        given. A command that uses sudo gets the password. Secrets move from its arguments to stdin.
+        The special `become` value `ROOT_IF_PASSWORD` is replaced by "root" if sudo requires a
+        password and the user supplied one. Otherwise it is replaced by None (no sudo). A command
+        that uses sudo is set up to answer the password prompt. Secrets are sent on stdin.
         """
         if command.become == ROOT_IF_PASSWORD:
             as_root = self._sudo_password and self._asks_password(timeout)

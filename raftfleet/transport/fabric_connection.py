@@ -160,7 +160,10 @@ class _LocalConnection(_InventoryConnection):
         return self.config.runners.local(self)
 
     def put(self, local: Any, remote: str | None = None, preserve_mode: bool = True) -> None:  # noqa: FBT001, FBT002 - Fabric's signature
-        """Copy a file or a file object. A relative ``remote`` is in the home directory."""
+        """Implement Fabric's upload as a local copy from ``local`` to the path ``remote``.
+
+        ``local`` is a path or a file object. A relative ``remote`` starts at the home directory.
+        """
         target = Path.home() / (remote or "")
         if hasattr(local, "read"):
             local.seek(0)
@@ -171,7 +174,10 @@ class _LocalConnection(_InventoryConnection):
             (shutil.copy if preserve_mode else shutil.copyfile)(local, target)
 
     def get(self, remote: str, local: Any = None, preserve_mode: bool = True) -> None:  # noqa: FBT001, FBT002 - Fabric's signature
-        """Copy a file to a path or a file object. A relative ``remote`` is in the home directory."""
+        """Implement Fabric's download as a local copy from the path ``remote`` to ``local``.
+
+        ``local`` is a path or a file object. A relative ``remote`` starts at the home directory.
+        """
         source = Path.home() / remote
         if hasattr(local, "write"):
             local.write(source.read_bytes())

@@ -83,9 +83,9 @@ class _TransferJob(Record):
     def retry(self, once: Callable[[int], Transfer | None]) -> Transfer:
         """Attempt a file transfer until it completes, and return its result.
 
-        ``once(number)`` makes one attempt. It is called again if it returns None or its connection
-        breaks, until the attempts or the time run out. A host that is unreachable at the first
-        attempt is not retried.
+        ``once`` is a function that takes the attempt number and makes one attempt. It is called
+        again if it returns None or the connection breaks, until the attempt limit or the deadline
+        is reached. A host that is unreachable at the first attempt is not retried.
         """
         last_error: UnreachableError | None = None
         for attempt in attempts(self.deadline):

@@ -50,7 +50,11 @@ class Forwarder:
         self._spawn(self._accept)
 
     def _reserve(self) -> None:
-        """Open the SSH channel for the next local client, in place of any unused one."""
+        """Connect to the remote port in advance, so that a failure raises an error in the caller.
+
+        The next client of the forwarded local port uses this connection. An earlier connection that
+        was opened in advance and never used is closed.
+        """
         reserved = self._tunnel()
         with self._lock:
             closed = self._closed

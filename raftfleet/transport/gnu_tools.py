@@ -132,7 +132,10 @@ def _attributes(path: Path) -> tuple[int, int, int]:
 
 
 def _checksum(algorithm: str, arguments: list[str]) -> int:
-    """Emulate ``sha256sum [FILE...]``, ``sha256sum -c -`` and their siblings."""
+    """Emulate GNU's checksum tool for ``algorithm``, such as sha256sum, and return its exit status.
+
+    The supported forms are ``sha256sum [FILE...]`` and ``sha256sum -c -``.
+    """
 
     def digest(name: str) -> str:
         with sys.stdin.buffer if name == "-" else Path(name).open("rb") as file:

@@ -124,10 +124,10 @@ def read_public_key(path: Path) -> bytes | None:
 def find_certificates(
     path: Path | None, named: tuple[Path, ...], blob: bytes
 ) -> Iterator[tuple[Path, PublicBlob]]:
-    """Yield (file, certificate) for each SSH certificate of the public key ``blob``.
+    """Yield (file, certificate) for each SSH certificate that was issued for a public key.
 
-    The search covers the files in ``named``, and the ``-cert.pub`` file that belongs to the private
-    key file ``path``.
+    ``blob`` is that key in SSH wire format. ``named`` lists certificate files to check. If the
+    key's own file ``path`` is given, such as `id_rsa`, then `id_rsa-cert.pub` is checked too.
     """
     stem = path and (path.with_suffix("") if path.suffix == ".pub" else path)
     beside = (stem.with_name(f"{stem.name}-cert.pub"),) if stem else ()

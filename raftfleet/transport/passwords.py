@@ -95,10 +95,11 @@ class _History:
         self.first_use_on: dict[str, threading.Lock] = {}
 
     def check(self, place: str) -> None:
-        """Raise `PasswordWithheldError` if this password must not be sent to the host ``place``.
+        """Raise `PasswordWithheldError` if sending this password could lock the account.
 
-        To avoid an account lockout, a password is withheld from a host that recently rejected it.
-        It is withheld from all hosts if two recently rejected it and none has accepted it.
+        ``place`` is the address of the host that would receive the password. The error is raised if
+        that host recently rejected the password. It is also raised if two other hosts recently
+        rejected the password and no host has accepted it.
         """
         now = time.monotonic()
         recent = [name for name, at in dict(self.rejected).items() if now - at < _PAUSE]
@@ -161,10 +162,14 @@ def password_attempt(
 
 
 def _turn(history: _History, place: str, deadline: Deadline) -> threading.Lock | None:
-    """Wait until no other thread is trying out this password, so that failed logins stay few.
+    """Take the lock that permits one login attempt at a time with an unconfirmed password.
 
-    Once any host has accepted the password, only attempts on the same host ``place`` are awaited.
-    Returns a lock that the caller must release, or None if ``place`` has already accepted it.
+    This keeps parallel logins with a wrong password from locking the account. ``history`` holds the
+    password's earlier results, and ``place`` is the address of the host to log in to.
+
+    Until some host has accepted the password, all hosts share one lock. Afterwards each host has
+    its own. Returns the lock, which the caller must release, or None if ``place`` has already
+    accepted the password. Raises `TimeoutError` at the deadline.
     """
 
     def needed() -> threading.Lock | None:

@@ -148,7 +148,11 @@ def _one_session(transport: Transport) -> bool:
 
 
 def _clock(transport: Transport) -> tuple[float, float] | None:
-    """Return lower and upper bounds of the host's wall clock offset from the controller."""
+    """Return (minimum, maximum) of the seconds by which the host's clock is ahead of this one.
+
+    This compares the wall clocks of the host and the controller. The result is a range because of
+    the network round trip. It is None if the host's date(1) cannot print fractions of a second.
+    """
     sent = time.time()
     outcome = _run(transport, "date +%s.%N")
     received = time.time()

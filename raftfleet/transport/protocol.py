@@ -33,7 +33,10 @@ __all__ = [
 
 
 class SudoPrompt(Protocol):
-    """Answers sudo's password prompt. ``prompt_option`` is the argument for `sudo -p`."""
+    """The interface of an object that sends the password when sudo prompts for it.
+
+    ``prompt_option`` is the prompt text to pass to `sudo -p`, by which the prompt is recognised.
+    """
 
     prompt_option: str
 
@@ -158,13 +161,17 @@ class Transfer:
 
 @dataclass(frozen=True, slots=True)
 class Endpoint:
-    """The local address of a forwarded TCP port. Call `close` to stop forwarding.
+    """The controller's end of an SSH port forwarding (``ssh -L``) to a remote TCP port.
+
+    Clients connect to ``host`` and ``port`` on the controller. The other fields are functions.
 
     Attributes:
-        reserve: Connects to the remote port now, for the next local client. A client cannot tell
-            otherwise why a connection failed. It raises the errors of `Transport.tunnel`.
-        watch: Opens the SSH connection if necessary, and returns a function that tests whether
-            that same connection still works.
+        close: Stops the forwarding.
+        reserve: Connects to the remote port in advance. The next client uses that connection.
+            A failure raises the same errors as `Transport.tunnel`, which name the cause. Without
+            this call, the client would only see its own connection being reset.
+        watch: Opens the SSH connection if necessary, and returns a function. That function
+            returns False if this SSH connection has broken since, even after a reconnect.
     """
 
     host: str
@@ -292,7 +299,10 @@ class Transport(Protocol):
         ...
 
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:
-        """Forward a port on the controller to ``host:port`` through this transport's machine."""
+        """Open a port on the controller that is forwarded to ``host:port``, like ``ssh -L``.
+
+        The machine that this transport is connected to relays the traffic, and resolves ``host``.
+        """
         ...
 
     def tunnel(self, host: str, port: int, *, timeout: float) -> Tunnel:

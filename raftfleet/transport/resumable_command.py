@@ -146,17 +146,26 @@ class ResumableRunner:
 
 
 def _is_final(outcome: Lost) -> bool:
-    """Return whether reconnecting cannot recover a command's result, as after a host reboot."""
+    """Return whether a command's result is lost for good, so that reconnecting is pointless.
+
+    This is the case, for example, if the host has rebooted since the command started.
+    """
     return outcome.reason in _REASONS.values()
 
 
 def _recorded(command: Command, token: str, size: int, since: float, forget: str) -> Command:
     """Wrap a command in a script that stores its output and exit status on the host.
 
-    ``token`` identifies the command. If it was already started, the script waits for the stored
-    result instead of running it again. ``size`` is the length of its stdin. ``since`` is the
-    seconds since the first attempt (0 for that attempt), to detect a reboot in between. ``forget``
-    is the token of an earlier command whose stored result can be deleted.
+    If the wrapped command is sent again after a broken connection, the script waits for the stored
+    result and does not run the command a second time.
+
+    Args:
+        command: The command to wrap.
+        token: A unique ID of the command, which is the same in all attempts.
+        size: The length of the command's stdin, in bytes.
+        since: The seconds since the first attempt, or 0 in the first attempt. The script uses it
+            to detect a reboot between attempts.
+        forget: The ID of an earlier command, whose stored result the script deletes.
     """
     variables = {
         "token": token,

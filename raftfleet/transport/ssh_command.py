@@ -65,7 +65,11 @@ class _Wakeup(threading.Event):
         """
 
     def reset(self) -> None:
-        """Clear this threading event. Check for output afterwards, or its signal could be lost."""
+        """Clear this event, which signals activity on an SSH channel.
+
+        Check the channel for output after this call and before waiting again. Otherwise output that
+        arrived just before the call would go unnoticed.
+        """
         super().clear()
 
 

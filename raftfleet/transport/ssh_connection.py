@@ -112,7 +112,8 @@ class SshConnection:
     def hand_over(self) -> paramiko.SSHClient:
         """Return the underlying paramiko client, so that Fabric can use this connection directly.
 
-        This switches off raftfleet's own handling of closed channels, which Fabric does not expect.
+        raftfleet normally patches how paramiko acknowledges a closed SSH channel. This call
+        restores paramiko's standard behaviour on this connection, because Fabric relies on it.
         """
         # Other code expects paramiko to acknowledge by itself that the server closed a channel.
         stock = paramiko.Transport._channel_handler_table  # type: ignore[attr-defined]  # noqa: SLF001

@@ -1,4 +1,4 @@
-"""Lets a client library on the controller reach its servers from another host, through SSH."""
+"""Tunnel a client library's connections through SSH, so that they originate on another host."""
 
 from __future__ import annotations
 
@@ -22,10 +22,12 @@ _SSH_TIMEOUT = 15.0
 
 
 class Via:
-    """The forwarded ports through which one client reaches its servers from an SSH host.
+    """Tunnels one client's TCP connections through SSH, so that they originate on the SSH host.
 
-    The SSH host resolves the servers' names. ``timeout`` limits each connection attempt. The
-    attribute ``used`` is true once the client has called `route`.
+    The client, such as a database driver, runs on the controller. It calls `route` to get a local
+    address for each server. ``transport`` is the connection to the SSH host, which also resolves
+    the servers' names. ``timeout`` limits each connection attempt, in seconds. The attribute
+    ``used`` is true once the client has called `route`.
     """
 
     def __init__(self, transport: Transport, timeout: float) -> None:
@@ -39,10 +41,11 @@ class Via:
         self._failure: UnreachableError | None = None
 
     def route(self, host: str, port: int) -> tuple[str, int]:
-        """Connect to a server from the SSH host, and return the local address of that connection.
+        """Return a local (address, port) that is tunnelled through SSH to the server ``host:port``.
 
-        Call this before each connection. It raises `ConnectionRefusedError` or `TimeoutError` as a
-        direct connection would, and `ConnectionAbortedError` if the SSH connection fails.
+        Call this each time before the client connects, because it also opens the connection from
+        the SSH host to the server. Raises `ConnectionRefusedError` or `TimeoutError` as a direct
+        connection would, and `ConnectionAbortedError` if the SSH connection fails.
         """
         self.used = True
         # The caller might give up, and ask for the reason, while SSH is still connecting.
@@ -70,10 +73,10 @@ class Via:
         return endpoint.host, endpoint.port
 
     def failure(self) -> UnreachableError | None:
-        """Return the error of the client's SSH connection, or None if that connection works.
+        """Return an error if the client's SSH tunnel is broken, or None if it works.
 
-        Call this after an operation has failed. An error means that the failure is no evidence
-        about the server. The check can take a second.
+        Call this after a client's request has failed. If an error is returned, the SSH tunnel may
+        have caused the failure, so the server must not be blamed. The check can take a second.
         """
         if self._failure or self._is_connected():
             return self._failure

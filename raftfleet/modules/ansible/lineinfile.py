@@ -212,10 +212,10 @@ class _LineEdit(Record, frozen=True, kw_only=True):
         return None if not matches else matches[0] if self.first else matches[-1]
 
     def _position(self, lines: list[str]) -> tuple[int | None, int | None]:
-        """Return the pair (index at which the task's `line` exists, index at which to insert it).
+        """Search a file's ``lines`` for the task's `line`, and for the place at which to insert it.
 
-        The first index is None if the line was not found. The second index is None if `insertafter`
-        or `insertbefore` matches no line.
+        Return the two indexes as (existing, insert_at). The first is None if the line was not
+        found. The second is None if `insertafter` or `insertbefore` matches no line.
         """
         existing = position = None
         for index, line in enumerate(lines):
@@ -228,10 +228,10 @@ class _LineEdit(Record, frozen=True, kw_only=True):
         return existing, position
 
     def _is_in_place(self, lines: list[str], position: int) -> bool:
-        """Return whether the line to insert is already at index ``position``, to avoid a duplicate.
+        """Return whether the task's `line` is already at the insertion index ``position``.
 
-        With `insertafter` and `firstmatch`, the search for an existing copy stops at the first
-        match, so it misses a copy on the following line.
+        This extra check prevents a duplicate line with `insertafter` and `firstmatch`. The main
+        search then stops at the first `insertafter` match, and never sees the line after it.
         """
         return not self.before and position < len(lines) and _bare(lines[position]) == self.line
 

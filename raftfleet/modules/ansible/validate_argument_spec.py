@@ -63,7 +63,11 @@ class ValidateArgumentSpec(TaskModule):
 def _errors(
     declared: Mapping[str, Any], given: Mapping[str, Any], parent: str = ""
 ) -> Iterator[str]:
-    """Yield a message for each invalid value. ``parent`` names the enclosing variable."""
+    """Yield an error message for each variable in ``given`` that is undeclared, invalid or missing.
+
+    ``declared`` is the argument specification. When the keys of a dict variable are checked,
+    ``parent`` is the name of that variable.
+    """
     given = {name: value for name, value in given.items() if not isinstance(value, Omit)}
     location = f" found in {parent}" if parent else ""
     names = {

@@ -185,10 +185,10 @@ def _wait(host: OnHost, observe: Callable[[float], _Observation], timeout: float
 
 
 def _poll_function(host: OnHost, arguments: Mapping[str, Any]) -> Callable[[float], _Observation]:
-    """Return a function ``poll(seconds)`` that waits that long for a `wait_for` task's condition.
+    """Return a function that waits up to a given number of seconds for a `wait_for` condition.
 
-    Its result has whether the condition was met, and a text for the timeout message, such as
-    "127.0.0.1:80 does not accept connections".
+    That function returns whether the condition was met, together with a text for the timeout
+    message, such as "127.0.0.1:80 does not accept connections".
     """
     gone = arguments["state"] in _ABSENT
     max_interval = arguments["sleep"]

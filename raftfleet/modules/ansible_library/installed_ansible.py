@@ -80,7 +80,11 @@ def ansible_connection(known_hosts: Path, defaults: Mapping[str, object]) -> Ans
 
 
 def _password_variable(name: str, password: Password) -> dict[str, str]:
-    """Return an inventory variable with a password, encoded so that it is not taken for a template."""
+    """Return {name: password} for an Ansible inventory, or {} if there is no password.
+
+    The value is the template `{{ 'BASE64' | b64decode }}`. If the password were written directly,
+    Ansible would evaluate any `{{` in it as Jinja code.
+    """
     encoded = base64.b64encode(password.text.encode(errors="surrogateescape")).decode()
     return {name: f"{{{{ '{encoded}' | b64decode }}}}"} if password else {}
 

@@ -202,9 +202,9 @@ class AnsibleRun:
 
 
 def _write_inventory(path: Path, hosts: Mapping[str, Any]) -> list[VaultPassword]:
-    """Write an Ansible inventory, and return the vault passwords that are needed to read it.
+    """Write an Ansible inventory file, encrypting it with ansible-vault if it could hold a secret.
 
-    If it could contain a secret, it is encrypted with a random password.
+    Return a list with the random vault password that was used, or [] if the file is not encrypted.
     """
     content = json.dumps({"all": {"hosts": hosts}}).encode()
     keys = [VaultPassword(os.urandom(32).hex(), "raftfleet")] if concealed() else []

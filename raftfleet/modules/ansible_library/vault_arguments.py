@@ -22,9 +22,11 @@ __all__ = ["vault_arguments"]
 
 @contextmanager
 def vault_arguments(*more: VaultPassword) -> Iterator[tuple[list[str], list[int]]]:
-    """Yield `--vault-id` arguments for Ansible, and the file descriptors that it has to inherit.
+    """Provide vault passwords to an Ansible subprocess, for the duration of a `with` block.
 
-    Each vault password of this process, and each in ``more``, is written to a separate pipe.
+    Each password that raftfleet was given, and each in ``more``, is written to its own pipe. Yields
+    two lists: the `--vault-id` arguments that refer to the pipes, and the file descriptors that the
+    subprocess has to inherit.
     """
     arguments, descriptors = [], []
     with ExitStack() as cleanup:

@@ -13,8 +13,9 @@ def fabric_modules() -> LazyModules:
 
 
 def planned_fabric_modules(stub: object) -> LazyModules:
-    """Return the `fabric_task` module for `--plan`, which lists tasks without running them.
+    """Return the variant of the `fabric_task` module that is used with the option `--plan`.
 
-    ``stub`` is a function that replaces task modules with stand-ins that only record each call.
+    `--plan` lists a playbook's tasks without running them. ``stub`` is a function that replaces
+    task modules with stand-ins that only record each call.
     """
     return LazyModules({"fabric_task": "fabric.task:PlannedFabricTask"}, stub)

@@ -100,7 +100,11 @@ def with_dependencies(calls: list[Any]) -> Iterator[Call]:
 
 
 def _like_default(name: str, value: object, default: object) -> object:
-    """Convert text to the type of a parameter's default value, as the `fab` command does."""
+    """Convert a Fabric task's string argument to an int, float or bool, as the `fab` command does.
+
+    The type is that of ``default``, the default value of the task's parameter ``name``. With any
+    other default, ``value`` is returned unchanged. Raises `ValueError` if the conversion fails.
+    """
     if not isinstance(value, str) or not isinstance(default, int | float):
         return value
     with suppress(ValueError):
@@ -137,7 +141,10 @@ def _is_importable(path: Path) -> bool:
 
 
 def load_fabfile(path: Path) -> Fabfile:
-    """Import a fabfile, unless it is imported and unchanged. Raise `TaskError` if that fails."""
+    """Import a fabfile, or reuse an earlier import if the file has not changed since.
+
+    Raises `TaskError` if the import fails.
+    """
     file = path / "__init__.py" if path.is_dir() else path
     key = (path, file.stat().st_mtime_ns)
     with _lock:
@@ -177,7 +184,10 @@ def describe_exception(error: BaseException, fabfile: Path) -> str:
 
 
 def location(error: BaseException, fabfile: Path) -> str:
-    """Return the fabfile's last line in an exception's traceback, as " (FILE:LINE)", or ""."""
+    """Return where in the fabfile an exception was raised, such as " (fabfile.py:12)".
+
+    This is the innermost traceback frame that belongs to the fabfile. Return "" if there is none.
+    """
     for frame in reversed(traceback.extract_tb(error.__traceback__)):
         if Path(frame.filename).is_relative_to(fabfile):
             return f" ({Path(frame.filename).relative_to(fabfile.parent)}:{frame.lineno})"

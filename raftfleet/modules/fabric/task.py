@@ -138,9 +138,10 @@ class _HostCall:
         return self._run(self.call, options)
 
     def run_locally(self, tasks: list[Any], done: list[tuple[Call, Result]]) -> Result | None:
-        """Call pre- or post-tasks on the controller, and return the first failed result, if any.
+        """Run a Fabric task's pre- or post-tasks on the controller, stopping at the first failure.
 
-        ``done`` has the calls that have already run, with their results. They do not run again.
+        Return the failed result, or None if all succeed. ``done`` is a list of (call, result) pairs
+        that prevents repeats. A call in that list is not run again, and new calls are appended.
         """
         for call in with_dependencies(tasks):
             result = next((result for earlier, result in done if earlier == call), None)
@@ -183,7 +184,11 @@ class _HostCall:
 
 
 def _exit_status(error: BaseException | None, fabfile: Path) -> tuple[int, str]:
-    """Return the exit status that `fab` would have after an exception, and a description."""
+    """Return (exit status, error message) for a Fabric task that raised ``error``.
+
+    The status is the one with which the `fab` command would exit. If ``error`` is None, the result
+    is (0, "").
+    """
     if error is None:
         return 0, ""
     place = location(error, fabfile)
@@ -211,7 +216,7 @@ def _exit_status(error: BaseException | None, fabfile: Path) -> tuple[int, str]:
 
 
 def _plain(value: object) -> object:
-    """Convert a Fabric task's return value to data that can be registered and journalled."""
+    """Convert a Fabric task's return value to JSON-compatible data for the task's result."""
 
     def convert(item: object) -> object:
         if isinstance(item, CommandResult):

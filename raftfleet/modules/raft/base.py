@@ -100,10 +100,12 @@ class RaftModule(TaskModule):
     def operation_result(
         self, problem: str, values: Mapping[str, Any], nodes: Iterable[str]
     ) -> Result:
-        """Return the result of a switchover or maintenance task. ``problem`` is why it failed, or "".
+        """Build the task result for a switchover or maintenance operation on ``nodes``.
 
-        In a drill, a failure is left to the checks, so that the verdict is FAIL and not
-        INCONCLUSIVE. Outside a drill, it raises `TaskError`.
+        ``problem`` describes why the operation failed, or is "" on success. ``values`` are the
+        result's fields. Outside a drill, a problem raises `TaskError`. In a drill it only sets the
+        field `met` to false. A failed task would make the drill's verdict INCONCLUSIVE, whereas the
+        drill's checks report the problem as FAIL.
         """
         if problem and not self.control.in_drill:
             raise TaskError(

@@ -55,9 +55,9 @@ class FaultModule(RaftModule):
     The fault is injected immediately, unless the task sets `while` to wait for a condition.
 
     Arguments:
-        while: The condition to wait for, such as ``newly elected``.
-        who: The node that has to meet the condition, if that is not the fault's target. By default,
-            the fault is injected into the first of the nodes in ``node`` that meets the condition.
+        while: A condition on a node that triggers the fault, such as ``newly elected``.
+        who: The node to watch for the condition. By default the nodes in the ``node`` argument are
+            watched, and the fault is injected into the first one that meets the condition.
         within: The seconds to wait for the condition (default: enough for a few elections).
 
     If the condition does not occur in time, no fault is injected and the drill is inconclusive.
@@ -127,9 +127,10 @@ class FaultModule(RaftModule):
         raise NotImplementedError
 
     def _reject_wait_options(self, arguments: Mapping[str, Any], context: ModuleContext) -> None:
-        """Raise `TaskError` if a task has options that delay its fault, but no `while` condition.
+        """Raise `TaskError` if a task without a `while` argument sets `who`, `within` or `poll: 0`.
 
-        `who`, `within` and `poll: 0` only control how the task waits for that condition.
+        `while` delays the fault until a condition occurs. The three options only control that wait,
+        so they would have no effect.
         """
         given = [name for name in ("who", "within") if arguments[name] is not None]
         given += ["poll: 0"] if context.leave_after is not None else []

@@ -24,10 +24,11 @@ __all__ = ["HostWideModule"]
 
 
 class HostWideModule(FaultModule):
-    """A fault module whose `node` argument can reach beyond the cluster under test.
+    """The base class of fault modules that can also target whole hosts, zones and other clusters.
 
-    The argument accepts `host of NODE`, `zone of NODE`, `zone NAME` and the names of nodes in other
-    clusters. The result then also has the key `clusters`, which lists the target nodes by cluster.
+    The task's `node` argument then accepts `host of NODE`, `zone of NODE`, `zone NAME` and the
+    names of nodes in other clusters. With such a value, the result also has the key `clusters`,
+    which lists the target nodes by cluster.
     """
 
     whole_hosts: ClassVar[bool] = False
@@ -40,10 +41,10 @@ class HostWideModule(FaultModule):
         raise NotImplementedError
 
     def inject_across_clusters(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
-        """Inject a fault whose targets can span clusters, as with `node: zone NAME`.
+        """Inject a fault into nodes of several clusters, and return whether it took effect.
 
-        Subclasses call the method of ``fault`` for their kind of fault, such as `stop`, and return
-        whether it took effect.
+        This is used for targets such as `node: zone NAME`. ``fault`` holds the target nodes and has
+        one method per kind of fault. A subclass calls the matching method, such as `fault.stop`.
         """
         raise NotImplementedError
 

@@ -98,7 +98,11 @@ class RaftMaintenance(RaftModule):
     def _steps(
         self, operations: Sequence[MaintenanceOperation], nodes: Sequence[str]
     ) -> Iterator[tuple[MaintenanceOperation, str]]:
-        """Yield each maintenance command with each node that is to run it, followers first."""
+        """Yield the (maintenance command, node) pairs to run, in execution order.
+
+        Each command runs on the followers first and on the leader last. Nodes that are down or
+        cannot run the command are left out.
+        """
         for operation in operations:
             view = self.control.view
             excluded = {*view.down, *view.witnesses}

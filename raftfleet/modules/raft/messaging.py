@@ -1,4 +1,4 @@
-"""`raft_replicas` and `raft_deliver`: examine a message broker through one of its messaging clients."""
+"""`raft_replicas` and `raft_deliver`: check a message broker's replication and delivery."""
 
 from __future__ import annotations
 
@@ -24,7 +24,12 @@ class _MessagingModule(RaftModule):
     def with_client(
         self, name: str, context: ModuleContext, act: Callable[[Workload], str]
     ) -> Result:
-        """Call ``act`` with a messaging client. It returns a problem, which the drill's checks judge."""
+        """Run ``act`` on the drill's messaging client ``name``, and return the task's result.
+
+        ``act`` returns a description of the problem that it found, or "" if there is none. A
+        problem sets `met` to false but does not fail the task, because the drill's checks report it
+        later. The task is skipped if the client is unavailable. Raises `TaskError` outside a drill.
+        """
         control = self.checked_control(context)
         if not control.in_drill:
             raise TaskError(f"{self.name} works only in a drill", hint="add `drill:` to the play")
@@ -37,17 +42,21 @@ class _MessagingModule(RaftModule):
 
 
 class RaftReplicas(_MessagingModule):
-    """Wait until the in-sync replicas of each of the drill's partitions are those on running nodes.
+    """Wait until the broker's in-sync replicas (ISR) match the nodes that are running.
 
-    The task first starts the messaging workload of ``client``, if the drill does not run it yet. A
-    timeout fails the check `replicas-in-sync`. The result has the key `met`.
+    For each topic partition that the drill uses, replicas on stopped nodes have to leave the ISR,
+    and replicas on running nodes have to be in it. ``client`` names the messaging client to use.
+    The task starts that client's workload if the drill does not run it yet.
+
+    A timeout fails the drill's check `replicas-in-sync`. The result has the key `met`, which is
+    false after a timeout.
     """
 
     name = "raft_replicas"
     arguments = MappingProxyType({"client": Argument(required=True), "timeout": Argument("float")})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Wait for the lists of in-sync replicas to shrink or to recover."""
+        """Wait until the broker's in-sync replicas are exactly the replicas on running nodes."""
         messaging, timeout = self.control.writes.messaging, arguments["timeout"]
         return self.with_client(
             arguments["client"], context, lambda each: messaging.await_replicas(each, timeout)
@@ -55,10 +64,11 @@ class RaftReplicas(_MessagingModule):
 
 
 class RaftDeliver(_MessagingModule):
-    """Send ``count`` messages through ``node`` to a new subscriber there, and measure their latency.
+    """Send ``count`` messages through a broker node, and measure their delivery latency.
 
-    The check `delivery-sample` fails if a message does not arrive, or if the p99 latency exceeds
-    ``max_latency`` seconds. The result has the key `met`, which is true if all messages arrived.
+    The producer and a new subscriber both connect to ``node``. The drill's check `delivery-sample`
+    fails if a message does not arrive, or if the p99 latency exceeds ``max_latency`` seconds. The
+    result has the key `met`, which is true if all messages arrived.
     """
 
     name = "raft_deliver"

@@ -49,8 +49,8 @@ class Inherited(Record, frozen=True):
     def enter_role(self, use: RoleUse) -> Inherited:
         """Return the keywords and variables that the tasks inherit inside the role ``use``.
 
-        An imported or included role also inherits the parameters of the role that calls it. Those
-        take precedence over the parameters that the called role passes to its own dependencies.
+        If role A imports or includes role B, the tasks of B also inherit the parameters of A. In
+        B's dependencies, A's parameters override those that B passes to them.
         """
         inner = self.enter(use.settings)
         parent = self.uses[-1].parameters if use.imported and self.uses else {}

@@ -74,7 +74,10 @@ class ModuleCall(Record, frozen=True):
         return call.run_on(acting)
 
     def _complete(self) -> ModuleCall:
-        """Return this call with the module name evaluated and `module_defaults` applied."""
+        """Return this call with `module_defaults` merged into the task's arguments.
+
+        If the module name is a template, as in `action: "{{ name }}"`, it is evaluated too.
+        """
         task, defaults = self.job.task, self.job.inherited.settings.module_defaults
         if not defaults and not isinstance(task.module, TemplatedAction):
             return self

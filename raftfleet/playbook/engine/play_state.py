@@ -108,16 +108,18 @@ class PlayState(Record):
     def mark_active(self, role: Role, name: str) -> None:
         """Record that the host ``name`` has executed at least one task of ``role``.
 
-        A repeated role is skipped only on such hosts, and not on hosts that skipped all its tasks.
+        If the play lists the role again, this host can skip it as a duplicate. A host that skipped
+        all of the role's tasks is not recorded, so it gets to run the role again.
         """
         self.active.setdefault(role.path, set()).add(name)
 
     def pop_run_once_failures(self, failed: set[str]) -> set[str]:
-        """Return and forget the hosts in ``failed`` that failed only because of a `run_once` task.
+        """Return the hosts in ``failed`` whose only failure is a `run_once` task on another host.
 
-        If a `run_once` task fails on one host, the other hosts fail too. Those other hosts skip the
-        `rescue` section of the innermost block, but an outer block can rescue them. Call this at
-        the end of every block, role and task list of a play.
+        A `run_once` task runs on one host, but its failure also fails all other hosts. Those other
+        hosts skip the `rescue` section of the innermost block. This call clears their special
+        status, so that an outer block can rescue them. Call it at the end of every block, role and
+        task list of a play.
         """
         failed_run_once = self.failed_run_once & failed
         self.failed_run_once -= failed_run_once

@@ -112,8 +112,9 @@ class Recorder:
     ) -> None:
         """Record a progress message of a running task, such as a retry, in the journal.
 
-        ``number`` identifies the task. ``done`` of ``total`` units of work, such as bytes, are
-        complete. ``left`` is the number of remaining retries. ``secret`` censors the message.
+        ``number`` is the task's sequence number. ``done`` and ``total`` measure the progress, for
+        example in bytes of an upload. ``left`` is the number of remaining retries. If ``secret`` is
+        true, as with `no_log`, the message is censored.
         """
         shown = CENSORED if secret else str(text)
         self._write(

@@ -71,10 +71,10 @@ def masked_diff(diff: Any, secrets: Collection[str]) -> Any:
 
 
 def _mark_new_lines(before: str, after: str, shown: str) -> str:
-    """Append "(new)" to masked secrets on the changed lines of a file, so that a diff shows them.
+    """Return ``shown`` with "(new)" appended to the masked secret on each line that has changed.
 
-    ``before`` and ``after`` are the file's real contents. ``shown`` is ``after`` with its secrets
-    masked, and is the text that is returned with the additions.
+    ``before`` and ``after`` are a file's old and new text. ``shown`` is the new text with its
+    secrets masked. Without the suffix, a line whose secret changed would not appear in the diff.
     """
     real, lines = after.splitlines(keepends=True), shown.splitlines(keepends=True)
     if len(real) != len(lines):

@@ -47,11 +47,11 @@ class SharedCall:
 
     @contextmanager
     def host(self) -> Iterator[None]:
-        """Announce that the current thread handles one host of the task, for the `with` block.
+        """Register the current thread as handling one host of the task, during a `with` block.
 
-        Some modules process all hosts in a single `run_all` call. That call waits until each
-        announced thread has either submitted its host's arguments with `run` or left the `with`
-        block.
+        Each host has its own thread, but the module runs all hosts in a single `run_all` call. That
+        call is delayed until every registered thread has either submitted its host's arguments with
+        `run` or left the `with` block.
         """
         with self._changed:
             self._expected -= 1

@@ -96,9 +96,10 @@ class LinearStrategy:
         return self._any_selected((task,), inherited.settings.tags)
 
     def _always_runs(self, inherited: Inherited) -> bool:
-        """Return whether a task tagged `always` would run under `--tags` and `--skip-tags`.
+        """Return whether a task with the tag `always` would run here, given the tag options.
 
-        Such a task is skipped if, for example, `--skip-tags` names a tag that it inherits.
+        The tags in ``inherited``, from the enclosing play, roles and blocks, count too. For
+        example, the result is False if `--skip-tags` names one of them.
         """
         return self.run.services.options.selection.takes(inherited.settings.tags | _ALWAYS)
 

@@ -282,7 +282,11 @@ class Variables:
 
 
 class _Merged(Mapping[str, Any]):
-    """A view of several variable layers, highest precedence first, that merges dicts on access."""
+    """A read-only view of several sets of variables, as with Ansible's `hash_behaviour = merge`.
+
+    ``layers`` are ordered from highest to lowest precedence. If a variable is a dict in several
+    layers, reading it merges those dicts.
+    """
 
     def __init__(self, layers: Sequence[Mapping[str, Any]]) -> None:
         self._layers = tuple(layer for layer in layers if layer)

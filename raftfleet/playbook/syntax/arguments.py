@@ -227,7 +227,10 @@ def check_arguments(
 def decimal_mode_warnings(
     module: ArgumentSpec, given: MarkedDict
 ) -> Iterator[tuple[str, Mark | None]]:
-    """Yield a warning for each file mode such as 644, which Ansible treats as decimal."""
+    """Yield (warning, position) for each file mode without a leading zero, such as `mode: 644`.
+
+    Ansible reads such a number as decimal, although the author almost certainly meant octal.
+    """
     for name, value in given.items():
         argument = module.arguments.get(name)
         if argument is None or argument.kind != "mode" or isinstance(value, Octal):

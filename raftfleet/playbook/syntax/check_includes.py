@@ -44,10 +44,10 @@ _INCLUDES: Final = ("include_tasks", "include_role")
 
 
 class RunCertainty(enum.IntEnum):
-    """Whether a task is certain to run, which decides if an error in it is fatal at load time.
+    """How certain it is that a task will run and that an error in it will fail the play.
 
-    An invalid task that always runs stops the playbook before it starts. An invalid task that has
-    `when` or `ignore_errors` does not.
+    This decides whether an invalid task is fatal when the playbook is loaded. An invalid task that
+    always runs stops the playbook before it starts. One with `when` or `ignore_errors` does not.
     """
 
     SURELY = 0

@@ -114,7 +114,11 @@ def walk(nodes: Iterable[Node]) -> Iterator[Node]:
 
 
 def _walk(nodes: Iterable[Node], *, skipped: bool = False) -> Iterator[tuple[Node, bool]]:
-    """Yield each task, block and role recursively, paired with whether a `when` applies to it."""
+    """Yield (node, conditional) for each task, block and role, recursively.
+
+    ``conditional`` is true if the node, or a block or role around it, has a `when`. ``skipped``
+    passes that value down in the recursion.
+    """
     for node in nodes:
         conditional = skipped or bool(node.settings.conditions)
         yield node, conditional

@@ -164,7 +164,10 @@ class LazyContext(Context):
 
 
 class _LazyTemplate(Template):
-    """A template that passes its scope to included templates without evaluating all of it."""
+    """A Jinja template whose variables stay lazily evaluated across `{% include %}`.
+
+    Jinja's own class would copy, and therefore evaluate, every variable.
+    """
 
     def new_context(
         self,
@@ -232,9 +235,10 @@ class _Environment(SandboxedEnvironment):
 
 
 def _output_frame(template: types.GeneratorType[Any, Any, Any]) -> types.FrameType | None:
-    """Return the Python stack frame of the template that is currently being rendered.
+    """Return the Python stack frame of the innermost Jinja template that is being rendered.
 
-    This is ``template`` itself, or a template that it includes or extends.
+    ``template`` is the generator that renders the outermost template. The frame belongs to that
+    template, or to a template that it includes or extends.
     """
     while True:
         frame = template.gi_frame

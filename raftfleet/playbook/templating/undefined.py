@@ -90,8 +90,8 @@ class Missing(StrictUndefined):
     def has_template_error(self) -> bool:
         """Whether the variable exists but its template has an error, such as a division by zero.
 
-        The `default()` filter must not hide such an error. Using an undefined variable does not
-        count.
+        The `default()` filter must not hide such an error. This is False if the template failed
+        only because it refers to an undefined variable.
         """
         return self._failure is not None and not self._failure.undefined
 

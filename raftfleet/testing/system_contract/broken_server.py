@@ -84,7 +84,10 @@ class MeasuredAccess:
         return [self.ask(query, timeout=timeout) for query in questions]
 
     def carried(self, key: str) -> bool:
-        """Return whether a database key appears in any request sent: plain, URL-encoded or in base64."""
+        """Return whether any request that was sent to the node contained the database key ``key``.
+
+        The key is searched for as plain text, URL-encoded and in base64.
+        """
         forms = (key.encode(), quote(key, safe="").encode(), base64.b64encode(key.encode()))
         return any(form in content for content in self.sent for form in forms)
 

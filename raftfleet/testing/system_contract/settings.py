@@ -138,7 +138,11 @@ class SettingsContract(ContractBase):
                 breach("Deploy.command", f"{line!r} must run the program with exec")
 
     def test_a_running_node_shows_how_it_is_set_up(self, cluster: RunningCluster) -> None:
-        """Check that the adapter derives a node's ID and ports from its process and files."""
+        """Check that the adapter can discover a running node's settings without the inventory.
+
+        The node's ID and ports have to follow from its command line, environment and configuration
+        files.
+        """
         system = cluster.system
         discovery = part(system.discovery, "discovery", system)
         if cluster.cluster is None or cluster.folder is None:

@@ -146,10 +146,11 @@ class Attributes(Record, frozen=True):
         return [f"{command} {word(path)}" for command in self.commands("-Rc", "chmod -Rc --")]
 
     def commands(self, options: str, chmod: str) -> list[str]:
-        """Return chown, chgrp and chmod commands for these attributes, without the file paths.
+        """Return the chown, chgrp and chmod commands that set this owner, group and mode.
 
-        For example, ``commands("-Rc", "chmod -Rc --")`` can return
-        ``["chown -Rc -- alice", "chmod -Rc -- u+x"]``. The caller appends the paths.
+        ``options`` are the options for chown and chgrp. ``chmod`` is the chmod command up to the
+        mode. For example, ``commands("-Rc", "chmod -Rc --")`` can return ``["chown -Rc -- alice",
+        "chmod -Rc -- u+x"]``. The caller appends the file paths.
         """
         owners = (("chown", self.owner), ("chgrp", self.group))
         commands = [

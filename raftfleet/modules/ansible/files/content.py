@@ -71,10 +71,10 @@ def is_encrypted_file(path: Path) -> bool:
 
 
 def decrypted(source: Path, *, decrypt: bool) -> Path | bytes:
-    """Return a source file in the form in which to copy it: decrypted bytes, or its own path.
+    """Return the decrypted content of an ansible-vault file, or the path of any other file.
 
-    The result is bytes only if the file is encrypted with ansible-vault and ``decrypt`` is true.
-    Raise `TaskError` if the file cannot be read or decrypted.
+    If ``decrypt`` is false, the path ``source`` is always returned unchanged. Raise `TaskError` if
+    the file cannot be read or decrypted.
     """
     try:
         if not (decrypt and is_encrypted_file(source)):

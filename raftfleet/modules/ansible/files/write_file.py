@@ -119,10 +119,10 @@ def _require(checksum: str | None, sha1: str) -> None:
 
 
 def _can_write_unchecked(host: OnHost, path: str, safeguards: BackupAndValidate) -> bool:
-    """Return whether one shell command can both inspect and write a file, to save a round trip.
+    """Return whether a file can be written without first inspecting it in a separate command.
 
-    The file has to be inspected first in check mode, with `validate`, if the path ends with a
-    slash, or if writing requires the cluster lock.
+    That saves a round trip. It is not possible in check mode, if the task has a `validate` command,
+    if ``path`` ends with a slash, or if the write requires this run to hold the cluster lock.
     """
     inspect_first = (
         host.context.check_mode or host.fenced is not None or safeguards.validate is not None
@@ -309,11 +309,15 @@ def _attribute_commands(wanted: Attributes, mode: int, before: RemoteFile | None
 def _ownership_command(
     tool: str, name: str, number: str, wanted: str | None, old_id: int | None
 ) -> str:
-    """Return shell code that runs ``tool`` (chown or chgrp) on a new file if necessary.
+    """Return shell code that sets the owner or the group of a newly written file, if it differs.
 
-    ``name`` and ``number`` are the shell variables that hold the file's present owner or group, by
-    name and by ID. ``wanted`` is the owner or group that the task requests. If it is None, the code
-    tries to keep ``old_id``, the ID of the replaced file's owner or group, and ignores a failure.
+    Args:
+        tool: "chown" to set the owner, or "chgrp" to set the group.
+        name: The shell variable that holds the name of the file's present owner or group.
+        number: The shell variable that holds the corresponding numeric ID.
+        wanted: The owner or group that the task requests, or None.
+        old_id: The UID or GID of the file that is being replaced. If ``wanted`` is None, the code
+            tries to apply this ID, and ignores a failure.
     """
     if wanted is not None:
         quoted = quote_name(wanted)

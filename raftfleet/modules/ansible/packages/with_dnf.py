@@ -212,11 +212,12 @@ class Packages:
             self.failures.append(f"{name} {error}")
 
     def mark_upgrade(self, name: str, *, upgrade: bool) -> bool | None:
-        """Add the upgrade of an installed package to the dnf transaction, if ``upgrade`` is set.
+        """Check whether a package is installed and, if ``upgrade`` is true, schedule its upgrade.
 
         Returns:
             True: The package is installed, and the caller has nothing more to do.
-            False: The caller still has to install ``name``, which is a glob or a downgrade.
+            False: The caller still has to install ``name``. It is a glob that could match further
+                packages, or it requests a permitted downgrade.
             None: The package is not installed.
         """
         subject = dnf.subject.Subject(name)

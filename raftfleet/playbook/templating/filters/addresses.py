@@ -79,7 +79,10 @@ class ParsedAddress(Record, frozen=True):
         return shown(type(self.ip)(number))
 
     def near(self, steps: int) -> str | None:
-        """Return this address plus ``steps``, or None if that is not a usable host address."""
+        """Return the IP address that is ``steps`` addresses after this one (before, if negative).
+
+        Return None if the result is not a usable host address in the same network.
+        """
         first, last = self.usable
         number = int(self.ip) + steps
         return self.at(number) if self.size > 1 and first <= number <= last else None
@@ -271,10 +274,10 @@ def _contains(outer: Network, inner: Network) -> bool:
 
 
 def _filter(version: int | None = None, *, keep: bool = False) -> Callable[..., Any]:
-    """Build the Jinja filter `ipaddr`, or `ipv4` or `ipv6` if ``version`` is given.
+    """Build one of the Jinja filters `ipaddr`, `ipv4`, `ipv6` and `ipwrap`.
 
-    If ``keep`` is true, build `ipwrap`, which puts IPv6 addresses in brackets and returns all other
-    values unchanged.
+    The default is `ipaddr`. A ``version`` of 4 or 6 gives `ipv4` or `ipv6`. ``keep=True`` gives
+    `ipwrap`, which puts IPv6 addresses in brackets and returns all other values unchanged.
     """
 
     def ipaddr(value: Any, query: Any = "") -> Any:

@@ -338,11 +338,11 @@ def _deep_matcher(how: str) -> Callable[[str, str], bool]:
 
 
 def _deep_keep_keys(data: Any, target: list[str], matching_parameter: str = "equality") -> Any:
-    """Implement `ansible.utils.keep_keys`: keep only the keys in ``target``, in nested data.
+    """Implement `ansible.utils.keep_keys`: drop all keys, at any depth, except ``target``.
 
-    A key is also kept if a kept key is nested below it. ``matching_parameter``, such as
-    `starts_with`, selects how keys are compared with ``target``. A key whose value is a list or a
-    dict has to match exactly.
+    The parent keys that lead to a matching key are kept too. ``matching_parameter``, such as
+    `starts_with`, selects how keys are compared with ``target``. It does not apply to a key whose
+    value is a list or a dict, which is always compared for equality.
     """
     matches = _deep_matcher(matching_parameter)
 
