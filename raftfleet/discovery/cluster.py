@@ -114,7 +114,10 @@ def find_clusters(
 
 
 def _nodes_of(found: Search, system: System, group: str, named: str = "") -> FoundCluster:
-    """Read the configuration of all nodes of one product. They need not form a single cluster."""
+    """Read the configuration of every discovered node that runs the product ``system``.
+
+    The nodes are returned as one `FoundCluster`, even if they belong to several clusters.
+    """
     selected = [
         (host, f"{name}{named}", process)
         for host in found.running

@@ -1,4 +1,4 @@
-"""The data with which a drill declares where it applies and which validation suites include it."""
+"""A drill's `requires:` and `suite:` settings: where it can run, and when `validate` runs it."""
 
 from __future__ import annotations
 

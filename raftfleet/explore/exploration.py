@@ -95,7 +95,10 @@ class Exploration:
                 return shrinker.shortest
 
     def _found(self, checks: Sequence[str]) -> Shrinker:
-        """Save the most recent fault sequence as a failure of these checks."""
+        """Note that the latest fault sequence violated ``checks``, and return a `Shrinker` for it.
+
+        The `Shrinker` can then search for a shorter sequence that causes the same failure.
+        """
         file = self.trials.folder / f"found-{len(self._shrinkers) + 1}.yml"
         self._shrinkers.append(Shrinker(self.trials, checks, file, self._notify))
         return self._shrinkers[-1]

@@ -138,5 +138,5 @@ class _DateRecorder:
         return self._access.ask(question, timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Wait for the next responses to queries that the node's host sends in a loop."""
+        """Return the node's next response to each polled query, as `Access.latest` does."""
         return self._access.latest(questions, timeout=timeout)

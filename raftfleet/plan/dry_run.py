@@ -81,7 +81,7 @@ class RelatedClusters(Protocol):
 
 
 class Messaging(Protocol):
-    """The source of the messaging workloads that a dry run lists."""
+    """Tells a dry run which messaging clients, such as Kafka's, a drill would run."""
 
     def selection(self, nodes: Sequence[Node]) -> Selection: ...
 

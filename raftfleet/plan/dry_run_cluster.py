@@ -653,9 +653,9 @@ class DryRunCluster:
         return list(self.view.up) if self.margin < 0 else []
 
     def declare_inconclusive(self, reason: str) -> bool:
-        """Record in the plan why the drill would be inconclusive.
+        """Record in the dry run's plan why the drill would be inconclusive, and return True.
 
-        On a real cluster, the result says whether a drill is running. Here it is always True.
+        The same method of a real cluster returns False if no drill is running.
         """
         what, skipped, _ = reason.partition(phrases.SKIPPED)
         self.inconclusive_reasons.append(reason)

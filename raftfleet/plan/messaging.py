@@ -30,7 +30,11 @@ class DryRunMessaging:
         self._selection = selection or Selection()
 
     def begin(self, *, needed: bool) -> None:
-        """Record the start. If the drill has not ``needed`` a workload, the user has to request it."""
+        """Add a dry-run step that creates topics or queues and starts producers and consumers.
+
+        The step is added only if the drill requires a workload (``needed``) or the user has asked
+        for messaging, as with `--messaging`.
+        """
         names = ", ".join(workload.name for workload in self._selection.workloads)
         self.is_running = bool(names) and (needed or self._selection.requested)
         if self.is_running:
@@ -42,14 +46,18 @@ class DryRunMessaging:
         return self._selection.workload(name)
 
     def await_replicas(self, workload: Workload, timeout: float | None) -> str:
-        """Record a wait for the in-sync replicas, which starts the workload if necessary."""
+        """Add a dry-run step that sends messages and waits for the in-sync replicas. Return ""."""
         self.is_running = True
         does = f"send {workload.name} messages, and wait for the in-sync replicas"
         self._plan.note("all", does, timeout or self._plan.wait_timeout)
         return ""
 
     def sample(self, workload: Workload, node: str, count: int, limit: float) -> str:
-        """Record that new clients of a node exchange ``count`` messages."""
+        """Add a dry-run step that sends and receives ``count`` messages through ``node``.
+
+        ``limit`` is the allowed latency of one message in seconds, from which the step's duration
+        is estimated.
+        """
         does = f"send and receive {count} {workload.name} messages"
         self._plan.note(node, does, _SET_UP + count * limit, "their topics are removed afterwards")
         return ""

@@ -186,9 +186,10 @@ def _known_log_size(control: Control) -> str:
 
 
 def _maintenance(control: Control, *, discarding: bool = False) -> str:
-    """Return why no node can run a maintenance command, or "" if one can.
+    """Return why no node can run any maintenance command, such as a compaction, or "" if one can.
 
-    ``discarding`` selects the commands that delete data irreversibly, instead of the other commands.
+    If ``discarding`` is true, only commands that delete data irreversibly are considered. Otherwise
+    the commands that keep all data are considered.
     """
     system = control.system
     commands = [each for each in system.maintenance if bool(each.discards) is discarding]

@@ -56,7 +56,10 @@ class SignalHandler:
         self._halted = self._signalled = False
 
     def halt(self) -> None:
-        """Stop the run as a signal does, but on raftfleet's own decision, as for a failed probe."""
+        """Stop the run as Ctrl-C would, but without counting it as an interruption by the user.
+
+        raftfleet calls this, for example, when a health probe has been failing for too long.
+        """
         self._halted = self._halted or not self.stop.is_set()
         self.stop.set()
         self._recorder.wake()

@@ -40,7 +40,10 @@ def endpoints_of(fleet: Fleet, connections: Connections) -> tuple[Endpoint, ...]
 
 
 def report_endpoints(fleet: Fleet, connections: Connections, say: Callable[[str], None]) -> None:
-    """Pass ``say`` a line for `--plan` about each client endpoint through which drills would write."""
+    """Describe each client endpoint that drills would write to, for the output of `--plan`.
+
+    ``say`` is a function that prints one line.
+    """
     for endpoint in endpoints_of(fleet, connections):
         via = f" via {endpoint.via}" if endpoint.via else ""
         client = endpoint.client.__name__

@@ -185,9 +185,10 @@ class Fleet:
 
     @cached_property
     def _joins_groups(self) -> bool:
-        """Whether all hosts count as one cluster, although their groups could be several clusters.
+        """Whether to treat all inventory hosts as one cluster, although they are in several groups.
 
-        Inventory groups that differ in no cluster variable can also be the sites of one cluster.
+        That is the case if the groups run the same product and none of them is selected. Such
+        groups can be the sites of one cluster, such as `east` and `west`.
         """
         return (
             self.cluster is None

@@ -96,7 +96,10 @@ def _finish_starts(control: Control, report: Callable[[str], None]) -> list[str]
 
 
 def _remove_endpoint_keys(session: Session, report: Callable[[str], None]) -> Iterator[ExitCode]:
-    """Delete the keys that earlier runs left behind client endpoints. Yield an exit code for each."""
+    """Delete the test keys that earlier runs wrote through client endpoints, such as a proxy.
+
+    Yields one exit code per attempted deletion, which shows whether it succeeded.
+    """
     try:
         endpoints = endpoints_of(session.fleet, session.connections)
     except UsageError as error:  # an invalid endpoint must not keep the cluster from being healed

@@ -41,9 +41,10 @@ class SessionMessaging:
         self._options = options
 
     def selection(self, nodes: Sequence[Node] = ()) -> Selection:
-        """Return the workloads that drills run. Raises `UsageError` if their settings are invalid.
+        """Return the messaging workloads that drills run. Raises `UsageError` for invalid settings.
 
-        ``nodes`` are the cluster's nodes with their actual settings. The default is the inventory's.
+        ``nodes`` are the cluster's nodes, with the settings that were discovered on their hosts. If
+        it is empty, the nodes are taken from the inventory.
         """
         return self._select(nodes, self._variable(_CLIENTS), everything=self._options.all_messaging)
 
@@ -83,7 +84,10 @@ class SessionMessaging:
         return Route(tunnel or address or "127.0.0.1", number, transport, options)
 
     def report(self, say: Callable[[str], None]) -> None:
-        """Pass ``say`` a line for `--plan` about each of the product's messaging clients."""
+        """Describe each messaging client and whether drills would run it, for `--plan`.
+
+        ``say`` is a function that prints one line.
+        """
         selection = self.selection()
         for workload in selection.workloads:
             plan = describe(workload, "raftfleet-", list(workload.addresses))
@@ -98,7 +102,11 @@ class SessionMessaging:
     def remove_residue(
         self, recorder: Recorder, clock: Clock, report: Callable[[str], None]
     ) -> Iterator[ExitCode]:
-        """Delete the topics and queues that earlier runs left behind. Yield an exit code for each."""
+        """Delete the topics and queues that earlier runs created and did not delete.
+
+        Yields one exit code per run and messaging client, which shows whether the deletion
+        succeeded.
+        """
         try:
             workloads = self._select((), None, everything=True).workloads
         except UsageError as error:  # invalid settings must not keep the cluster from being healed

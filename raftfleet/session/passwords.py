@@ -78,11 +78,14 @@ def read_passwords(
     ask_become_pass: bool = False,
     become_password_file: str | None = None,
 ) -> Passwords:
-    """Collect the passwords that command-line options and Ansible's settings name.
+    """Read the vault, SSH and sudo passwords from the configured files, scripts or prompts.
 
-    The keyword arguments are the options. An option that fails raises `UsageError`. A vault
-    password from the settings is read only when something has to be decrypted. An SSH or sudo
-    password from the settings that cannot be read causes a warning.
+    The keyword arguments correspond to command-line options such as `--ask-pass`. `UsageError` is
+    raised if a password that they request cannot be read.
+
+    ``ansible`` holds the settings from ansible.cfg and the environment. A vault password file that
+    is named there is read only when needed. An unreadable SSH or sudo password from there only
+    causes a warning.
     """
     settings = ansible.passwords
     ssh = _login_password("SSH", ask=ask_pass, file=connection_password_file)

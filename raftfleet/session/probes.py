@@ -84,7 +84,11 @@ class RunProbes:
         return Monitor(self._probes, self, self._recorder, self._clock)
 
     def _on_same_machine(self, probe: Probe) -> frozenset[str]:
-        """Return the inventory hosts on the machine that runs a probe's command or its Prometheus."""
+        """Return the inventory names of the machine on which a health probe depends.
+
+        That is the machine that runs the probe's command, or the Prometheus server that it queries.
+        One machine can have several inventory names. The result is empty for an HTTP probe.
+        """
         from raftfleet.cluster import identity_of  # noqa: PLC0415 - only for a cluster
 
         hosts = {

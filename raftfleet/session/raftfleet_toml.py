@@ -66,7 +66,7 @@ class Settings(Record, frozen=True, kw_only=True):
 
     @property
     def limits(self) -> dict[str, TimeLimit]:
-        """The limits for all clusters that are set, such as `max_failover`, by name."""
+        """The project-wide limits that `raftfleet.toml` sets, such as `max_failover`, by name."""
         limits = {name: getattr(self, name) for name in LIMITS.values()}
         return {name: value for name, value in limits.items() if value is not None}
 

@@ -597,10 +597,9 @@ class Session:
     def silent_host_timeout(self, hosts: Sequence[Host]) -> float | None:
         """Return how many seconds to wait for slow hosts after the first host has connected.
 
-        The result is finite only for read-only commands, which give up on slow hosts. Other
-        commands
-        wait for every connection attempt. They get None, which also means that failed connections
-        are retried later, or infinity if `RunOptions.retry` is off.
+        Only read-only commands give up on slow hosts and get a finite timeout. For other commands
+        the result is None (wait, and retry failed connections later), or infinity (wait, but do not
+        retry) if `RunOptions.retry` is off.
         """
         if not self.options.read_only:
             return None if self.options.retry else math.inf

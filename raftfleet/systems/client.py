@@ -45,10 +45,11 @@ class Target:
 
 
 class BaseClient(ABC):  # noqa: B024 - its subclasses have the abstract methods
-    """One connection of a workload. `Client` adds keys to it, and `MessagingClient` adds messages.
+    """The base class of workload clients. Each instance is one connection to the cluster.
 
-    raftfleet creates one instance per connection and never calls it from two threads at a time.
-    The constructor only validates the target, and `open` connects.
+    The subclass `Client` writes and reads keys, and `MessagingClient` sends and receives messages.
+    raftfleet never calls an instance from two threads at a time. The constructor only validates the
+    target, and `open` connects.
     """
 
     def __init__(self, target: Target) -> None:

@@ -757,9 +757,10 @@ class FastWrites(Protocol):
         ...
 
     def quota(self, at: Access, *, timeout: float) -> int | None:
-        """Return the `System.data_size` in bytes at which a node starts to reject writes.
+        """Return a node's storage quota: the data size in bytes at which it rejects writes.
 
-        Returns None if the product has no storage quota. Raises `AccessError`.
+        The quota is compared with `System.data_size`. Returns None if the product has no storage
+        quota. Raises `AccessError`.
         """
         ...
 
@@ -879,11 +880,14 @@ class Leadership(Protocol):
     """
 
     def query(self, at: Access) -> Query:
-        """Return the query for this node, with the current credentials. Must not send a request."""
+        """Build, but do not send, the query that asks a node whether it is leader.
+
+        The query has to include the current credentials, such as an authentication token.
+        """
         ...
 
     def groups(self, response: Response) -> Collection[str]:
-        """Return the Raft groups that a node leads according to its response to the query.
+        """Return the Raft groups that a node leads, given its response to `Leadership.query`.
 
         Raises `AccessError` if the response is an error or is malformed.
         """

@@ -188,7 +188,7 @@ def _unsaved_session(options: RunOptions) -> Session:
 
 
 def _why_unhealthy(session: Session) -> str:
-    """Wait until the nodes agree, and return why the cluster is not healthy, or "" if it is.
+    """Wait for the nodes to converge, and return why the cluster is unhealthy, or "" if healthy.
 
     Raises `UnreachableError` if a host does not respond.
     """

@@ -227,7 +227,7 @@ class Runner:
     def _on_each(
         self, jobs: Mapping[str, Job], options: RunOptions
     ) -> dict[str, Finished | Failure]:
-        """Carry out one job per cluster, and return the last reply for each cluster."""
+        """Run each cluster's job in a worker process, and return the results by cluster name."""
         waiting, replies = list(jobs), dict[str, Finished | Failure]()
         try:
             while len(replies) < len(jobs):
@@ -312,8 +312,9 @@ class _Run:
     def recovery_ended(self, activity: _Activity, trouble: str) -> str:
         """Record the end of the job that restores a cluster's health after a drill.
 
-        ``trouble`` is why the cluster is still unhealthy, which cancels its remaining drills, or
-        "". A failed health probe cancels them too. Returns why the cluster cannot be drilled any further, or "" if it can.
+        ``trouble`` is why the cluster is still unhealthy, or "" if it has recovered. The cluster's
+        remaining drills are cancelled if it is unhealthy, or if a health probe failed during the
+        drill. Returns the reason for cancelling them, or "".
         """
         del self.running[activity.cluster.name]
         if trouble:
@@ -324,7 +325,10 @@ class _Run:
         return activity.cluster.problem
 
     def _probe_problem(self, activity: _Activity) -> str:
-        """Return how a health probe prevented or ended a drill, unless that failure is accepted."""
+        """Return a message if a failing health probe kept a drill from starting or aborted it.
+
+        Returns "" otherwise, and for a probe violation that the user listed in `accepted_failures`.
+        """
         accepted = any(
             entry.drill == activity.drill.name and entry.check in {"", PROBES.name}
             for entry in activity.cluster.accepted

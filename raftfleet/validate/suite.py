@@ -110,7 +110,10 @@ def select_drills(
 
 
 def _permitted(drill: SuiteDrill, allowed: Collection[str]) -> SuiteDrill:
-    """Return a drill with the variables that its `vars_if_allowed` sets for these `--allow` values."""
+    """Return a copy of a drill with the extra variables that the user's `--allow` values enable.
+
+    The drill's playbook defines them under `vars_if_allowed`, for each `--allow` value.
+    """
     variables = dict(drill.suite.variables)
     for risk, more in drill.suite.variables_if_allowed.items():
         variables.update(more if risk in allowed else {})

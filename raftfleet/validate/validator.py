@@ -116,7 +116,8 @@ class Validator:
     def validate(self, *, resume: bool) -> tuple[Path, Result]:
         """Run the selected drills on all clusters, and return the output directory and the result.
 
-        With ``resume`` (`--continue`), only the drills that the latest invocation left are run.
+        With ``resume`` (`--continue`), the most recent `raftfleet validate` is continued, and only
+        its unfinished drills are run.
         """
         check_free_space(self._options.runs)
         with signals_as_ctrl_c():

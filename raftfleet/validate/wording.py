@@ -61,7 +61,10 @@ def duration(seconds: float) -> str:
 
 
 def measured(bounds: Bounds | None, digits: int = 1) -> str:
-    """Format the bounds of a measured duration, or return "-" if nothing was measured."""
+    """Format a measured duration for a report, or return "-" if ``bounds`` is None.
+
+    ``bounds`` is the (minimum, maximum) in seconds. A maximum of None means that it is unknown.
+    """
     if bounds is None:
         return "-"
     return duration_range(Interval(bounds[0], math.inf if bounds[1] is None else bounds[1]), digits)
@@ -117,7 +120,11 @@ def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
 
 
 def scope(cluster: ClusterResult) -> str:
-    """State through which paths a cluster's drills measured, or return "" if no drill ran."""
+    """Return a phrase for reports that states where a cluster's outages and losses were measured.
+
+    They can be measured directly on the nodes, through client endpoints or with messaging clients.
+    Returns "" if no drill reached a verdict.
+    """
     attempts = [drill.final for drill in cluster.drills if drill.final]
     endpoints = dict.fromkeys(name for attempt in attempts for name in attempt.endpoints)
     messaging = combined_scope(attempt.messaging for attempt in attempts)

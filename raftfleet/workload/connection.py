@@ -85,11 +85,12 @@ def describe_error(error: BaseException, client: type[BaseClient], target: Targe
 
 
 class Connector:
-    """Holds what all connections to one address share: the client class and any bug found in it.
+    """The state that all workload connections to one address share, such as their client class.
 
-    ``on_bug`` is called once, with the description of the first bug. ``transport`` is the SSH
-    connection through which clients connect, if any. ``on_tunnel_failure`` is called with the
-    duration and the error of each call that failed while that SSH connection was broken.
+    ``on_bug`` is called once, with a description of the first programming error that is detected in
+    the client class. ``transport`` is the SSH connection through which clients connect, if any.
+    ``on_tunnel_failure`` is called with the duration and the error of each call that failed while
+    that SSH connection was broken.
     """
 
     def __init__(
@@ -194,7 +195,7 @@ class BaseConnection:
             self._closing = thread
 
     def await_closed(self, timeout: float) -> None:
-        """Wait up to ``timeout`` seconds until the last closed client has really disconnected."""
+        """Wait up to ``timeout`` seconds for a background `close` of the connection to finish."""
         if self._closing is not None:
             self._closing.closed.wait(timeout)
 
@@ -204,7 +205,10 @@ class BaseConnection:
             thread.abandoned.set_result(None)
 
     def _failed(self, outcome: Refused | Unknown) -> Refused | Unknown:
-        """Return a failed outcome without credentials. An `Unknown` one closes the connection."""
+        """Return a copy of a failed operation's outcome, with credentials removed from its reason.
+
+        If the outcome is `Unknown`, the connection is also closed.
+        """
         reason = _cleaned(str(outcome.reason), self.target) or "the client gave no reason"
         if isinstance(outcome, Refused):
             return Refused(reason)
@@ -230,7 +234,11 @@ class BaseConnection:
         return result
 
     def _check_tunnel(self, via: Via | None, began: float) -> None:
-        """Raise `ClientError` if a broken SSH connection can explain the failure of a call."""
+        """After a failed client call, raise `ClientError` if the SSH tunnel ``via`` is broken.
+
+        The failure is then attributed to the tunnel and not to the cluster. ``began`` is the
+        monotonic time at which the call started.
+        """
         if via and (error := via.failure()):
             self.close()
             self._connector.on_tunnel_failure(time.monotonic() - began, error.message)

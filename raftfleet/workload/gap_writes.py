@@ -31,7 +31,10 @@ _RECENT: Final = 0.9
 
 
 class GapWrites:
-    """Makes every node's writer send a write whenever none has been acknowledged for a while."""
+    """Sends an extra write through every node whenever no write has been acknowledged for a while.
+
+    This distinguishes a real outage from the normal pause between two scheduled writes.
+    """
 
     def __init__(self, recorder: Recorder, clock: Clock) -> None:
         self._recorder = recorder
@@ -41,7 +44,11 @@ class GapWrites:
         self._thread: threading.Thread | None = None
 
     def begin(self, writers: Sequence[NodeWriter], period: float) -> None:
-        """Start filling gaps. ``writers`` has one writer per node, which writes every ``period`` s."""
+        """Start a thread that sends extra writes whenever acknowledgements stop arriving.
+
+        ``writers`` has one writer per node, and each normally writes every ``period`` seconds.
+        Nothing is started for a small cluster, whose regular writes are frequent enough.
+        """
         longest_gap = max(
             _SHORTEST_PERIOD, round(period * REFERENCE_NODES / max(1, len(writers)), 9)
         )

@@ -1,4 +1,4 @@
-"""The built-in workload client, which writes directly to one node, and its writer."""
+"""Sends a drill's test writes directly to one node at a fixed rate, and records each write."""
 
 from __future__ import annotations
 

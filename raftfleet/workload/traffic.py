@@ -260,10 +260,11 @@ class Traffic:
         before: Mapping[str, int] = MappingProxyType({}),
         node: str | None = None,
     ) -> str | None:
-        """Wait until ``each`` writes have been acknowledged through every live node, or through ``node``.
+        """Wait until every running node has acknowledged at least ``each`` writes.
 
-        ``before`` maps a node to its number of earlier writes, which do not count. Returns None on
-        success. On timeout, returns a message that names the nodes with too few writes.
+        If ``node`` is given, only that node is awaited. ``before`` maps a node to its number of
+        earlier writes, which do not count. Returns None on success. On timeout, returns a message
+        that names the nodes with too few writes.
         """
         deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
         what = f"{each} writes through {node or 'every node'}"

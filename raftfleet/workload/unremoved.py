@@ -29,10 +29,11 @@ E = TypeVar("E", EndpointDescribed, MessagingDescribed)
 def unremoved(
     runs: Path, created: type[E], removed: type[EndpointKeysRemoved | MessagingRemoved]
 ) -> Iterator[tuple[str, Journal, E]]:
-    """Yield (run name, journal, event) for each ``created`` event without a ``removed`` event.
+    """Find the test data, such as keys or topics, that earlier runs created and did not delete.
 
-    ``runs`` is the directory that contains the run directories. Data that a run kept on purpose, or
-    that a later run deleted, is omitted.
+    ``runs`` contains the run directories. ``created`` and ``removed`` are the types of the journal
+    events that record the creation and the deletion. Yields (run name, journal, creation event).
+    Data that a run kept on purpose, or that a later run deleted, is omitted.
     """
     journals = dict(_journals(runs, _tag(created), _tag(removed)))
     gone = {
@@ -53,7 +54,11 @@ def _tag(kind: type[Event]) -> bytes:
 
 
 def _journals(runs: Path, created: bytes, removed: bytes) -> Iterator[tuple[str, Journal]]:
-    """Yield (run name, journal) for each run in which the counts of two kinds of events differ."""
+    """Yield (run name, journal) for each run that left test data or deleted another run's data.
+
+    ``created`` and ``removed`` are the byte strings that mark creation and deletion events. To save
+    time, a journal is parsed only if its creations and successful deletions differ in number.
+    """
     for directory in (run for entry in list_runs(runs) for run in runs_of(entry)):
         with suppress(JournalError, OSError):  # a corrupt journal cannot identify its data
             file = journal_of(directory)

@@ -158,7 +158,7 @@ class _Watcher:
             subscription.close()
 
     def drain(self) -> None:
-        """Make the client stop as soon as it has received all acknowledged writes."""
+        """Make this watch client stop once it has been notified of every acknowledged write."""
         self._draining.set()
         if self._open is not None and self._is_done():
             self.leave(self._open[0], "")
@@ -178,7 +178,11 @@ class _Watcher:
             self.error = error
 
     def _watch(self) -> None:
-        """Subscribe again and again, until the writes have arrived or the time for them is up."""
+        """Keep a watch open, reconnecting through other nodes as needed, until the drill ends.
+
+        At the end of the drill, it returns once all acknowledged writes were received, the wait for
+        them has timed out, or the remaining connection attempts are used up.
+        """
         names = [*self._accesses]
         first = names.index(self._name)
         order, attempts_left = names[first:] + names[:first], len(names)
@@ -245,13 +249,16 @@ class _Watcher:
             self._recorder.record(WatchClosed(watcher=self._name, via=via, reason=str(error)))
 
     def _start_anew(self) -> None:
-        """Give up the changes that no node can deliver any more."""
+        """Restart the watch at the latest revision, and stop expecting the changes before it."""
         with self._lock:
             self._revision, self._began = None, float("inf")
             self._outstanding.clear()
 
     def _follow(self, via: str, subscription: Subscription) -> bool:
-        """Receive changes until the subscription ends. Return whether the final wait timed out."""
+        """Receive key changes from a watch on the node ``via`` until it ends, and record why.
+
+        Returns True if the drill is ending and some acknowledged writes did not arrive in time.
+        """
         self._open, reason, waited = (via, subscription), "", 0.0
         try:
             waited = self._receive(via, subscription)
@@ -270,7 +277,11 @@ class _Watcher:
         return waited > 0
 
     def _receive(self, via: str, subscription: Subscription) -> float:
-        """Read a subscription until it should be closed. Return the seconds of a wait in vain."""
+        """Receive key changes from a watch until the client is done or has to move to another node.
+
+        Normally returns 0. If acknowledged writes do not arrive in time at the end of the drill,
+        returns the number of seconds that the client waited for them.
+        """
         opened = previous = self._clock.monotonic()
         waited = 0.0
         # The node may have been lost before other threads could see this subscription.

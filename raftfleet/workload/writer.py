@@ -155,7 +155,7 @@ class Writer(ABC, Generic[C]):
 
     @abstractmethod
     def _new_client(self) -> C:
-        """Return a further client, because all existing clients are busy."""
+        """Create an additional client, for when all existing clients are busy with writes."""
 
     @abstractmethod
     def _started(self, period: float) -> None:

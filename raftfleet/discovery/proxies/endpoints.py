@@ -40,9 +40,10 @@ class Proposal(Record, frozen=True):
 
 
 class _Route(NamedTuple):
-    """A proxy's listener, with the nodes that connections to it can reach.
+    """An address on which a proxy listens, and the cluster nodes that it forwards connections to.
 
-    ``listener`` includes the settings that it takes over from proxies behind it.
+    If the proxy forwards to another proxy, such as HAProxy to PgBouncer, ``listener`` also includes
+    the second proxy's settings.
     """
 
     host: ProxyHost
@@ -65,9 +66,11 @@ class _Route(NamedTuple):
 def propose(
     hosts: Sequence[ProxyHost], ports: Sequence[ClientPort], in_inventory: Collection[str]
 ) -> Proposal:
-    """Return the endpoints through which applications can write to the nodes with these ports.
+    """Propose a value for `raft_endpoints`: the proxy addresses that forward writes to a cluster.
 
-    ``in_inventory`` names the hosts that an endpoint's `via` can refer to.
+    ``hosts`` holds the proxies on each host, and ``ports`` the client port of each cluster node.
+    ``in_inventory`` names the inventory hosts. An SSH tunnel to one of them can reach a proxy that
+    listens only on loopback.
     """
     network = _Network(hosts, ports)
     routes = [route for host in hosts for route in network.routes_of(host)]
@@ -131,7 +134,11 @@ class _Network:
     def routes_of(
         self, host: ProxyHost, port: int = 0, visited: frozenset[tuple[str, int]] = frozenset()
     ) -> Iterator[_Route]:
-        """Yield a host's listeners that lead to a node. If ``port`` is set, only those on that port."""
+        """Yield a route for each proxy address on ``host`` that forwards to a cluster node.
+
+        A non-zero ``port`` selects only that listening port. ``visited`` holds the (host, port)
+        pairs that were already followed, to avoid forwarding loops.
+        """
         for product, listeners in host.listeners.items():
             for listener in listeners:
                 hop = host.name, listener.port
@@ -183,7 +190,10 @@ class _Network:
         ]
 
     def direct_addresses(self) -> Iterator[tuple[str, str, ClientPort]]:
-        """Yield the virtual addresses that move between nodes' hosts and that no proxy listens on."""
+        """Yield the keepalived virtual IPs at which clients reach a node directly, without a proxy.
+
+        Each item is (name, IP address, client port of a node whose host can hold that address).
+        """
         for host in self._hosts:
             bound = {
                 listener.address

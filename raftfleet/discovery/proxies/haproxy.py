@@ -45,7 +45,10 @@ class _Section(Record):
     defaults: _Section | None = None
 
     def all(self, *keyword: str) -> list[list[str]]:
-        """Return the arguments of each line with a keyword, from the defaults if there is none."""
+        """Return the arguments of each line of this HAProxy section that starts with ``keyword``.
+
+        If the section has no such line, the lines of the `defaults` section are used.
+        """
         own = [line[len(keyword) :] for line in self.lines if line[: len(keyword)] == [*keyword]]
         arguments = [words for words in own if words]
         return arguments if own or not self.defaults else self.defaults.all(*keyword)
@@ -146,7 +149,10 @@ def _servers(backend: _Section, listening_port: int) -> Iterator[Server]:
 
 
 def _read_only(front: _Section, back: _Section) -> str:
-    """Return the evidence that a backend selects replicas, or "" if there is none."""
+    """Return why an HAProxy backend appears to route to read-only replicas, or "" if it does not.
+
+    The reason is based on the backend's health check, or on its name or its frontend's name.
+    """
     lines = back.all("option", "httpchk") + back.all("http-check") + back.all("tcp-check")
     checks = " ".join(word for line in lines for word in line)
     inverted = any(line[:2] == ["expect", "!"] or "503" in line for line in lines)

@@ -113,7 +113,10 @@ def _decoded(text: str) -> str:
 
 
 def _ports(transport: Transport, product: str) -> str:
-    """Return a sentence about the TCP ports that may belong to a proxy, or "" if there are none."""
+    """Describe the TCP ports on which a proxy may be listening, to append to an error message.
+
+    An example is ". It listens on TCP 5000, 5001". Returns "" if no such port is found.
+    """
     services = listening_services(transport) if product != "keepalived" else {}
     for program, subject in (
         (product.lower(), "It listens"),

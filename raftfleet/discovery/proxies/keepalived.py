@@ -37,7 +37,7 @@ class _Statement(Record):
 
     @property
     def server(self) -> Server | None:
-        """The address and port that follow the keyword, if there are any."""
+        """The (IP address, port) of a line such as `real_server 10.0.0.1 5432`, or else None."""
         valid = len(self.words) == 3 and is_address(self.words[1]) and self.words[2].isdecimal()
         return (normalized(self.words[1]), int(self.words[2])) if valid else None
 

@@ -29,10 +29,12 @@ __all__ = ["with_endpoints"]
 def with_endpoints(
     hosts: Sequence[Host], clusters: Sequence[FoundCluster], *, keeps_hosts: bool
 ) -> tuple[list[FoundCluster], list[str]]:
-    """Return the clusters with their proposed endpoints, and messages about unexplained proxies.
+    """Find the proxies on ``hosts``, and propose client endpoints for each discovered cluster.
 
-    ``keeps_hosts`` is whether hosts without a node are in the inventory that later commands use.
-    Nothing is proposed if the inventory already sets `raft_endpoints`.
+    Returns the clusters with their proposals, and messages about proxies that are unreadable or
+    forward to no node. ``keeps_hosts`` is true if the final inventory will contain all ``hosts``,
+    including those that run no node. Nothing is proposed if the inventory already sets
+    `raft_endpoints`.
     """
     if any("raft_endpoints" in host.variables for host in hosts):
         return list(clusters), []
@@ -66,7 +68,11 @@ def with_endpoints(
 
 
 def _client_port(system: System, member: FoundNode) -> ClientPort:
-    """Return the port for a node's clients. It is named after the driver, or `client`, or is first."""
+    """Return the port on which a node accepts client connections.
+
+    The port whose name is that of the product's driver, such as `postgresql`, is preferred. The
+    next choice is the port named `client`, and the last choice is the node's first port.
+    """
     node, ports = member.node, system.ports(member.node)
     port = min(ports, key=lambda port: (port.name != system.driver, port.name != "client"))
     scheme = node.variables.get("api_scheme")

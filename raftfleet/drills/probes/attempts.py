@@ -65,7 +65,11 @@ def no_response(probe: Probe, timeout: float) -> Health:
 
 
 def _unreachable(probe: Probe, reason: str) -> Health:
-    """Return the result for an unreachable server. Only the application's own server counts as failed."""
+    """Return a health probe's result when the server that it contacts is unreachable.
+
+    An HTTP probe contacts the application itself, so its result is "failed". An unreachable
+    Prometheus or SSH host reveals nothing about the application, so the result is "unknown".
+    """
     if probe.kind == "http":
         return Health("failed", reason)
     return Health("unknown", f"{probe.host or 'Prometheus'}: {reason}")

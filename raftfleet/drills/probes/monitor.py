@@ -50,7 +50,7 @@ class StoppedByProbe(InterruptedRun):
 
 
 class Surroundings(Protocol):
-    """The connections, faults and signals of a run, as far as health probes depend on them."""
+    """The interface through which the health probe monitor reaches hosts and stops the run."""
 
     def connect(self, host: str) -> Transport:
         """Return an open connection to an inventory host."""
@@ -105,7 +105,10 @@ class _Progress:
         self.spent[result.outcome] = self.spent.get(result.outcome, 0.0) + result.t - began
 
     def left(self, now: float) -> float:
-        """Return the seconds until the limit is reached, if the probe does not succeed again."""
+        """Return how many more seconds this health probe can keep failing before it trips.
+
+        A probe trips, and so ends the drill, when it has not succeeded for longer than its limit.
+        """
         last, limit = self.last, self.probe.limit
         if last is None or last.excused or not 0 < self.spent.get(last.outcome, 0.0) < limit:
             return limit
@@ -187,10 +190,10 @@ class Monitor:
         return f"{phrases.PROBE_FAILING}: {'; '.join(failing)}" if failing else ""
 
     def arm(self, undo: Callable[[], object]) -> None:
-        """Make a probe that trips end the drill's tasks from now on.
+        """From now on, abort the drill's tasks if a health probe fails for longer than its limit.
 
-        Tasks such as `shell` cannot be interrupted. If such a task is running, ``undo`` is called
-        in another thread, so that the faults do not last until the task ends.
+        ``undo`` is a function that undoes the drill's faults. It is called in another thread if the
+        running task, such as `shell`, cannot be interrupted.
         """
         with self._changed:
             self._undo = undo
@@ -198,7 +201,10 @@ class Monitor:
                 self._run.halt()
 
     def disarm(self) -> str:
-        """Stop interrupting the drill, whose tasks have ended. Return why a probe ended them, or ""."""
+        """Stop health probes from aborting the drill. Call this when the drill's tasks have ended.
+
+        Returns the reason why a probe aborted the tasks, or "" if none did.
+        """
         with self._changed:
             self._undo, reason = None, self.reason
         self._disarmed.set()
@@ -207,7 +213,10 @@ class Monitor:
         return reason
 
     def await_recovery(self) -> None:
-        """Wait until every probe succeeds again, each for at most its limit, and stop probing."""
+        """Wait until every health probe succeeds again, and then stop running the probes.
+
+        The wait for a probe is given up once it has been failing for longer than its time limit.
+        """
         if self._closed:
             return
         now = self._clock.monotonic()
@@ -277,9 +286,10 @@ class Monitor:
         return results[-1], stalled
 
     def _wait(self, progress: _Progress, done: threading.Event, seconds: float) -> bool:
-        """Wait for an event for at most ``seconds``, and return whether the controller stalled.
+        """Wait up to ``seconds`` for the event ``done``, and return whether raftfleet stalled.
 
-        A stall since the end of the probe's previous wait counts too.
+        A stall means that this thread did not run for a while, for example because the machine was
+        suspended. A stall between the previous call for this probe and this call counts too.
         """
         deadline, stalled = Deadline.after(seconds, self._clock), False
         while True:

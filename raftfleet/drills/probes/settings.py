@@ -131,7 +131,10 @@ def read_probes(
 
 
 def _error(value: object, message: str, hint: str) -> UsageError:
-    """Return an error with the file position of ``value``. Its line is not quoted, as it can hold secrets."""
+    """Return an error for an invalid health probe setting, with the file position of ``value``.
+
+    The error does not quote the line from the file, because that line can contain secrets.
+    """
     mark = mark_of(value)
     if mark is None or mark.file == "-e":
         return UsageError(message, hint=hint)

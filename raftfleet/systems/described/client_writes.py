@@ -130,7 +130,7 @@ class ClientWrites:
         return outcome
 
     def remove(self, at: Access, kind: str, key: str, *, timeout: float) -> WriteOutcome:
-        """Delete a key. A follower's error redirects the caller to the leader."""
+        """Delete a key through this node. A follower yields `Refused`, with the leader's id."""
         del kind
         return self._on_leader(at, lambda client: client.delete([key]), timeout)
 

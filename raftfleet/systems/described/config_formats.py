@@ -57,7 +57,11 @@ class _BlockParser:
         return match
 
     def _ends(self, bracket: str) -> bool:
-        """Skip separators and comments. Consume ``bracket`` and return true if it comes next."""
+        """Return whether the block or list that is being parsed ends here with ``bracket``.
+
+        If so, the bracket is consumed. Separators and comments are skipped first. The end of the
+        text also ends a block.
+        """
         self._take(_SKIPPED)
         ends = self._text[self._at : self._at + 1] in {bracket, ""}
         self._at += ends

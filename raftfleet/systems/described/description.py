@@ -129,10 +129,12 @@ class SettingsSection(Record, frozen=True):
 
 
 class GroupsSection(Record, frozen=True):
-    """How to read Raft groups that come and go, such as queues: `status.groups` in a description.
+    """How to find Raft groups in a status response: `status.groups` in a YAML system description.
 
-    ``each`` holds Jinja expressions for lists with one item per Raft group. ``values`` names the
-    entries of `status.values`. The other fields hold expressions over these and one ``item``.
+    It is for products with a varying number of Raft groups, such as one per queue. ``each`` holds
+    Jinja expressions that return a list with one item per Raft group. ``values`` lists the names of
+    the helper variables that `status.values` defines. The other fields are Jinja expressions that
+    extract one property, such as the term, from the current ``item``.
     """
 
     each: tuple[str, ...]

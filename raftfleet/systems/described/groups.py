@@ -25,7 +25,10 @@ __all__ = ["GroupLeaders", "GroupsView"]
 
 
 class GroupLeaders:
-    """A thread-safe record of the latest leader of each Raft group that some node still reports."""
+    """A thread-safe record of the most recent leader of each Raft group.
+
+    A Raft group is forgotten once no node reports it any more, as when a queue is deleted.
+    """
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -76,7 +79,11 @@ class GroupsView:
         self._evaluated: dict[str, tuple[dict[str, Any], GroupStatus]] = {}
 
     def needs(self, query: str) -> bool:
-        """Return whether the list of Raft groups is read from this query under `status.also`."""
+        """Return whether a status query's response is needed to list the node's Raft groups.
+
+        ``query`` is the name of an additional query under `status.also` in the YAML system
+        description.
+        """
         return query in self._used
 
     def parse(self, result: Expressions) -> dict[str, GroupStatus]:
@@ -106,7 +113,11 @@ class GroupsView:
             }
 
     def _items(self, result: Expressions, values: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
-        """Return the fields of each Raft group by name, merged from all expressions under `each`."""
+        """Return the raw fields that a node reports for each Raft group, keyed by the group's name.
+
+        The first expression under `status.groups.each` lists the Raft groups. Further expressions
+        only add fields to them.
+        """
         part, expressions = self._part, self._expressions
         items: dict[str, dict[str, Any]] = {}
         for position, each in enumerate(part.each):
@@ -125,7 +136,11 @@ class GroupsView:
         return items
 
     def _completed(self, status: GroupStatus, latest: LatestLeader) -> GroupStatus:
-        """Add the leader or term to a status that has none, from the reports of the other nodes."""
+        """Return a node's status in one Raft group, with a missing leader or term filled in.
+
+        Some products do not report these on followers. They are then taken from ``latest``, which
+        tracks the node that most recently reported itself as leader.
+        """
         part, node, term = self._part, self._node, status.term
         if status.role is Role.LEADER:
             return replace(status, leader=node, term=latest.leads(node, term))

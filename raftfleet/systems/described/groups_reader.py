@@ -21,10 +21,11 @@ _OF_ITEM: Final = tuple(
 def read_groups(
     status: Section, names: Collection[str], variables: Collection[str]
 ) -> GroupsSection | None:
-    """Return the `groups` key of a description's `status` section, or None if it is absent.
+    """Parse `status.groups` of a YAML system description, or return None if it is absent.
 
-    ``names`` lists everything that `each` can use, including the responses. The expressions for one
-    Raft group can use only ``variables``, the named `values` and their ``item``.
+    ``names`` lists the Jinja variables that the `each` expressions, which list the Raft groups, are
+    allowed to use. ``variables`` is the smaller set for the expressions that are evaluated once per
+    Raft group. Those can also use ``item`` and the entries of `status.values`.
     """
     if "groups" not in status:
         return None

@@ -59,7 +59,10 @@ class ItemExpressions(Expressions):
         self._results.clear()
 
     def _parse(self, expression: str) -> tuple[tuple[_Path, ...], bool]:
-        """Return the fields that an expression mentions, and whether it is nothing but one field."""
+        """Find the field references, such as ``item.term``, in a Jinja expression.
+
+        Returns their key paths, and whether the whole expression is a single such reference.
+        """
         paths = tuple(
             (field["name"], *map("".join, re.findall(_STEP, field["steps"])))
             for field in self._field.finditer(expression)
@@ -70,7 +73,11 @@ class ItemExpressions(Expressions):
 
 
 def _follow(value: Any, path: _Path) -> tuple[int, Any]:
-    """Look up the keys of ``path`` in nested dicts. Return the number of keys left, and the value."""
+    """Follow the keys in ``path`` through nested dicts, and return (keys not followed, value).
+
+    The count is 0 if the whole path exists. It is positive if a value on the way is not a dict, and
+    that value is returned. It is negative if a key is missing, and the value is then None.
+    """
     for done, key in enumerate(path):
         if not isinstance(value, dict):
             return len(path) - done, value

@@ -145,10 +145,11 @@ class DescribedFastWrites:
 
 
 def _with_placeholders(client: NodeClient, ask: QueryTemplate) -> Request | None:
-    """Render a query with placeholders for its key and value.
+    """Render a query template once, with placeholders where each write's key and value will go.
 
-    Returns None if the load generator cannot send the query, or if replacing the placeholders gives
-    another result than rendering the template, for example because it encodes the value's length.
+    Returns None if the load generator cannot send this kind of query. It also returns None if
+    substituting the placeholders would give a wrong query, for example because the template
+    includes the value's length.
     """
     request = client.query(ask, {"key": _KEY, "value": _VALUE})
     if isinstance(request, ProgramQuery):

@@ -111,7 +111,11 @@ def try_status(system: Described, accesses: Mapping[str, Access]) -> Iterator[Tr
 def _try_groups(
     expression: str, by_node: Mapping[str, Mapping[str, GroupStatus]]
 ) -> Iterator[TrialResult]:
-    """Yield each node's share of the Raft groups in `status.groups`, and check their leaders."""
+    """Test the `status.groups` section of a YAML system description, and yield the results.
+
+    One result per node states how many Raft groups it leads. A failure is yielded if a Raft group
+    does not have exactly one leader.
+    """
     leaders: dict[str, list[str]] = {group: [] for groups in by_node.values() for group in groups}
     for node, groups in by_node.items():
         led = [group for group, status in groups.items() if status.role is Role.LEADER]
@@ -207,7 +211,10 @@ def try_settings(system: Described, accesses: Mapping[str, Access]) -> Iterator[
 
 
 class _Sources(Record, frozen=True):
-    """The texts under `writes` in a YAML description whose lines an error about a step points to."""
+    """The queries and expressions under `writes` in a YAML system description.
+
+    Each string carries its file position, so that a failed test can show the line to correct.
+    """
 
     prepare: str | None
     acknowledged: str
@@ -284,7 +291,11 @@ def _request_hint(system: Described, at: Access, key: str) -> str:
 
 
 def _query_hint(system: Described, hint: str) -> str:
-    """Return ``hint``, which is about queries, unless a Python client sends the system's writes."""
+    """Return the advice to show with a failed test write or read.
+
+    That is ``hint`` if the YAML system description defines queries for writes. If it names a Python
+    client instead, the advice is to check that client's methods.
+    """
     uses_queries = isinstance(system.description.writes, WritesSection)
     return hint if uses_queries else "check the client's methods `write`, `read` and `delete`"
 

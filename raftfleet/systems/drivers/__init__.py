@@ -36,7 +36,7 @@ __all__ = [
 
 
 class MissingLibraryError(UsageError):
-    """The Python library that a built-in driver needs is not installed. The hint has the command."""
+    """A built-in driver's Python library is missing. The hint shows how to install it."""
 
 
 class _Driver(NamedTuple):

@@ -36,10 +36,11 @@ _CLOSE_SECONDS: Final = 1.0
 
 
 class AmqpClient(MessagingClient):
-    """Publishes to queues of the drill's own through the default exchange, and consumes from them.
+    """An AMQP client that creates queues for a drill, publishes to them and consumes them.
 
-    A partitioned broker sends its clients no error, and pika's blocking connection would wait
-    forever. This client therefore runs pika's event loop itself, with a deadline for every call.
+    It publishes through the default exchange. During a network partition, pika's blocking
+    connection would wait forever. This client therefore runs pika's event loop itself, with a
+    deadline for every call.
     """
 
     def __init__(self, target: Target) -> None:
@@ -69,10 +70,11 @@ class AmqpClient(MessagingClient):
         self._received: list[Message] = []
 
     def guarantees(self) -> Guarantees:
-        """Return the guarantees of the queue type, the confirmations and the acknowledgements.
+        """Return whether the client's options rule out lost, duplicated and reordered messages.
 
-        A quorum queue syncs every message to disk, whether or not it is marked as persistent. A
-        classic queue has no replicas, and confirms messages without syncing them.
+        Loss is ruled out only for quorum queues with publisher confirms and manual
+        acknowledgements. A quorum queue syncs every message to disk, even if it is not marked as
+        persistent. A classic queue has no replicas, and confirms messages without syncing them.
         """
         quorum = self._queue_type == "quorum"
         required = [self._switches[name] for name in _SWITCHES if name != "persistent"]

@@ -36,7 +36,10 @@ _ADMIN_SECONDS: Final = 10.0
 
 
 class JetstreamClient(MessagingClient):
-    """Publishes to replicated streams of the drill's own, and pulls from their durable consumers."""
+    """A messaging client that creates JetStream streams for a drill, and publishes and consumes.
+
+    The streams are replicated, and each is read through a durable pull consumer.
+    """
 
     def __init__(self, target: Target) -> None:
         super().__init__(target)
@@ -57,7 +60,11 @@ class JetstreamClient(MessagingClient):
         return value
 
     def guarantees(self) -> Guarantees:
-        """Return the guarantees. A message is sent again only if the stream can deduplicate it."""
+        """Return whether the client's options rule out lost, duplicated and reordered messages.
+
+        Loss is ruled out if the streams have several replicas. Duplicates are always ruled out,
+        because the client resends a message only if deduplication is enabled.
+        """
         return Guarantees(
             no_loss=self._replicas > 1,
             no_duplicates=True,
@@ -72,7 +79,11 @@ class JetstreamClient(MessagingClient):
         return [f"{prefix}stream-{number}" for number in range(self._streams)]
 
     def redelivery_delay(self) -> float:
-        """Return twice `ack_wait`, because a consumer's new leader restarts that timer."""
+        """Return how many seconds JetStream can take to redeliver an unacknowledged message.
+
+        This is twice the option `ack_wait`, because the timer restarts if the JetStream consumer
+        fails over to another server.
+        """
         return 2.0 * self._ack_wait
 
     def open(self) -> None:

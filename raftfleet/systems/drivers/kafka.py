@@ -62,10 +62,11 @@ retrying there instead of looking for a new leader. The Java client disconnects 
 
 
 class KafkaClient(MessagingClient):
-    """Produces to a Kafka topic of the drill's own, and consumes it in a consumer group.
+    """A messaging client that creates a Kafka topic for a drill, produces to it and consumes it.
 
-    The library retries and finds new leaders by itself, so stalls are those of an application.
-    Every option with a dot in its name, such as `security.protocol`, is passed to librdkafka.
+    librdkafka retries and finds new leaders by itself, so the drill measures the same delays as an
+    application would see. Every option with a dot in its name, such as `security.protocol`, is
+    passed to librdkafka.
     """
 
     routes_to_leader = True
@@ -245,10 +246,11 @@ class KafkaClient(MessagingClient):
         )
 
     def send(self, partition: str, payload: bytes) -> Confirmed | Refused | Unknown:
-        """Produce a message, and wait until the library reports its delivery or gives up.
+        """Produce a message, and wait until librdkafka reports its delivery or gives up.
 
-        This ignores ``target.timeout``. A new connection would find a new leader sooner than an
-        application's producer does, and would hide the stall. `delivery.timeout.ms` limits the wait.
+        The wait is limited by `delivery.timeout.ms`, not by ``target.timeout``. Timing out earlier
+        and reconnecting would find a new leader sooner than an application's producer does, and so
+        would understate the outage.
         """
         reports: list[tuple[Any, Any]] = []
         try:
@@ -360,7 +362,7 @@ def _await(futures: Mapping[str, Any], action: str, *harmless: int) -> None:
 
 
 def _attempts(seconds: float) -> Iterator[None]:
-    """Yield ten times per second until ``seconds`` have passed."""
+    """Drive a retry loop: yield every 0.1 seconds until ``seconds`` have passed."""
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         yield

@@ -50,7 +50,10 @@ class LibraryClient(Client, Generic[Connection]):
         """Close a connection of the library. No other call is using it."""
 
     def interrupt(self, connection: Connection) -> None:
-        """Wake a library call that has timed out, if the library has no timeout that ends it."""
+        """Abort a call on ``connection`` that is still blocked after its timeout.
+
+        The default does nothing. Override it if the client library has no timeout of its own.
+        """
 
     @abstractmethod
     def put(self, connection: Connection, key: str, value: str) -> WriteOutcome:

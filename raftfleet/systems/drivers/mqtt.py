@@ -36,10 +36,10 @@ _UNSPECIFIC_ERRORS: Final = (0x80, 0x83)
 
 
 class MqttClient(MessagingClient):
-    """Publishes to MQTT topics, or subscribes to them with a session of its own.
+    """A messaging client that either publishes to MQTT topics or subscribes to them.
 
-    Consumers subscribe with at most QoS 1. With QoS 2, a client has to keep the messages that it
-    has half received across reconnects, and their loss would be blamed on the broker.
+    Subscriptions use at most QoS 1. With QoS 2, the client would have to remember incomplete
+    deliveries across reconnects. A message that it forgot would look like a loss by the broker.
     """
 
     fan_out = True
@@ -101,7 +101,10 @@ class MqttClient(MessagingClient):
         return outcome(f"the broker responded: {reason}")
 
     def subscribe(self, subscription: str, partitions: Sequence[str]) -> None:
-        """Reconnect with the subscription's session, and subscribe to the topics."""
+        """Reconnect with the MQTT session named ``subscription``, and subscribe to topics.
+
+        ``partitions`` holds the names of the topics.
+        """
         self.close()  # a client names its session when it connects
         self._connection = connection = self._connect(subscription, durable=self._durable)
         qos = min(self._qos, 1)

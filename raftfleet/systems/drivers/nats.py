@@ -39,7 +39,7 @@ _NOT_CLUSTERED: Final = 10074  # "replicas > 1 not supported in non-clustered mo
 
 
 class _Loop(asyncio.SelectorEventLoop):
-    """An event loop that gives nats-py an open socket in place of a new connection."""
+    """An event loop that makes nats-py use the already connected ``sock`` instead of connecting."""
 
     def __init__(self, sock: socket.socket) -> None:
         super().__init__()

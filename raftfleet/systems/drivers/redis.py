@@ -75,7 +75,10 @@ class RedisClient(LibraryClient[_Connection]):
         self._db = settings.number("db", int(db or 0))
 
     def connect(self, server: Server, timeout: float) -> _Connection:
-        """Connect to one server, or to the master or cluster that this server reports."""
+        """Connect to Redis through ``server``: a Redis server, a Sentinel or a cluster node.
+
+        With a Sentinel, the connection goes to the master that the Sentinel reports.
+        """
         connection = self._create(server, timeout)
         try:
             if self._mode != "cluster":

@@ -250,7 +250,11 @@ class Leadership:
         return HttpQuery(self._ports[at], "/v3/maintenance/status", "POST", "{}", headers)
 
     def groups(self, response: Response) -> tuple[str, ...]:
-        """Return etcd's only Raft group if the member that responded is leader."""
+        """Return the Raft groups that a member leads, according to its status response.
+
+        etcd has a single Raft group, so the result has one name for the leader and is otherwise
+        empty.
+        """
         try:
             status = msgspec.json.decode(response.text, type=_Status, strict=False)
         except (msgspec.MsgspecError, RecursionError):

@@ -94,7 +94,11 @@ class _Subscription:
         self.revision = _result(self._lines.pop(0)).header.revision
 
     def receive(self, *, timeout: float) -> list[Change]:
-        """Wait for the next changes. An error that follows them is raised by the next call."""
+        """Wait up to ``timeout`` seconds for key changes from the etcd watch, and return them.
+
+        If an error arrives after some changes, the changes are returned and the next call raises
+        it.
+        """
         lines, self._lines = self._lines or [*self._stream.lines(timeout=timeout)], []
         changes: list[Change] = []
         for position, line in enumerate(lines):

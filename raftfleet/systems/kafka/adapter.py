@@ -157,7 +157,10 @@ class Kafka(System):
         return 300.0
 
     def may_forget(self, node: Node) -> MayLose | None:
-        """Return that a power failure is allowed to lose messages, because Kafka does not sync them."""
+        """Return the rule that allows Kafka to lose acknowledged messages in a power failure.
+
+        By default, Kafka relies on replication and does not sync messages to disk.
+        """
         del node
         return MayLose("Kafka relies on replication, and by default does not sync messages to disk")
 
@@ -211,7 +214,11 @@ class _Roles:
 
 
 def _client_options(node: Node, _nodes: Sequence[Node]) -> dict[str, object]:
-    """Return the messaging client's default options. It logs in as the status requests do."""
+    """Return the default options for a drill's Kafka producers and consumers.
+
+    They include the SASL credentials and the CA that raftfleet also uses to query the node's
+    status.
+    """
     variables = read_variables(node)
     # After a broker hangs, a request and then a consumer's session of 45 s have to time out.
     options: dict[str, object] = {"recovery_timeout": "150s"}

@@ -18,10 +18,11 @@ _MIN_IN_SYNC: Final = "min.insync.replicas"
 
 
 class PartitionView:
-    """Polls one broker for the status of its partitions, each of which counts as a Raft group.
+    """Polls a Kafka broker for the status of its partitions, each treated as a Raft group.
 
-    Log end offsets are read only for the topics of drills. Those of an application's topics would
-    change with every poll, and the list of in-sync replicas already shows whether a replica lags.
+    Log end offsets are read only for topics that drills created. The offsets of an application's
+    topics would change with every poll, and the in-sync replica list already shows lagging
+    replicas.
     """
 
     def __init__(self, node: str) -> None:
@@ -29,7 +30,11 @@ class PartitionView:
         self._min_in_sync: dict[str, int | None] = {}
 
     def read(self, exchange: Exchange) -> dict[str, GroupStatus]:
-        """Return the status of each partition by name. A partitioned broker reports stale leaders."""
+        """Return the status of each partition of which the broker has a replica, by partition name.
+
+        ``exchange`` sends a request to the broker. A broker that is isolated by a network fault can
+        report outdated leaders.
+        """
         held = [each for each in metadata(exchange).partitions if self._node in each.replicas]
         min_in_sync = self._read_min_in_sync(exchange, {each.topic for each in held})
         own = [each for each in held if each.topic.startswith(_OWN_TOPICS)]

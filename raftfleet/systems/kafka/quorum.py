@@ -36,7 +36,11 @@ class QuorumView:
         self._followed: dict[str, tuple[str, int]] = {}
 
     def of_controller(self, node: str, exchange: Exchange, voters: Iterable[str]) -> GroupStatus:
-        """Query a controller. ``voters`` are the configured voters, which only a leader confirms."""
+        """Return a Kafka controller's role, epoch and log position in the KRaft quorum.
+
+        ``voters`` are the voter IDs from the node's configuration. If the node is the active
+        controller, the voters that it reports are used instead.
+        """
         leader, epoch = quorum_leader(exchange)
         quorum = describe_quorum(exchange) if leader == node else None
         if quorum:

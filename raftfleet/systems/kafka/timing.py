@@ -29,7 +29,10 @@ _PROPAGATION: Final = 2.0
 
 
 def timing_of(variables: Variables) -> Timing:
-    """Return one expected range that covers the failovers of the controller and of partitions."""
+    """Return the expected minimum and maximum failover time for a Kafka node's timeouts.
+
+    The range covers both the election of a controller and the election of partition leaders.
+    """
     fetch, session = variables.fetch_timeout / 1000, variables.session_timeout / 1000
     heartbeat = variables.heartbeat_interval / 1000
     election_round = (2 * variables.election_timeout + variables.election_backoff) / 1000

@@ -127,7 +127,10 @@ def _converted(node: Node, name: str, value: object) -> Any:
 
 
 def variables_in(settings: Mapping[str, str], names: Mapping[str, str]) -> dict[str, object]:
-    """Convert Kafka settings to inventory variables. ``names`` maps the former to the latter."""
+    """Convert Kafka's integer and boolean settings to inventory variables.
+
+    ``names`` maps the name of each setting to convert to the name of its inventory variable.
+    """
     values = {names[key]: value.lower() for key, value in settings.items() if key in names}
     return {
         name: int(value) if value.isdecimal() else value == "true"

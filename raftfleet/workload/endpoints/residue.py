@@ -38,10 +38,10 @@ class EndpointResidue(Record, frozen=True):
 
 
 def find_endpoint_residue(runs: Path, endpoints: Sequence[Endpoint]) -> Iterator[EndpointResidue]:
-    """Yield the keys that earlier runs left behind these endpoints, according to their journals.
+    """Yield the test keys that earlier runs wrote through these endpoints and did not delete.
 
-    ``runs`` is the directory that contains the run directories. Keys that a run kept on purpose, or
-    that a later run deleted, are omitted.
+    The keys are found in the journals of the run directories under ``runs``. Keys that a run kept
+    on purpose, or that a later run deleted, are omitted.
     """
     known = {(endpoint.name, endpoint.shown_address): endpoint for endpoint in endpoints}
     for run, journal, event in (

@@ -153,9 +153,10 @@ class EndpointTraffic:
                     writer.end() if paused else writer.begin(_PERIOD)
 
     def await_recovery(self, without: str = "") -> None:
-        """Wait until the endpoint works again or its timeout expires, and record the wait.
+        """Wait until the client endpoint works again or its timeout expires, and record the wait.
 
-        ``without`` names a node that is still unavailable. The result is judged from the journal.
+        ``without`` names a node that is still down, so the endpoint has to work without that node.
+        A timeout raises no error. The drill's checks evaluate the recorded wait later.
         """
         name, since = self._endpoint.name, self._clock.monotonic()
         deadline = Deadline.after(self._timeout, self._clock)
@@ -184,7 +185,11 @@ class EndpointTraffic:
     def _until(
         self, problem_now: Callable[[], str | bool | None], deadline: Deadline
     ) -> str | None:
-        """Call ``problem_now`` until it finds no problem. Return the last problem on timeout."""
+        """Poll the function ``problem_now`` until it returns a false value, and then return None.
+
+        If the deadline passes or the run stops first, its last result is returned as an error
+        message.
+        """
         wakeup = threading.Condition()
         while problem := problem_now():
             if deadline.passed or self._stop.is_set() or self._connector.bug:

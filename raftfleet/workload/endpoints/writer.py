@@ -63,7 +63,7 @@ class EndpointWriter(Writer[Connection]):
         self._recorder = recorder
 
     def close(self) -> None:
-        """Close the long-lived connections. They stay open while the writer is only stopped."""
+        """Close the writer's pooled connections. Stopping the writer does not close them."""
         for client in self._clients:
             client.close()
 

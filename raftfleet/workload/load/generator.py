@@ -125,10 +125,12 @@ class Generator:
             await schedule
 
     async def update(self, codecs: Mapping[str, Codec], changed: bool) -> None:  # noqa: FBT001
-        """Continue writing, with these nodes' codecs replaced.
+        """Keep the load generator writing, and pass it new request builders and leader changes.
 
-        ``changed`` means that a new leader was elected. All keys are then retired. Writes in flight
-        are soon abandoned, because a dead leader never completes them.
+        ``codecs`` holds a new request builder for each node that needs one, for example after a new
+        login. ``changed`` is true if a new leader was elected. The generator then switches to new
+        keys, so that overwrites cannot hide lost writes, and shortens the timeouts of the writes in
+        flight.
         """
         self._lease = time.monotonic() + _LEASE
         for name, codec in codecs.items():
@@ -204,7 +206,10 @@ class Generator:
         return node.codec.values(keys, *await node.pool.send(node.codec.read(keys), _BULK_TIMEOUT))
 
     async def _in_batches(self, count: int, act: Callable[[int, int], Awaitable[None]]) -> str:
-        """Call ``act`` concurrently for slices of ``range(count)``; return its first error, or ""."""
+        """Split ``count`` keys into batches, and call ``act(start, end)`` for each concurrently.
+
+        Returns the message of the first `AccessError`, after which no batch is started, or "".
+        """
         fitting = max(1, _BULK_BYTES // max(1, self._plan.value_size))
         size = min(fitting, *(node.codec.batch for node in self._order))
         starts, errors = iter(range(0, count, size)), list[str]()
@@ -249,7 +254,11 @@ class Generator:
         self._backlog.clear()
 
     def _drop(self, before: float) -> None:
-        """Drop the unsent writes that were scheduled before this time, and count them by cause."""
+        """Discard the unsent writes that were due before the time ``before``, and count them.
+
+        They count as "late" if the load generator was too slow, as "blocked" if it was waiting for
+        responses, and as "refused" if no node accepted writes.
+        """
         dropped = 0
         while self._backlog and self._backlog[0] < before:
             self._backlog.popleft()

@@ -64,7 +64,10 @@ class Ledger:
         key.acknowledged.append(int((now - self.origin) * 1000))
 
     def version(self, key: Key, value: str | None) -> int | None:
-        """Return the version that a stored value represents, or None if it was never written."""
+        """Return which write to ``key`` stored this value: 1 for the first write, 2 for the second.
+
+        Returns 0 if ``value`` is None (the key is absent), and None if no write had this value.
+        """
         if value is None:
             return 0
         number = value.rstrip("x")
@@ -98,12 +101,12 @@ class KeyRing:
         return self._idle.popleft()
 
     def acknowledged(self, key: Key, now: float) -> None:
-        """Take a key back after its write was acknowledged."""
+        """Record that a write to ``key`` was acknowledged, and make the key available for reuse."""
         self._ledger.acknowledge(key, now)
         self._idle.append(key)
 
     def refused(self, key: Key) -> None:
-        """Take a key back after its write was refused. The next write uses the same key."""
+        """Record that a write to ``key`` was refused. The next write uses the same key again."""
         self._refused.append(key)
 
     def unknown(self, key: Key) -> None:
@@ -123,7 +126,11 @@ class Losses:
         self._corrupt: list[str] = []
 
     def compare(self, keys: Sequence[Key], values: Mapping[str, str]) -> None:
-        """Note the lost writes of these keys, given the values of those that exist on the node."""
+        """Compare the ``values`` read from a node with the acknowledged writes, and note losses.
+
+        ``keys`` are the keys that were read. ``values`` has no entry for a key that the node is
+        missing.
+        """
         self._read += len(keys)
         for key in keys:
             version = self._ledger.version(key, values.get(key.name))
@@ -137,7 +144,11 @@ class Losses:
                     self._groups[loss_group(t)] = (min(first, t), max(last, t), count + 1)
 
     def event(self, node: str, number: int, error: str) -> LoadRead:
-        """Return the result as a journal event of the read-back round ``number``."""
+        """Return a journal event that reports the acknowledged writes which ``node`` has lost.
+
+        ``number`` is the sequence number of this verification in the drill. ``error`` is why not
+        all keys could be read, or "".
+        """
         return LoadRead(
             node=node,
             round=number,

@@ -65,7 +65,10 @@ class GeneratorProcess:
         self._send(plan)
 
     def call(self, method: str, *arguments: object) -> Future[Any]:
-        """Call a method of the process's `Generator`. The result can fail with `GeneratorError`."""
+        """Call the named `Generator` method in the load generator's process, and return a future.
+
+        The future raises `GeneratorError` if the process has failed.
+        """
         result: Future[Any] = Future()
         with self._lock:
             if self.failure:

@@ -47,11 +47,14 @@ _BUDGET = "raftfleet slowed down so that a stopped node could catch up (see `wri
 
 
 class LoadSupervisor:
-    """Sends the part of a drill's write rate that is too high to record each write individually.
+    """Starts and controls the load generator, a separate process that writes at high rates.
 
-    ``accesses`` are the nodes that receive writes, and ``prefix`` begins the drill's other keys.
-    ``locate`` returns the address of a node's port. The attribute ``system`` is the adapter to use
-    for the individually recorded writes, which pads their values if a value size is set.
+    A drill records only a limited number of writes per second individually. The load generator
+    sends the remaining writes, and reports only totals.
+
+    ``accesses`` holds the connection to each node that receives writes. ``prefix`` is the prefix of
+    the drill's keys. ``locate`` returns the address of a node's port. The attribute ``system`` is
+    the adapter for the individually recorded writes, which pads their values to `write_value_size`.
     """
 
     def __init__(
@@ -131,7 +134,10 @@ class LoadSupervisor:
                     self._process.close()
 
     def look(self) -> None:
-        """Pass leader changes and renewed logins on to the load generator. Call this often."""
+        """Inform the load generator of leader changes and new authentication tokens.
+
+        Call this regularly, because the load generator stops writing if it receives no updates.
+        """
         if self._process is None or self._system.fast_writes is None:
             return
         state = self._recorder.cluster_state
@@ -223,7 +229,11 @@ class LoadSupervisor:
             self._halt(f"the storage quota could not be checked ({error})")
 
     def _check_quota(self) -> None:
-        """Stop the load generator and the padding of values if a node is near its storage quota."""
+        """Reduce the write load if a node's data is approaching its storage quota.
+
+        The load generator is stopped, and the remaining writes are no longer padded to a larger
+        size.
+        """
         assert self._system.fast_writes is not None  # noqa: S101 - checked by `start`
         growth = int(self._rates.total * (self._rates.value_size + _OVERHEAD))
         for name in self._live():

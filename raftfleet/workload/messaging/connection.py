@@ -33,7 +33,11 @@ class MessagingConnection(BaseConnection):
     def send(
         self, partition: str, payload: bytes, *, retries: bool
     ) -> Confirmed | Refused | Unknown:
-        """Send a message. ``retries`` states whether the library repeats failed requests."""
+        """Send a message to a partition, and return `Confirmed`, `Refused` or `Unknown`.
+
+        Set ``retries`` if the client library retries by itself. The call then gets a longer
+        timeout.
+        """
         try:
             self.open()
         except ClientError as error:

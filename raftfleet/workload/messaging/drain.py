@@ -13,11 +13,12 @@ __all__ = ["Drain"]
 
 
 class Drain:
-    """Follows the acknowledged messages that had not arrived at the time ``began``.
+    """Decides at the end of a drill whether undelivered messages are lost or only delayed.
 
-    A subscription's missing messages in a partition are lost if newer messages have overtaken them
-    for ``settle`` seconds, on connections that were opened during the drain. That time is measured
-    between deliveries, so a stalled broker or controller does not make a message count as lost.
+    It tracks the acknowledged messages that were sent before the time ``began`` and have not
+    arrived. They count as lost once a reconnected consumer has been receiving newer messages from
+    the same partition for ``settle`` seconds. That time is measured between deliveries, so a
+    stalled broker or controller does not make a message count as lost.
     """
 
     def __init__(self, ledger: Ledger, began: float, settle: float) -> None:
@@ -35,7 +36,10 @@ class Drain:
 
     @property
     def is_stuck(self) -> bool:
-        """Whether a subscription has received nothing new from a partition in which it misses messages."""
+        """Whether a subscription is missing messages from a partition and receives no newer ones.
+
+        It is then impossible to tell whether the missing messages are lost or only delayed.
+        """
         return any(pair not in self._overtaken for pair in self._missing)
 
     def resumed(self, now: float) -> None:

@@ -24,9 +24,11 @@ class MessageId(NamedTuple):
 
 
 class Ledger:
-    """A thread-safe account of one messaging workload's messages. The checks do not use it.
+    """A thread-safe record of which messages a drill has sent, had acknowledged and received.
 
-    Every payload begins with ``prefix``, which distinguishes it from the messages of other drills.
+    It tells the drill when to stop waiting for deliveries. The verdict is computed from the journal
+    instead. Every payload begins with ``prefix``, which distinguishes it from the messages of other
+    drills.
     """
 
     def __init__(self, prefix: str, subscriptions: Sequence[str]) -> None:
@@ -76,7 +78,10 @@ class Ledger:
         return self._last_acknowledged.get((producer, partition), -math.inf)
 
     def last_delivered(self, subscription: str, partition: str) -> float:
-        """Return when the newest message that a subscription received from a partition was sent."""
+        """Return how recent a subscription's deliveries from a partition are.
+
+        The result is the time at which the newest message that it received was sent.
+        """
         return self._last_delivered.get((subscription, partition), -math.inf)
 
     @property

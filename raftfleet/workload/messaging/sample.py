@@ -27,10 +27,11 @@ _RECEIVE_TIMEOUT: Final = 0.2
 def sample_delivery(
     context: Context, node: str, count: int, limit: float, timeout: float, stop: threading.Event
 ) -> ev.DeliverySampled:
-    """Send ``count`` messages through a node to one new subscription, each after the last has arrived.
+    """Measure delivery latency by sending ``count`` messages through a node, one at a time.
 
-    ``limit`` is recorded as the limit for the p99 latency. The sample ends when a message is not
-    acknowledged, or does not arrive within ``timeout`` seconds. Its partitions are then deleted.
+    ``limit`` is the allowed p99 latency, which is only recorded for a later check. The measurement
+    ends early if a message is not acknowledged, or does not arrive within ``timeout`` seconds. The
+    topics or queues that were created for it are deleted afterwards.
     """
     since, latencies, problem = context.clock.monotonic(), [], ""
     address = node if node in context.workload.addresses else ""

@@ -97,9 +97,10 @@ class Workload:
 
 @dataclass(frozen=True)
 class Selection:
-    """The messaging workloads that drills run, and the product's other messaging clients.
+    """Which of a product's messaging clients drills run (``workloads``), and which are ``omitted``.
 
-    ``requested`` is true if the user asked for them, so that even drills without writes run them.
+    ``requested`` is true if the user explicitly asked for messaging. The workloads then run even in
+    drills that need no writes.
     """
 
     workloads: tuple[Workload, ...] = ()
@@ -108,7 +109,10 @@ class Selection:
     builders: Mapping[str, Callable[[], Workload]] = field(default_factory=dict, compare=False)
 
     def workload(self, name: str) -> Workload:
-        """Return the workload of any client, selected or not. Raises `UsageError` if it cannot run."""
+        """Return the workload of the named messaging client, even if drills do not select it.
+
+        Raises `UsageError` if there is no such client, or if it cannot be loaded.
+        """
         if name not in self.builders:
             raise UsageError(f"the product has no messaging client named {name}")
         return self.builders[name]()

@@ -131,13 +131,20 @@ class MessagingTraffic:
         return ""
 
     def _healthy_nodes(self, without: str = "") -> list[str]:
-        """Return the nodes that run and have no fault. The name "" stands for the library's routing."""
+        """Return the running nodes that are neither isolated, removed nor named by ``without``.
+
+        If the client library chooses the node by itself, the result is the placeholder name "".
+        """
         state = self._recorder.cluster_state
         healthy = {"", *state.live()}.difference(state.isolated, state.removed, [without or None])
         return [node for node in self._nodes if node in healthy]
 
     def _stalled(self, since: float, without: str = "") -> str:
-        """Describe a client on a healthy node that has had no success with a message sent after ``since``."""
+        """Describe a producer or consumer that has made no progress, or return "" if all have.
+
+        Progress means that a message sent after the time ``since`` was acknowledged or received, in
+        every partition. Clients of unhealthy nodes and of the node ``without`` are ignored.
+        """
         healthy, ledger = self._healthy_nodes(without), self._ledger
         if not healthy:
             return "no node is running"
@@ -159,7 +166,10 @@ class MessagingTraffic:
     def _until(
         self, problem_now: Callable[[], str], timeout: float, interval: float = _CHECK_INTERVAL
     ) -> str:
-        """Call ``problem_now`` until it returns "". Return the last problem on timeout."""
+        """Poll the function ``problem_now`` every ``interval`` seconds until it returns "".
+
+        Returns its last result, which is an error message if the wait timed out or was stopped.
+        """
         deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
         while problem := problem_now():
             if deadline.passed or self._stop.is_set() or self._context.bug:
@@ -195,11 +205,12 @@ class MessagingTraffic:
             worker.connection.await_closed(deadline.left)
 
     def await_delivery(self, without: str = "", unjudged_timeout: float | None = None) -> str:
-        """Wait until new messages are delivered on all healthy nodes. Return the problem, or "".
+        """Wait until new messages are delivered on all healthy nodes.
 
-        ``without`` names a node that is still unavailable. The wait is recorded for the checks,
-        unless a task sets its own ``unjudged_timeout``. Nothing is awaited if delivery did not work
-        before the first fault.
+        Returns an error message on timeout, or else "". ``without`` names a node that is still
+        unavailable, and is ignored. By default, a timeout counts towards the drill's verdict.
+        ``unjudged_timeout`` replaces the default timeout and keeps the wait out of the verdict.
+        Nothing is awaited if delivery did not work before the first fault.
         """
         if not self._is_sending():
             return ""
@@ -224,9 +235,10 @@ class MessagingTraffic:
         return self._works and self._running
 
     def await_replicas(self, names: Mapping[str, str], timeout: float | None) -> str:
-        """Wait until the in-sync replicas are those on running nodes. Return the problem, or "".
+        """Wait until the replicas on running nodes are in sync, and those on stopped nodes are not.
 
-        ``names`` maps the id of each node to its name.
+        ``names`` maps the id of each node to its name. Returns an error message on timeout, or else
+        "".
         """
         live, since = self._recorder.cluster_state.live(), self._clock.monotonic()
         nodes, timeout = cycle(self._healthy_nodes() or self._nodes), timeout or self._timeout
@@ -331,7 +343,11 @@ class MessagingTraffic:
         )
 
     def _search(self, drain: Drain, unfinished: Callable[[], str], deadline: Deadline) -> None:
-        """Resume the subscriptions on new connections, and send new messages after the missing ones."""
+        """Try to get undelivered messages delivered, by reconnecting all producers and consumers.
+
+        The producers send new messages, whose arrival shows that older ones are lost and not
+        delayed. The attempts end at the deadline, or when the function ``unfinished`` returns "".
+        """
         try:
             for attempt in range(_DRAIN_ROUNDS):
                 if self._stop.is_set() or self._context.bug:
@@ -344,7 +360,10 @@ class MessagingTraffic:
             self._stop_workers(self._producers)
 
     def _reconnect(self, drain: Drain, shift: int) -> None:
-        """Reconnect all clients. Each consumer moves ``shift`` places in the list of healthy nodes."""
+        """Reconnect all producers and consumers, and rotate the consumers among the healthy nodes.
+
+        With a ``shift`` of 0, each consumer uses its original node. With 1, it uses the next node.
+        """
         self._disconnect([*self._producers, *self._consumers])
         drain.resumed(self._clock.monotonic())
         healthy = self._healthy_nodes() or self._nodes

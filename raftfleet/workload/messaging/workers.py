@@ -58,7 +58,10 @@ class Context:
         }
 
     def connection(self, node: str) -> MessagingConnection:
-        """Return a new, unopened connection to a node. The name "" leaves the routing to the library."""
+        """Return a new, unopened messaging connection to a node.
+
+        If ``node`` is "", the client library chooses among all nodes, as Kafka's does.
+        """
         target = replace(self.workload.addresses[node].target, prefix=self.prefix)
         return MessagingConnection(target, self._connectors[node])
 
@@ -239,7 +242,11 @@ class Producer(Worker):
         return self._note_result(reason)
 
     def _skip(self, due: float, ready: float) -> float:
-        """Record the messages that are due before the time ``ready``, and return the next due time."""
+        """Record as skipped the messages that were scheduled while the producer was blocked.
+
+        These are the messages from the time ``due`` until the time ``ready``. Returns the time at
+        which the next message is scheduled.
+        """
         count = max(0, math.ceil((ready - due) / self._period))
         if count:
             until = due + (count - 1) * self._period
