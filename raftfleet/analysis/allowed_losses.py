@@ -64,7 +64,11 @@ class AllowedLosses:
         return self.lost_at(write.t)
 
     def lost_at(self, t: float) -> Takeover | None:
-        """Return the leader change or power failure that can lose a write acknowledged at ``t``."""
+        """Return the failover or power failure that excuses losing a write, or None.
+
+        ``t`` is when the write was acknowledged. With asynchronous replication, for example, a
+        failover is allowed to lose the writes that were acknowledged shortly before it.
+        """
         for takeover in self.power_cuts:
             if takeover.lost.lo - self._forgets <= t <= takeover.lost.hi:
                 return takeover

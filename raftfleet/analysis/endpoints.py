@@ -72,15 +72,16 @@ class EndpointOutage(Record, frozen=True):
 
 
 class FailedRecovery(Record, frozen=True):
-    """A wait of ``timeout`` seconds after a fault, in which a client endpoint did not work again.
+    """A record that a client endpoint did not recover within ``timeout`` seconds after a fault.
 
     Attributes:
         without: The node that was unavailable during the wait, or "" if every fault was undone.
-        connections: The writers that kept failing: "pooled", "new" or both.
+        connections: The test clients that kept failing: "pooled" (long-lived connections),
+            "new" (one connection per operation) or both.
         failed: The number of their writes and reads that failed during the wait.
         sent: The number of writes that they sent during the wait.
-        observed: False if, for much of the wait, the controller was stalled or disconnected, or the
-            drill had taken the endpoint's `via` host down.
+        observed: False if, for much of the wait, the controller was stalled or disconnected, or
+            the drill had taken down the host from which the clients connect (`via`).
     """
 
     t: float
@@ -132,15 +133,19 @@ class EndpointResult(Record, frozen=True):
 
     @property
     def outage(self) -> Interval | None:
-        """The bounds of the longest time without an acknowledged write, for the worse writer."""
+        """The longest time in which no write through this endpoint was acknowledged.
+
+        The value is a range of seconds, or None if nothing was measured. Pooled and new connections
+        are measured separately, and the longer outage counts.
+        """
         return longest_of(self.longest.values())
 
 
 def works_since(reads: Iterable[ev.EndpointRead], since: float) -> bool:
-    """Return whether enough consecutive operations of one writer succeeded after the time ``since``.
+    """Return whether a test client succeeded 10 times in a row after the time ``since``.
 
-    An operation is a write followed by a read, and the number at the end of its key is its position
-    in the writer's schedule.
+    The client writes a numbered key and reads it back once the write is acknowledged. ``reads`` are
+    those reads, so consecutive key numbers show that no write failed in between.
     """
     numbers = sorted(
         int(read.key.rpartition("-")[2])
@@ -274,7 +279,11 @@ class _Endpoint:
         )
 
     def _gaps(self, connection: str) -> Iterator[EndpointOutage]:
-        """Yield the time from each acknowledged write of one writer to the next, however short."""
+        """Yield each interval between two acknowledged writes through the endpoint, even if short.
+
+        ``connection`` selects the test client: "pooled" or "new". If writes followed the last
+        acknowledgement, they form a final interval that did not end.
+        """
         writes = sorted(self._of(ev.EndpointWrite, connection), key=lambda write: write.sent)
         acknowledged = sorted(write.t for write in writes if write.outcome == "ok")
         if not acknowledged:
@@ -302,7 +311,11 @@ class _Endpoint:
         *,
         ended: bool,
     ) -> EndpointOutage:
-        """Measure a time without acknowledgements, given the writes that began during it."""
+        """Measure the outage in ``span``, a period in which an endpoint acknowledged no write.
+
+        ``writes`` were sent during that period. ``pauses`` are the periods in which the test client
+        was stopped. ``ended`` is false if no write was ever acknowledged again.
+        """
         start, end = span
         failed = [write for write in writes if write.outcome != "ok" and write.t <= end]
         # The outage is certain only while writes were failing or waiting, and were sent on time.
@@ -359,7 +372,11 @@ class _Endpoint:
         )
 
     def _losses(self, missing: Iterable[str], allowed: AllowedLosses) -> tuple[int, int, float]:
-        """Return (writes lost, writes lost as configured, longest period lost as configured)."""
+        """Split an endpoint's ``missing`` keys into forbidden losses and allowed losses.
+
+        Returns the number of forbidden losses, the number that the product's configuration allows,
+        and the most seconds of writes that one failover or power failure lost in an allowed way.
+        """
         keys = set(missing)
         wiped = max((event.t for event in self._window.of(ClusterGeneration)), default=-math.inf)
         lost = 0

@@ -252,7 +252,7 @@ class _PendingFailover(Record):
         return not self.assigned and len(set(self.logs.values()) - {None}) > 1
 
     def rounds(self, term: int) -> int:
-        """Return by how many elections a failover that ended in ``term`` raised the term."""
+        """Return how many election rounds a failover took, given the new leader's ``term``."""
         return 1 if self.assigned else term - self.term
 
     def note(self, node: str, status: GroupStatus | None) -> None:
@@ -314,7 +314,11 @@ class _Tracker:
         return self._changes
 
     def _deleted(self, group: str, t: float) -> None:
-        """Forget a deleted Raft group. Its unfinished failover counts only if it was overdue."""
+        """Stop tracking the leader of a Raft group that was deleted at time ``t``.
+
+        If the Raft group was still waiting for a new leader, that failover is recorded only if it
+        had already taken longer than expected.
+        """
         self._leaders.pop(group, None)
         self._left = {pair for pair in self._left if pair[1] != group}
         for pending in [other for other in self._pending if other.group == group]:

@@ -41,7 +41,11 @@ def failover_seconds(
 
 
 def _on_clock_of(node: str, departure: Departure, window: Window) -> Interval | None:
-    """Return when a leader failed, on the clock of another node's host, or None if unknown."""
+    """Convert the time at which a leader failed to the clock of the host that runs ``node``.
+
+    ``departure`` is the leader's exit, pause or partition. Returns None if the two hosts have no
+    recent, consistent comparison of their clocks.
+    """
     gone, lows, highs = departure.host_time, [], []
     if gone is None:
         return None

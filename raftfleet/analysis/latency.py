@@ -193,7 +193,11 @@ def split_by_phase(samples: Iterable[Sample], faults: Sequence[FaultPeriod]) -> 
 
 
 def path_latency(window: Window, path: WritePath, faults: Sequence[FaultPeriod]) -> PathLatency:
-    """Return the latency and throughput of one path's writes around each of a drill's faults."""
+    """Return the latency and throughput of writes before, during and after each fault.
+
+    ``path`` holds the writes that took one route: directly to the nodes, or through a client
+    endpoint such as a load balancer.
+    """
     meter = _Meter(path)
     phases = split_by_phase(path.samples, faults)
     baseline = Latencies(sample for sample in phases[0] if sample.outcome in _NO_ERROR)
@@ -256,7 +260,11 @@ def _recovery(
 
 
 class _Tally:
-    """Counts the writes in any period. ``time`` selects when a write counts: its start or its end."""
+    """An index that counts how many of the writes in ``samples`` fall between two times.
+
+    The function ``time`` returns the timestamp by which a write is counted, such as its scheduled
+    start or its end.
+    """
 
     def __init__(self, samples: Sequence[Sample], time: Callable[[Sample], float]) -> None:
         exact = list(filterfalse(_SPREAD, samples))
@@ -279,7 +287,10 @@ class _Tally:
 
 
 class _Meter:
-    """Computes the latency and throughput of one path's writes for any period."""
+    """Computes write latency and throughput for any period of a drill.
+
+    ``path`` holds the writes that took one route, such as through one client endpoint.
+    """
 
     def __init__(self, path: WritePath) -> None:
         self._path = path
@@ -316,7 +327,11 @@ class _Meter:
         return (end - start) * self._unobserved.between(start, end) / scheduled
 
     def step(self, run_seconds: float) -> float:
-        """Return the seconds per point of a chart: enough for a few writes, and few points per run."""
+        """Return how many seconds each point of a latency chart covers.
+
+        The interval is long enough to contain several writes, and to keep the number of points
+        small for a run that lasted ``run_seconds``.
+        """
         summarised = any(map(_SPREAD, self._path.samples))
         shortest = _SUMMARISED_STEP if summarised else _SHORTEST_STEP
         least = max(shortest, _WRITES_PER_POINT / self.rate, run_seconds / _POINTS)

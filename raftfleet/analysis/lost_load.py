@@ -82,9 +82,10 @@ def with_lost_load(
 
 
 def _comparable(window: Window, read_round: ReadRound, read: LoadRead) -> LoadRead:
-    """Return a read of the load generator's keys without the missing writes that prove no loss.
+    """Return a copy of ``read`` that lists only the missing writes that are really lost.
 
-    Writes can be missing because the whole cluster was wiped, or because the node had not caught up.
+    ``read`` is the result of reading the load generator's keys back from one node. A missing write
+    is not lost if the whole cluster was wiped since, or if the node was still catching up.
     """
     wipes = [event.t for event in window.of(ClusterGeneration) if event.t < read.t]
     lost = tuple(group for group in read.lost if group[0] > max(wipes, default=0.0))
@@ -94,7 +95,11 @@ def _comparable(window: Window, read_round: ReadRound, read: LoadRead) -> LoadRe
 
 
 def _lost_everywhere(reads: Sequence[LoadRead]) -> dict[int, _Group]:
-    """Return the groups of lost writes that all completely read nodes have in common."""
+    """Return the acknowledged writes that are missing from every node, given one read per node.
+
+    The writes are counted in 0.1 s buckets by their time of acknowledgement, and the keys are the
+    buckets' numbers. Reads that ended early are ignored, unless all of them did.
+    """
     complete = [read for read in reads if not read.error] or reads
     by_node = [{loss_group(group[0]): group for group in read.lost} for read in complete]
     return {
@@ -105,7 +110,11 @@ def _lost_everywhere(reads: Sequence[LoadRead]) -> dict[int, _Group]:
 
 
 def _cause(losses: AllowedLosses, samples: Sequence[LoadSampled], group: _Group) -> Takeover | None:
-    """Return the leader change or power failure that explains a group of lost writes, or None."""
+    """Return the failover or power failure that excuses some lost writes, or None.
+
+    ``group`` describes the writes as (first acknowledgement, last acknowledgement, count).
+    ``samples`` give the load generator's latency, by which those times can be late.
+    """
 
     def at(t: float) -> Takeover | None:
         # The load generator may have received the acknowledgement long after the node sent it.

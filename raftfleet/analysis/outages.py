@@ -244,9 +244,10 @@ def _written(window: Window, via: str = "") -> list[Writing]:
 
 
 def _sampled(window: Window, via: str = "") -> list[Writing]:
-    """Return when each test client was writing, with its period during a cluster-wide outage.
+    """Return the time spans in which test clients were writing, each with its write interval.
 
-    That period is shorter than usual if the client then sends extra writes.
+    The interval is the one that applies during a cluster-wide outage, when clients can send extra
+    writes to time the outage more precisely. ``via`` selects the clients of one node.
     """
     fills = window.of(GapWritesStarted)
     return [

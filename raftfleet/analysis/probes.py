@@ -100,6 +100,9 @@ def _failures(attempts: Sequence[ProbeEnded]) -> Iterator[Interval]:
 
 
 def _seconds(attempts: Sequence[ProbeEnded], outcome: str) -> float:
-    """Return the seconds that consecutive attempts with this outcome cover."""
+    """Return for how many seconds in total a health probe had this outcome, such as "failed".
+
+    Each streak of such attempts counts from the start of its first to the end of its last.
+    """
     streaks = [list(same) for key, same in groupby(attempts, lambda a: a.outcome) if key == outcome]
     return sum(streak[-1].t - streak[0].sent for streak in streaks)

@@ -86,8 +86,8 @@ class _Pending(Record):
     def reached(self, cluster_state: ClusterState, leaders: dict[str, int]) -> bool:
         """Return whether a restarted node has caught up with the leaders of all Raft groups.
 
-        ``leaders`` maps each Raft group to its leader's current applied index. The node only has to
-        reach the first index that was passed for each Raft group, because writes continue.
+        ``leaders`` maps each Raft group to its leader's current applied index. The index from the
+        first call is kept as the node's target, so that ongoing writes do not move the target.
         """
         for group, mark in leaders.items():
             self.marks.setdefault(group, mark)

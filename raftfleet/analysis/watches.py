@@ -71,7 +71,10 @@ class _Arrival(NamedTuple):
 
 
 class _Session(Record):
-    """What one client received from a starting revision on, across any number of reconnects."""
+    """The key changes that one watch client received, from the revision at which it subscribed.
+
+    A session continues across reconnects, as long as the client resumes from its last revision.
+    """
 
     first: WatchOpened
     via: str
@@ -178,7 +181,11 @@ def _skipped(
     writes: Mapping[_Content, ev.WriteEnded],
     missing: Sequence[ev.WriteEnded],
 ) -> Iterator[WatchDefect]:
-    """Yield evidence that a client missed a change. A change that is merely late is no evidence."""
+    """Yield a defect if a watch skipped a key change, as opposed to delivering it late.
+
+    ``session`` holds the changes that one watch client received, and ``history`` those that any
+    client received. ``missing`` lists the acknowledged writes that this client did not receive.
+    """
     own = {(arrival.revision, arrival.content[0]) for arrival in session.arrivals}
     for revision, key in sorted(history.keys() - own):
         if revision > session.first.after and key.startswith(session.first.prefix):

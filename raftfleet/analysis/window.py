@@ -258,7 +258,10 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def opening(self) -> tuple[View, ...]:
-        """The starting point of the drill: each running node's last status before it, per Raft group."""
+        """The Raft status that each running node last reported before the drill began.
+
+        There is one entry per node and Raft group.
+        """
         return tuple(
             View(
                 name,
@@ -332,7 +335,10 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def _newest_status(self) -> Sequence[float]:
-        """The running maximum of the status events' timestamps, which is sorted for binary search."""
+        """For each status event of the drill, the latest timestamp up to and including that event.
+
+        Events can be slightly out of order. This list is always sorted, so it allows binary search.
+        """
         return list(accumulate((event.t for event in self.of(ev.StatusSeen)), max))
 
     def _process_at(self, node: str, t: float) -> int:

@@ -47,11 +47,15 @@ _DROPPED_AFTER = 1.0001
 
 
 class Sample(NamedTuple):
-    """``writes`` writes that were due at the time ``scheduled``, and waited until ``ended``.
+    """A latency sample: one write, or several with the same timing and outcome.
 
-    ``outcome`` is ``ok``, ``skipped``, ``refused`` or ``unknown``. A skipped write waited until
-    its client was able to send again. If the writes were recorded only as a total, their times are
-    the middle of an interval that is ``spread`` seconds long.
+    Attributes:
+        scheduled: When the write was due to be sent.
+        ended: When it completed or, if it was skipped, when its client could send again.
+        outcome: ``ok``, ``skipped``, ``refused`` or ``unknown``.
+        writes: The number of writes that this sample stands for.
+        spread: If only a total was recorded, the length in seconds of the interval that it
+            covers. The two times then refer to the middle of that interval.
     """
 
     scheduled: float
@@ -150,7 +154,10 @@ def _direct(window: Window, gaps: ObservationGaps, blind: list[TimeSpan]) -> Wri
 
 
 def _generated(summary: LoadSampled) -> Iterator[Sample]:
-    """Yield samples for the load generator's writes in one interval, from their histogram."""
+    """Convert one periodic report of the load generator into latency samples.
+
+    Each bucket of its latency histogram becomes a sample, and so does each kind of failed write.
+    """
     spread = summary.t - summary.since
     ended = summary.t - spread / 2
     for bucket, count in summary.latency.items():

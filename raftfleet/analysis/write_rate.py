@@ -102,7 +102,10 @@ def generated_writes(window: Window) -> int:
 
 
 def _paces(window: Window) -> list[tuple[LoadThrottled, LoadThrottled]]:
-    """Return the pairs of events between which raftfleet kept the write rate constant."""
+    """Split a drill into periods with a constant target write rate.
+
+    Each period is a pair: the event that set the rate, and the event that next changed it.
+    """
     return list(pairwise([*window.of(LoadThrottled), LoadThrottled(t=window.end, share=0)]))
 
 
@@ -160,7 +163,7 @@ class _Period:
         return "unknown", f"all writer threads were waiting, for {took:.0f} ms per write"
 
     def _share(self, lo: float, hi: float) -> float:
-        """Return the fraction of the time from ``lo`` to ``hi`` that belongs to this period."""
+        """Return the fraction of ``lo`` to ``hi`` that lies within the measured time spans."""
         if hi <= lo:
             return any(start <= lo < end for start, end in self._spans)
         return total(within(self._spans, lo, hi)) / (hi - lo)
@@ -190,7 +193,11 @@ class _Period:
             self._miss("skipped", skip.via, (skip.intended + skip.until) / 2, count)
 
     def _miss(self, cause: str, via: str, t: float, count: float) -> bool:
-        """Count missed writes through a node and return True, unless the node was unavailable."""
+        """Count ``count`` writes to the node ``via`` that were missed at time ``t``, by ``cause``.
+
+        Returns False if the node was unavailable then. Such writes do not count as missed, and are
+        subtracted from the number of expected writes instead.
+        """
         if any(o.via == via and o.start <= t <= o.end for o in self._unavailable):
             self._expected -= count
             return False

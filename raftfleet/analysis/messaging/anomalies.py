@@ -68,7 +68,11 @@ class Offsets:
         return next(reversed(self._delivered.get(position, {})), message) != message
 
     def is_truncated(self, message: MessageId) -> bool:
-        """Return whether consumers later received other messages at all offsets of a message."""
+        """Return whether a message was overwritten in its partition's log.
+
+        That is the case if consumers later received a different message at every offset at which
+        this message had been seen.
+        """
         positions = self._offsets.get(message, ())
         return bool(positions) and all(self._is_overwritten(message, p) for p in positions)
 
@@ -82,7 +86,11 @@ class Offsets:
                 yield Anomaly(self._seen[kept[1]][message], partition, text)
 
     def conflicts(self) -> Iterator[Anomaly]:
-        """Yield each offset with several messages, unless the settings allow losing all but one."""
+        """Yield an anomaly for each offset of a partition at which different messages were seen.
+
+        An offset is skipped if the settings allow the messages to be lost, because the broker can
+        then reuse their offset.
+        """
         history = self._history
         for (partition, offset), messages in self._seen.items():
             if len(messages) == 1:
@@ -131,10 +139,11 @@ def _phantoms(history: History) -> Iterator[tuple[object, Anomaly]]:
 
 
 def _sequences(history: History) -> Mapping[MessageId, tuple[str, str, int]]:
-    """Return a key for each message, which is the same for messages that must stay in order.
+    """Map each message to a sequence ID. Messages with the same ID must arrive in order.
 
-    If the settings allow loss, an acknowledgement does not prove that a message was stored. The
-    message can then be overtaken by one that the producer sends on its next connection.
+    A sequence is one producer's messages to one partition. If the settings allow messages to be
+    lost, each reconnect of the producer starts a new sequence, because a message on the new
+    connection can overtake one on the old connection.
     """
     connections: Counter[str] = Counter()
     keys = {}
@@ -198,7 +207,10 @@ def _stored_late(history: History) -> Iterator[tuple[MessageId, Anomaly]]:
 
 
 def _overtaken(messages: Sequence[MessageId]) -> Iterator[tuple[MessageId, MessageId]]:
-    """Yield each message that follows one with a higher number, together with that message."""
+    """Yield (late message, message that overtook it) for each message that is out of order.
+
+    ``messages`` come from one producer, which numbered them in the order of sending.
+    """
     ahead = messages[0]
     for message in messages:
         if message < ahead:

@@ -87,7 +87,10 @@ class History:
 
     @cached_property
     def measured(self) -> list[ev.MessageSent]:
-        """The workload's sends, without those that only test whether a drain has reached the end."""
+        """The messages that producers sent before the drill's final wait for undelivered messages.
+
+        Later messages only probe whether consumers have caught up, so they are not measured.
+        """
         return [send for send in self.sends if send.sent < self.drain_began]
 
     @cached_property
@@ -125,7 +128,11 @@ class History:
         return {node: joined(periods) for node, periods in spans.items()}
 
     def on_faulty_node(self, node: str, start: float, end: float) -> bool:
-        """Return whether a client's node was unavailable in a period, while another node was not."""
+        """Return whether ``node`` was down, paused or partitioned between ``start`` and ``end``.
+
+        The result is false if all nodes that clients connect to were affected, because that is an
+        outage of the whole cluster.
+        """
 
         def was_absent(name: str) -> bool:
             return any(lo < end and hi > start for lo, hi in self.absent(name))
@@ -138,7 +145,10 @@ class History:
 
     @cached_property
     def consumer_nodes(self) -> Mapping[str, str]:
-        """The node that each consumer connects to, or "" if its library finds the leaders."""
+        """The node to which each consumer connects, by consumer name.
+
+        The node is "" if the client library itself finds and connects to each partition's leader.
+        """
         return {consumer.name: consumer.node for consumer in self.described.consumers}
 
     @cached_property

@@ -42,9 +42,10 @@ class EndToEnd(NamedTuple):
 
 
 class Deliveries:
-    """The time that each message of a messaging workload took to reach its last subscription.
+    """The end-to-end latency of each message, from its scheduled send to its delivery.
 
-    Clients of a node that was down, paused or partitioned are left out until they have recovered.
+    A message counts as delivered once every subscription has received it. Clients of a node that
+    was down, paused or partitioned are left out until they have recovered.
     """
 
     def __init__(self, history: History, stalls: Iterable[Stall]) -> None:
@@ -104,9 +105,9 @@ class Deliveries:
         return EndToEnd(every.count, bounds(50), p99, bounds(100))
 
     def path(self) -> WritePath:
-        """Return all messages as samples for the analysis of latency around each fault.
+        """Return the messages' latencies as a `WritePath`, the input of the latency analysis.
 
-        They include failed and skipped messages, because percentiles would otherwise hide a stall.
+        Failed and skipped messages are included, because percentiles would otherwise hide a stall.
         """
         history = self._history
         samples = [sample for each in self._samples.values() for sample in each]

@@ -188,10 +188,11 @@ def _failed_waits(
 def _recovered(
     history: History, failed: Sequence[FailedWait], stalls: Iterable[Stall]
 ) -> bool | None:
-    """Return whether delivery worked again after a drill's faults, or None if that is unknown.
+    """Return whether messages were delivered again after a drill's faults, or None if unknown.
 
-    A client can also stall for good after the drill's last wait. That counts as a failure once it
-    has lasted for the timeout of that wait.
+    After each fault, the drill waits for delivery to resume. ``failed`` lists the waits that timed
+    out. The result is also false if one of the ``stalls`` never ended and lasted at least as long
+    as the timeout of the last wait.
     """
     if failed:
         return False if any(failure.observed for failure in failed) else None

@@ -82,10 +82,13 @@ class Stall(Record, frozen=True):
 
 
 class _Stream(NamedTuple):
-    """The messages of one client in one partition.
+    """The messages that one producer sent to a partition, or one consumer received from it.
 
-    ``successes`` holds, for each acknowledgement or delivery, when its message was sent and when it
-    succeeded. ``sends`` are the sends that the client depends on, and ``active`` is when they were due.
+    Attributes:
+        successes: For each acknowledged or delivered message, the time at which it was sent and
+            the time of its acknowledgement or delivery.
+        sends: The producer's own sends or, for a consumer, those that it should receive.
+        active: The periods in which the producers of those messages were running.
     """
 
     side: Side
@@ -122,9 +125,10 @@ def measure_stalls(
 
 
 def _while_absent(history: History, stall: Stall) -> Stall:
-    """Limit the stall of a competing consumer to the time in which its node was unavailable.
+    """Cap a consumer's stall at the time for which its node was down, paused or partitioned.
 
-    At other times it can be idle only because the other consumers receive all messages.
+    This is for consumers that share a queue. At other times, such a consumer can be idle merely
+    because the other consumers receive all messages. Only the lower bound is capped.
     """
     absent = total(within(history.absent(stall.node), stall.start, stall.end))
     bounds = Interval(min(absent, stall.bounds.lo), stall.bounds.hi)
@@ -173,7 +177,11 @@ class _Meter:
         self._excluded = excluded
 
     def stalls(self, stream: _Stream) -> list[Stall]:
-        """Return a client's notable stalls in one partition, and its longest shorter wait."""
+        """Return the periods in which one producer or consumer made no progress in a partition.
+
+        Long stalls are returned individually. The short ones are represented by a single entry that
+        has the duration of the longest of them.
+        """
         stalls, waited, apart = [], 0.0, 0.0
         for (_, start), (sent, end) in pairwise(stream.successes):
             if sent >= self._history.drain_began:
@@ -199,7 +207,11 @@ class _Meter:
     def _until_last_send(
         self, stream: _Stream, start: float, limit: float, *, ended: bool
     ) -> list[Stall]:
-        """Return the stall that began at ``start`` and outlasted the producers, if there was one."""
+        """Return a list with the stall that lasted from ``start`` until producers stopped sending.
+
+        ``start`` is when a client last had a message acknowledged or delivered. Only messages sent
+        before the time ``limit`` count. The list is empty if they were merely still in flight.
+        """
         sends = _sent_between(stream, start, limit)
         end = min(limit, max((send.t for send in sends), default=start))
         if not sends or end - sends[0].sent <= _LONG:  # the last messages were still in flight
@@ -209,7 +221,11 @@ class _Meter:
     def _stall(
         self, stream: _Stream, span: TimeSpan, sent: float | None, *, ended: bool = True
     ) -> Stall:
-        """Measure a time without success. ``sent`` is when the message that ended it was sent."""
+        """Return the `Stall` for ``span``, a period in which a client had no message get through.
+
+        ``sent`` is the send time of the message whose acknowledgement or delivery ended the stall,
+        or None if there is no such message.
+        """
         history, (start, end) = self._history, span
         sends = _sent_between(stream, start, end)
         failed = [send for send in sends if send.outcome != "ok"]
