@@ -1,4 +1,9 @@
-"""`replicas-in-sync` and `delivery-sample`: judge the tasks `raft_replicas` and `raft_deliver`."""
+"""The checks `replicas-in-sync` and `delivery-sample`, for message brokers.
+
+`replicas-in-sync` requires that a partition's replicas are in sync if and only if their nodes are
+running. `delivery-sample` requires that a batch of test messages arrives within a latency limit.
+They evaluate what the playbook tasks `raft_replicas` and `raft_deliver` recorded.
+"""
 
 from __future__ import annotations
 
@@ -53,7 +58,11 @@ def _judge_samples(window: DrillFacts) -> Iterator[Finding]:
 def _failure(
     window: DrillFacts, check: str, event: DeliverySampled | ReplicasAwaited, text: str
 ) -> Finding:
-    """Return a violation, unless a problem before the first fault or on the controller explains it."""
+    """Return the finding for test messages that failed, or replicas that did not get in sync.
+
+    The finding is normally a violation. It only makes the drill inconclusive if no fault had been
+    injected yet, or if raftfleet could not observe the cluster at that time.
+    """
     gaps, text = window.observation_gaps, f"{event.workload}: {text}"
     if not any(fault.start < event.t for fault in window.fault_periods):
         hint = "check the cluster's configuration and the client options in `raft_messaging`"

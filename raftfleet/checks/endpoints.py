@@ -90,7 +90,10 @@ def _recovery(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]
 
 
 def _hint_via(endpoint: EndpointResult) -> str:
-    """Return advice for an endpoint whose `via` host was a target of the drill's faults, or ""."""
+    """Return advice if the drill took down the host from which an endpoint's clients connect.
+
+    The advice is to choose another host with the endpoint's `via` setting. Otherwise returns "".
+    """
     if not endpoint.via_down:
         return ""
     return (
@@ -100,7 +103,10 @@ def _hint_via(endpoint: EndpointResult) -> str:
 
 
 def _is_cut_off(window: DrillFacts) -> bool:
-    """Return whether a drill was aborted or leaves nodes down, so that endpoints need not work."""
+    """Return whether a drill was aborted, or is meant to end with the cluster stopped.
+
+    In both cases, client endpoints are not required to work at the end of the drill.
+    """
     return window.cut or window.drill.leaves == "down"
 
 

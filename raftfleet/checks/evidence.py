@@ -126,7 +126,10 @@ def _faults(window: DrillFacts, *kinds: str) -> int:
 
 
 def _operations(window: DrillFacts, kind: str = "") -> int:
-    """Count the completed planned operations of one kind, or of both kinds if none is given."""
+    """Count the switchovers and maintenance commands that a drill completed.
+
+    ``kind`` limits the count to "switchover" or "maintenance".
+    """
     return sum(each.completed and kind in {"", each.kind} for each in window.operations)
 
 

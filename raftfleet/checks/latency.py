@@ -124,7 +124,11 @@ def _measurements(window: DrillFacts) -> Iterator[_Measured]:
 
 
 def _exempt_periods(window: DrillFacts, path: WritePath) -> list[TimeSpan]:
-    """Return the outages in which one path's writes do not count against the latency limit."""
+    """Return the time spans in which the writes in ``path`` are exempt from `max_latency`.
+
+    These are the outages in which the drill broke the quorum on purpose. If the user set an outage
+    limit, all outages are exempt, because that limit covers them.
+    """
 
     def is_exempt(start: float, end: float) -> bool:
         return "outage" in window.drill.budget or window.excluded_from_limits(start, end).hi > 0

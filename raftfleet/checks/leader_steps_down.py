@@ -59,7 +59,10 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 def _leaders_without_majority(
     window: DrillFacts, fault: FaultSpan, groups: tuple[str, ...]
 ) -> Iterator[View]:
-    """Yield the last status before a partition of each leader that it separates from a majority."""
+    """Find the leaders that the network partition ``fault`` cut off from a majority of voters.
+
+    For each such leader of one of the Raft ``groups``, yield its last status before the partition.
+    """
     latest = {
         (view.node, view.group): view
         for view in (*window.opening, *window.status_changes)

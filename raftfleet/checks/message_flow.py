@@ -49,7 +49,11 @@ def _gap(result: MessagingResult, text: str, hint: str) -> Finding:
 
 
 def _omitted(window: DrillFacts) -> Iterator[Finding]:
-    """Yield a finding if a drill could not run its messaging clients, or had no other workload."""
+    """Yield a finding if a drill did not test message delivery although it should have.
+
+    Either the messaging clients could not run, or they were not selected for a product that has no
+    key-value writes to test instead.
+    """
     for omitted in window.of(MessagingOmitted):
         if omitted.reason or window.has_only_messages:
             text = f"message delivery was not tested with {', '.join(omitted.workloads)}"

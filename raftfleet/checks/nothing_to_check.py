@@ -24,9 +24,11 @@ __all__ = ["nothing_to_check"]
 
 
 class _Prerequisite(NamedTuple):
-    """A setting or task without which a check has nothing to examine.
+    """A setting or task without which a check has nothing to examine, such as a health probe.
 
-    ``evidence`` names the count under a drill's `evidence:` that reports the same problem, if any.
+    ``present`` tests whether a drill has it. ``problem`` and ``action`` are the message and the
+    advice if it does not. ``evidence`` optionally names a counter, and no finding is made if the
+    drill already requires a minimum for that counter under `evidence:`.
     """
 
     present: Callable[[DrillFacts], object]

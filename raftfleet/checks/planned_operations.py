@@ -73,7 +73,11 @@ def _judge_maintenance(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _failure(window: DrillFacts, check: str, operation: Operation, text: str) -> Finding:
-    """Return a violation for a failed operation, or a gap if raftfleet may have caused or missed it."""
+    """Return the finding for a switchover or maintenance command that failed.
+
+    The finding is a violation, unless raftfleet could not observe the cluster for part of the
+    operation. It then only makes the drill inconclusive.
+    """
     gaps, span = window.observation_gaps, (operation.lo, min(operation.hi, window.end))
     # A node that did not respond when a switchover timed out may have been the new leader.
     unobserved = (

@@ -60,9 +60,10 @@ def ended_by_probe(window: DrillFacts) -> bool:
 
 
 def without_gaps_of_early_end(window: DrillFacts, findings: Iterable[Finding]) -> Iterator[Finding]:
-    """Yield a drill's findings, with missing evidence as notes if a health probe ended the drill.
+    """Yield the findings, downgrading "missing evidence" to notes if the drill ended early.
 
-    Such a drill could not collect its evidence, and the probe's own finding decides the verdict.
+    This applies only if a failing health probe ended the drill. The drill then had no chance to
+    collect its evidence, and the finding about the probe decides the verdict.
     """
     early = ended_by_probe(window)
     for finding in findings:

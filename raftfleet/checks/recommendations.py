@@ -54,7 +54,10 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def details(self) -> list[tuple[str, str]]:
-        """The evidence, the trade-off, how to apply the change and its nodes, each with a label."""
+        """The (label, text) rows that explain this recommended change of a setting in a report.
+
+        The labels are "evidence", "trade-off", "how" and "nodes". Empty rows are omitted.
+        """
         evidence = f"{self.evidence} ({self.drill})" if self.drill else self.evidence
         rows = [("evidence", evidence), ("trade-off", self.trade_off), ("how", self.how)]
         return [row for row in [*rows, ("nodes", ", ".join(self.nodes))] if row[1]]

@@ -24,9 +24,10 @@ _COMPARED: Final = 30
 
 
 def merge_similar(cluster_state: ClusterState, findings: Sequence[Finding]) -> tuple[Finding, ...]:
-    """Return the findings, with one in place of each series that differs only in names and numbers.
+    """Merge findings that report the same problem for many Raft groups, such as queues.
 
-    The remaining finding keeps the details of the first Raft group, and names the other ones.
+    Findings are merged if their messages differ only in names and numbers. The merged finding keeps
+    the details of the first Raft group, and lists the other Raft groups by name.
     """
     varying = re.compile("|".join([*map(re.escape, cluster_state.nodes), r"[\d.]+"]))
     series: dict[object, list[Finding]] = {}

@@ -63,10 +63,11 @@ def incomplete_partitions(window: Window) -> Iterator[Finding]:
 
 
 def _replicated_across(views: Sequence[View], side: Collection[str]) -> tuple[str, str] | None:
-    """Return (follower, leader) if replication crossed a partition, or None if it did not.
+    """Return (follower, leader) if log entries crossed a network partition, or else None.
 
-    ``side`` holds the nodes on the follower's side, and ``views`` the statuses that were read
-    during the partition. Only entries that the leader did not have at its first such status count.
+    ``side`` holds the nodes on one side of the partition, and ``views`` the statuses that were
+    polled during it. Entries crossed if a follower on that side applied entries that a leader on
+    the other side appended after the partition began.
     """
     first: dict[tuple[str, str], View] = {}
     ahead: dict[tuple[str, str], set[int]] = {}

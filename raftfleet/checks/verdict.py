@@ -334,7 +334,11 @@ def _drill(window: DrillFacts) -> DrillJudgement:
 
 
 def _message_outages(window: DrillFacts) -> dict[str, Interval | None]:
-    """Return the longest stalls of messages as outages, if the product has no key-value writes."""
+    """Return a drill's longest outage, measured by how long producers and consumers stalled.
+
+    The key "total outage" includes the time in which the drill broke the quorum on purpose, and
+    "outage" excludes it. The result is empty if the drill measured outages with key-value writes.
+    """
     if not window.has_only_messages:
         return {}
     return {

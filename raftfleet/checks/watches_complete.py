@@ -66,7 +66,11 @@ def why_not_checked(window: DrillFacts) -> str:
 
 
 def _was_restored(window: DrillFacts) -> bool:
-    """Return whether a node's data went back in time, and a majority's did so or was wiped."""
+    """Return whether the cluster seems to have been restored from a backup during the drill.
+
+    That is the case if a node's applied index decreased although it was not wiped, and a majority
+    of the voters either had such a decrease or were wiped.
+    """
     applied: dict[tuple[str, str], int] = {}
     went_back: set[str] = set()
     for view in (*window.opening, *window.views):
