@@ -42,10 +42,10 @@ class DrillMessaging:
         return bool(self._traffic)
 
     def begin(self, *, needed: bool) -> str | None:
-        """Start the workloads, and wait until each delivers messages or its deadline passes.
+        """Start the producers and consumers, and wait for the first messages to be delivered.
 
-        If the drill has not ``needed`` any workload, they run only at the user's request. Returns
-        a message if no workload had any message acknowledged, and otherwise None.
+        If ``needed`` is false, they start only if the user asked for them. Returns a description of
+        the problem if the cluster acknowledged no message at all, and otherwise None.
         """
         selection, cluster = self.selection(), self._cluster
         if not (needed or selection.requested):
@@ -89,16 +89,20 @@ class DrillMessaging:
         return traffic
 
     def workload(self, name: str) -> Workload:
-        """Return the workload of a messaging client. Raises `UsageError` if it cannot run."""
+        """Return the workload settings for the messaging client ``name``, such as "kafka".
+
+        Raises `UsageError` if that client cannot run, for example against simulated nodes.
+        """
         workload = self.selection().workload(name)
         if self._cluster.simulated():
             raise UsageError(_SIMULATED)
         return workload
 
     def await_replicas(self, workload: Workload, timeout: float | None) -> str:
-        """Wait until the in-sync replicas are those on running nodes. Return the problem, or "".
+        """Wait until each test partition's in-sync replicas are exactly those on running nodes.
 
-        The workload is started first if it is not running.
+        ``workload`` owns the partitions, and is started first if it is not running. Returns "" on
+        success, and otherwise a description of the problem.
         """
         if workload.name not in self._traffic and (problem := self._add(workload).begin()):
             return problem
@@ -106,9 +110,10 @@ class DrillMessaging:
         return self._traffic[workload.name].await_replicas(names, timeout)
 
     def sample(self, workload: Workload, node: str, count: int, limit: float) -> str:
-        """Exchange ``count`` messages between new clients of a node. Return the problem, or "".
+        """Send and receive ``count`` test messages through ``node``, using new connections.
 
-        ``limit`` is the limit for their p99 latency in seconds, which is recorded for the checks.
+        ``limit`` is the allowed p99 latency in seconds, which is recorded for the later checks.
+        Returns "" if all messages arrived, and otherwise a description of the problem.
         """
         cluster = self._cluster
         if not workload.addresses.keys() & {"", node}:
@@ -121,7 +126,10 @@ class DrillMessaging:
         return "" if self._stop.is_set() else cluster.recorder.record(sampled).problem
 
     def _on_each(self, act: Callable[[MessagingTraffic], str | None]) -> dict[str, str]:
-        """Call ``act`` for all workloads in parallel, and return the problems that it returns."""
+        """Call ``act`` with each running messaging workload, in parallel.
+
+        ``act`` returns an error message if it fails. Returns those messages by workload name.
+        """
         results: dict[str, str | None] = dict.fromkeys(self._traffic)
 
         def run(name: str) -> None:
@@ -138,15 +146,20 @@ class DrillMessaging:
     def await_delivery(
         self, without: str = "", unjudged_timeout: float | None = None
     ) -> str | None:
-        """Wait until new messages are delivered on all healthy nodes. Return a message on timeout.
+        """Wait until new messages are delivered on all healthy nodes.
 
-        ``without`` names a node that is still unavailable. The wait is recorded for the checks,
-        unless a task sets its own ``unjudged_timeout``.
+        ``without`` names a node that is still unavailable. Returns None on success, and a
+        description of the problem on timeout. A timeout normally counts against the drill's
+        verdict. It does not if the caller passes its own timeout in seconds as
+        ``unjudged_timeout``.
         """
         return _joined(self._on_each(lambda each: each.await_delivery(without, unjudged_timeout)))
 
     def burst(self, count: int, nodes: Sequence[str]) -> int:
-        """Send ``count`` extra messages with the first client; return how many were acknowledged."""
+        """Send ``count`` extra messages through ``nodes``, and return how many were acknowledged.
+
+        If several messaging workloads are running, the first that is able to send is used.
+        """
         usable = (traffic for traffic in self._traffic.values() if traffic.can_send)
         return next((traffic.burst(count, nodes) for traffic in usable), 0)
 
@@ -155,7 +168,10 @@ class DrillMessaging:
         self._on_each(MessagingTraffic.end)
 
     def drain(self, *, has_quorum: bool) -> None:
-        """Wait until every acknowledged message has arrived or is certainly lost."""
+        """Stop producing, and wait until each acknowledged message has arrived or is known lost.
+
+        If the cluster has no quorum (``has_quorum``), only the messages in flight are awaited.
+        """
         self._on_each(lambda traffic: traffic.drain(has_quorum=has_quorum))
 
     def disconnect(self) -> None:
@@ -163,7 +179,10 @@ class DrillMessaging:
         self._on_each(MessagingTraffic.disconnect)
 
     def forget(self, *, keep_data: bool, has_quorum: bool) -> None:
-        """Discard the workloads, and delete their topics and queues unless ``keep_data`` is set."""
+        """Disconnect all producers and consumers, and delete the drill's topics and queues.
+
+        Nothing is deleted if ``keep_data`` is true or ``has_quorum`` is false.
+        """
         try:
             self.disconnect()
         finally:

@@ -80,9 +80,11 @@ class DrillWrites:
         return missing or self._begin_endpoints(self.traffic)
 
     def begin_messaging(self, *, needed: bool) -> str | None:
-        """Start the messaging workloads. Return a message if the drill then has no workload that works.
+        """Start the drill's producers and consumers.
 
-        If the drill has not ``needed`` any workload, they run only at the user's request.
+        If ``needed`` is false, they start only if the user asked for them. Returns a description of
+        the problem if no message was acknowledged and the drill has no key-value writes either.
+        Otherwise returns None.
         """
         problem = self.messaging.begin(needed=needed)
         if self.messaging.is_running:
@@ -130,7 +132,11 @@ class DrillWrites:
             raise error
 
     def _await_endpoints(self, without: str = "") -> None:
-        """Wait until each client endpoint works again. A timeout is left for the checks to report."""
+        """Wait until writes succeed again through each client endpoint, such as a load balancer.
+
+        ``without`` names a node that is still unavailable. A timeout raises no error. It is
+        recorded in the journal, where the drill's checks find it.
+        """
         self._on_endpoints(lambda each: each.await_recovery(without))
         self._waits.raise_if_interrupted()
 

@@ -27,7 +27,10 @@ _RETRY_AFTER: Final = 1.0
 
 
 def why_unsupported(system: System, kind: str) -> str:
-    """Return why a product has no command of a ``kind``, "switchover" or "maintenance", or ""."""
+    """Return why raftfleet cannot run an operation on this product, or "" if it can.
+
+    ``kind`` is "switchover" or "maintenance".
+    """
     if getattr(system, kind):
         return ""
     return system.why_lacking.get(kind) or f"the adapter of {system.name} has no {kind} command"

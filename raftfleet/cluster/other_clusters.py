@@ -29,7 +29,7 @@ __all__ = ["OtherClusters"]
 
 
 class _Control(Protocol):
-    """The members of `Control` that `OtherClusters` needs."""
+    """The subset of a cluster's `Control` interface that `OtherClusters` uses."""
 
     cluster: Cluster
     waits: Waits
@@ -116,7 +116,10 @@ class OtherClusters(Generic[ControlT]):
             raise TaskError("\n".join(map(str, missing)), hint=missing[0].hint)
 
     def refuse(self, error: TaskError) -> None:
-        """Raise ``error`` to reject a fault that breaks a quorum. Dry runs also record it."""
+        """Reject a fault that would break a quorum, by raising ``error``.
+
+        This is a method so that a dry run can override it to record the refusal.
+        """
         raise error
 
     def stops_dependents(self, cluster: str, node: str, signal: str) -> bool:

@@ -128,9 +128,10 @@ def may_stop(cluster_state: ClusterState, *nodes: str, now: float | None = None)
 def _dynamic_obstacle(
     cluster_state: ClusterState, nodes: Sequence[str], staying: set[str], now: float | None
 ) -> str | None:
-    """Return which dynamic Raft groups, such as queues, would accept no writes without ``nodes``.
+    """Return why stopping ``nodes`` would block writes to some queues or partitions, or None.
 
-    A Raft group that needs all of its replicas is ignored, because it would prevent every fault.
+    ``staying`` holds the nodes that would keep running. A queue or partition that needs all of its
+    replicas for a write is ignored, because it would rule out every fault.
     """
     reasons = {}
     for group, known in sorted(cluster_state.dynamic.items()):

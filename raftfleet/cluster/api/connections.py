@@ -173,7 +173,11 @@ class NodeAccess:
         return self._on_host.watch(question, every=every, timeout=timeout)
 
     def send_time(self, token: str, peers: Sequence[tuple[str, int]], *, timeout: float) -> str:
-        """Make the node's host send its time to other hosts, and report the times it has received."""
+        """Make the node's host send its current time to the UDP addresses ``peers``.
+
+        This serves to compare the hosts' clocks. Returns a JSON report of the timestamps that the
+        host has received from other hosts. Only datagrams that carry ``token`` are accepted.
+        """
         return self._on_host.send_time(token, peers, timeout=timeout)
 
     def renew(self) -> None:

@@ -21,7 +21,11 @@ __all__ = ["direct_address"]
 def direct_address(
     system: System, accesses: Mapping[str, Access], name: str, number: int
 ) -> Address | None:
-    """Return where the controller reaches the port ``number`` of a node, or None if it needs SSH."""
+    """Return the address at which the controller can connect directly to a node's port.
+
+    ``name`` is the node's name and ``number`` is the port number. Returns None if the port can be
+    reached only through SSH.
+    """
     node = accesses[name].node
     ports = {port.name: port.number for port in system.ports(node)}
     port = next(port for port in ports if ports[port] == number)

@@ -301,7 +301,10 @@ class HelperSession:
                 self._send(self._stream, {"renew": True}, time.monotonic() + _PING)
 
     def hang_up(self, relay: str) -> None:
-        """Make the helper process close the connection that it relays under the ID ``relay``."""
+        """Close a connection to the node that the helper process on its host keeps open.
+
+        ``relay`` is the ID of that connection.
+        """
         if self._stream is not None and not self.over:
             with suppress(UnsentError):
                 self._send(self._stream, {"hang_up": relay}, time.monotonic() + _PING)

@@ -73,10 +73,11 @@ class HttpStream:
 
 
 class HelperTunnel:
-    """A connection that the helper process on a node's host opens to the node, and relays.
+    """A connection to a node that goes through raftfleet's helper process on the node's host.
 
-    It is used if only the host has the TLS client certificate. ``target`` holds the node's address
-    and TLS settings, in the message format of `on_host/ask_node.py`.
+    The helper connects to the node and forwards the data. This is needed if only the host has the
+    TLS client certificate. ``target`` holds the node's address and TLS settings, in the message
+    format of `on_host/ask_node.py`.
     """
 
     def __init__(self, helper: HelperSession, target: Mapping[str, object]) -> None:
@@ -85,7 +86,7 @@ class HelperTunnel:
         self._closed = False
 
     def sendall(self, data: bytes, *, timeout: float) -> None:
-        """Open the connection and send a request. Raises `AccessError`."""
+        """Connect to the node through its host and send ``data``, or raise `AccessError`."""
         self._helper.ask({**self._question, "send": data.decode()}, timeout=timeout)
 
     def recv(self, size: int, *, timeout: float) -> bytes:
@@ -99,7 +100,7 @@ class HelperTunnel:
         raise TimeoutError
 
     def close(self) -> None:
-        """Make the host close the connection."""
+        """Tell the helper process on the host to close its connection to the node."""
         if not self._closed:
             self._closed = True
             self._helper.hang_up(str(self._question["id"]))

@@ -299,7 +299,10 @@ class Tcp:
 
 
 class Relay:
-    """A connection whose received bytes are passed on to the controller, such as a watch's events."""
+    """A TCP connection to the node whose incoming data this helper forwards to the controller.
+
+    It is used for streaming responses, such as the events of a watch.
+    """
 
     reusable = True
     by_id: ClassVar[Any] = {}
@@ -312,7 +315,10 @@ class Relay:
         Relay.by_id[self.id] = self
 
     def ask(self, question: Any, until: float) -> Any:
-        """Send a request, or else return the bytes that arrive within ``wait`` seconds."""
+        """Send the text ``question["send"]`` to the node or, if that is empty, receive data.
+
+        Receiving waits for up to ``question["wait"]`` seconds. Returns (received text, 0).
+        """
         if question["send"]:
             self.wire.send(question["send"], until)
             return "", 0

@@ -44,11 +44,17 @@ class ClockComparison:
 
     @property
     def is_starting(self) -> bool:
-        """Whether a host has just opened its port, so that the next exchange must not wait."""
+        """Whether the first rounds of timestamp exchange are still in progress.
+
+        They follow whenever a host opens its UDP port. The caller should run them without a pause.
+        """
         return self._rounds_left > 0
 
     def exchange(self) -> list[HostClocksCompared]:
-        """Make every host send its time, and return the comparisons from the datagrams so far."""
+        """Run one round in which all hosts send each other their current time over UDP.
+
+        Returns, for each host, the offsets of the other hosts' clocks, as far as they are known.
+        """
         names = [*self._accesses]
         with ThreadPoolExecutor(max(1, len(names)), "compare clocks") as pool:
             replies = dict(zip(names, pool.map(self._ask, names), strict=True))
@@ -78,7 +84,10 @@ class ClockComparison:
 
 
 def _compared(node: str, reports: Mapping[str, _Report]) -> HostClocksCompared:
-    """Return how far the other hosts' clocks are ahead of the clock on the host of ``node``."""
+    """Return the offsets of the other hosts' clocks from the clock of the host of ``node``.
+
+    ``reports`` holds, by node, the send and receive times of the datagrams that its host received.
+    """
     now, ahead = reports[node]["now"], {}
     for peer, (peer_sent, received) in reports[node]["received"].items():
         if peer in reports and node in reports[peer]["received"]:

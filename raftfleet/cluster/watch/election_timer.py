@@ -71,7 +71,10 @@ class ElectionTimer:
         self._thread: threading.Thread | None = None
 
     def start(self) -> None:
-        """Start a background thread that times elections for as long as any host is far away."""
+        """Start a background thread that times leader elections on the nodes' own hosts.
+
+        It is active only while the round trip from the controller to some host exceeds 10 ms.
+        """
         self._stopping.clear()
         self._previous.clear()
         self._thread = _started("elections", self._run)
@@ -83,7 +86,10 @@ class ElectionTimer:
             self._thread.join()
 
     def saw(self, node: str, seen: SeenStatus) -> None:
-        """Take note of a successful status poll, which shows how far away the node's host is."""
+        """Update the round-trip time to a node's host from the successful status poll ``seen``.
+
+        If the poll ran on the host and shows that the node became leader, record that election too.
+        """
         round_trip = seen.answered - seen.asked
         if seen.host_time is not None:
             round_trip -= seen.host_time.width
@@ -92,7 +98,11 @@ class ElectionTimer:
         self._round_trips[node] = min(round_trip, self._round_trips.get(node, round_trip))
 
     def _note(self, node: str, led: Collection[str], at: Interval, host_time: Interval) -> None:
-        """Record an election for each Raft group in ``led`` that the node did not lead before."""
+        """Record an election for each Raft group that ``node`` leads now but did not before.
+
+        ``led`` lists the Raft groups that it leads according to the latest poll. ``at`` is the time
+        of that poll on the controller's clock, and ``host_time`` on the host's clock.
+        """
         before, since, host_since = self._previous.get(node, (led, at.lo, host_time.lo))
         self._previous[node] = (led, at.lo, host_time.lo)
         if led:
@@ -151,7 +161,11 @@ class ElectionTimer:
                 return
 
     def _follow(self, leadership: Leadership, node: str) -> None:
-        """Make a node's host poll it for leadership until the query changes, as after a login."""
+        """Have a node's host poll in a loop whether the node is leader, and record its elections.
+
+        Returns when election timing stops, or when the query has to be rebuilt, for example with a
+        new login token.
+        """
         access = self._accesses[node]
         query = leadership.query(access)
         watch = self._watches[node] = access.watch(query, every=_POLL_EVERY, timeout=_TIMEOUT)

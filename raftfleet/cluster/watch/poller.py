@@ -223,7 +223,10 @@ class Poller:
         self._on_status(self.name, seen)
 
     def _named(self, groups: Mapping[str, GroupStatus]) -> dict[str, GroupStatus]:
-        """Return statuses with node names, without dynamic Raft groups that have no replica here."""
+        """Return the polled status of each Raft group, with node IDs replaced by node names.
+
+        A dynamic Raft group, such as a queue, is omitted if the polled node has no replica of it.
+        """
         named, is_dynamic = {}, self._recorder.cluster_state.is_dynamic
         for group, status in groups.items():
             if status == self._last_groups.get(group):
