@@ -411,10 +411,11 @@ def watermarks(cluster_state: ClusterState, now: float | None = None) -> dict[st
 
 
 def unmarked(cluster_state: ClusterState, marks: Collection[str], node: str = "") -> list[str]:
-    """Return the Raft groups for which ``marks`` is missing the index that a lagging node must reach.
+    """Return the Raft groups that still need a target index for a node to catch up to.
 
-    A dynamic Raft group, such as a queue, needs no index while it is being created or deleted,
-    while too many of its replicas are down, or if the given ``node`` holds none of its replicas.
+    ``marks`` names the Raft groups that already have one. A dynamic Raft group, such as a queue,
+    needs none while it is being created or deleted, while too many of its replicas are down, or if
+    ``node`` holds none of its replicas.
     """
     return [
         group

@@ -109,7 +109,7 @@ class DynamicGroup(Record, frozen=True, gc=False):
 
     @property
     def assigned(self) -> bool:
-        """Whether a controller chooses the leader from the in-sync replicas, without a vote."""
+        """Whether the leader is appointed from the in-sync replicas, not elected by a vote."""
         return self.min_in_sync > 0
 
 

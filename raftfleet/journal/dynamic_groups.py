@@ -121,9 +121,10 @@ def is_changing(cluster_state: ClusterState, group: str, now: float | None = Non
 def with_dynamic_groups(
     cluster_state: ClusterState, before: NodeState, event: StatusSeen
 ) -> ClusterState:
-    """Update the dynamic Raft groups of a cluster state that already contains a new status.
+    """Return the cluster state with its list of queues and partitions updated from a status poll.
 
-    ``before`` is the previous state of the node that reported the status.
+    The statuses in ``event`` must already have been applied to ``cluster_state``. ``before`` is the
+    state of the polled node before that.
     """
     dynamic, dropped = dict(cluster_state.dynamic), []
     for group, status in event.groups.items():
@@ -147,10 +148,11 @@ def with_dynamic_groups(
 
 
 def _without(cluster_state: ClusterState, before: NodeState, dropped: list[str]) -> ClusterState:
-    """Remove the Raft groups that a node no longer reports, and delete those that no node reports.
+    """Return the cluster state after a node has stopped reporting the Raft groups ``dropped``.
 
-    A node that is starting or stopping can omit Raft groups that still exist. During a drill, that
-    is not a deletion, so that a Raft group that does not return after a restart is noticed.
+    ``before`` is that node's previous state. A Raft group counts as deleted once no node reports
+    it. A node that is starting or stopping can omit Raft groups that still exist. During a drill,
+    that is not a deletion, so that a Raft group that does not return after a restart is noticed.
     """
     node, dynamic = cluster_state.nodes[before.name], dict(cluster_state.dynamic)
     kept = {group: seen for group, seen in node.groups.items() if group not in dropped}

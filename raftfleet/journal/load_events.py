@@ -27,7 +27,10 @@ _MICROSECOND = 1e-6
 
 
 def latency_bucket(seconds: float) -> int:
-    """Return the number of the histogram bucket that counts a latency. Each bucket is 9% wide."""
+    """Return the index of the histogram bucket for a latency.
+
+    The buckets are logarithmic: each upper limit is about 9% higher than the previous one.
+    """
     return math.ceil(_BUCKETS_PER_DOUBLING * math.log2(max(1.0, seconds / _MICROSECOND)))
 
 
@@ -37,7 +40,10 @@ def bucket_limit(bucket: int) -> float:
 
 
 def loss_group(t: float) -> int:
-    """Return the number of the 0.1 s period in which a lost write was acknowledged at time ``t``."""
+    """Return the index of the 0.1 s time bucket that contains the time ``t``.
+
+    Lost writes are counted in these buckets, by the time at which they were acknowledged.
+    """
     return math.floor(t * 10)
 
 

@@ -269,9 +269,10 @@ class MessagingAwaited(Event, frozen=True, kw_only=True, tag="messaging.awaited"
 
 
 class ReplicasAwaited(Event, frozen=True, kw_only=True, tag="messaging.replicas_awaited"):
-    """From ``since`` to ``t``, a drill waited for the in-sync replicas to be those on running nodes.
+    """A drill waited until each partition's in-sync replicas were exactly those on running nodes.
 
-    ``down`` lists the nodes that were not running. ``problem`` is "" unless the wait timed out.
+    The wait lasted from ``since`` to ``t``. ``down`` lists the nodes that were not running.
+    ``problem`` describes what was still wrong if the wait timed out, and is otherwise "".
     """
 
     workload: str
@@ -281,10 +282,12 @@ class ReplicasAwaited(Event, frozen=True, kw_only=True, tag="messaging.replicas_
 
 
 class DeliverySampled(Event, frozen=True, kw_only=True, tag="messaging.sampled"):
-    """From ``since`` to ``t``, new clients of ``node`` exchanged ``count`` messages, one at a time.
+    """A drill sent and received ``count`` test messages through ``node``, to measure latency.
+
+    The messages were sent one at a time over new connections, from ``since`` to ``t``.
 
     Attributes:
-        limit: The limit for the p99 of ``latencies``, in seconds.
+        limit: The highest allowed p99 of ``latencies``, in seconds.
         latencies: The seconds from send to receipt, for each message that arrived.
         problem: Why the remaining messages did not arrive, or "" if all of them did.
     """

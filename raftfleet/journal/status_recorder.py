@@ -188,7 +188,11 @@ class StatusRecorder:
 def _thinned(
     polled_node: _PolledNode, groups: Mapping[str, GroupStatus], dynamic: Collection[str], t: float
 ) -> Mapping[str, GroupStatus]:
-    """Return a poll's statuses, without index increases if many of them were recorded recently."""
+    """Return the statuses of a poll, throttled so that busy queues do not flood the journal.
+
+    If many of the ``dynamic`` Raft groups only advanced their indexes, and such a batch was let
+    through shortly before time ``t``, their previous statuses are returned instead.
+    """
     previous = {
         name: before
         for name, status in groups.items()

@@ -26,10 +26,10 @@ class ElectionTimed(Event, frozen=True, kw_only=True, tag="status.election_timed
 
 
 class HostClocksCompared(Event, frozen=True, kw_only=True, tag="host.clocks_compared"):
-    """The host of a leader exchanged timestamps directly with the hosts of other nodes.
+    """The host of the leader ``node`` compared its clock directly with other nodes' hosts.
 
-    ``ahead`` maps each of those nodes to the seconds by which its host's clock was ahead when the
-    clock on the host of ``node`` showed ``host_time``.
+    ``ahead`` maps each other node to its host's clock offset in seconds, which is positive if that
+    clock is ahead. ``host_time`` is the time of the comparison on the leader's host.
     """
 
     node: str
@@ -38,7 +38,7 @@ class HostClocksCompared(Event, frozen=True, kw_only=True, tag="host.clocks_comp
 
 
 class GapWritesStarted(Event, frozen=True, kw_only=True, tag="write.gap_writes_started"):
-    """The test clients that have just started also send extra writes, to detect short outages.
+    """From now on, the test clients send extra writes during an outage, to time it precisely.
 
     Whenever no write has been acknowledged for ``period`` seconds, every node is sent a write.
     """
@@ -47,4 +47,7 @@ class GapWritesStarted(Event, frozen=True, kw_only=True, tag="write.gap_writes_s
 
 
 class GapWritesStopped(Event, frozen=True, kw_only=True, tag="write.gap_writes_stopped"):
-    """The test clients of a large cluster stop sending. They only wait for writes in flight."""
+    """The test clients stopped sending writes, including the extra writes that time an outage.
+
+    Writes that are in flight can still complete. This event occurs only on large clusters.
+    """
