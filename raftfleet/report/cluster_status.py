@@ -30,8 +30,8 @@ def show_cluster_state(
 ) -> None:
     """Print a table of each node's Raft status, and whether all nodes report the same state.
 
-    Of many dynamic Raft groups, such as queues, the table has only a few that have a problem, or
-    else those that match the glob pattern ``groups``. The others are summarised.
+    If there are many dynamic Raft groups, such as queues, only a few with a problem are listed and
+    the rest are summarised. The glob pattern ``groups`` overrides which ones are listed.
     """
     out = terminal or Terminal()
     listed = _listed(cluster_state, groups)

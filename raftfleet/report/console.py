@@ -308,7 +308,11 @@ class ClusterLines:
             self._terms[group] = max(status.term, known or 0)
 
     def _has_room(self, group: str) -> bool:
-        """Return whether to print a Raft group's new leader. Of many queues, only the first get a line."""
+        """Return whether to print a line for the new leader of a Raft group.
+
+        Only the first few elections of dynamic Raft groups, such as queues, are printed, because
+        there can be hundreds.
+        """
         if not (self._cluster and self._cluster.dynamic_groups) or group in self._cluster.groups:
             return True
         self._dynamic_elections += 1

@@ -25,7 +25,11 @@ _SIMILAR: Final = 0.5
 
 
 def scope_text(endpoints: Sequence[str], messaging: MessagingScope) -> str:
-    """Return through which paths a verdict was measured, given the names of its client endpoints."""
+    """Return a phrase that states how a drill's clients reached the cluster.
+
+    Examples are "directly on the nodes" and "on the nodes and through the endpoint app".
+    ``endpoints`` names the client endpoints, and ``messaging`` the messaging clients that ran.
+    """
     through = f"through the endpoint{'s' * (len(endpoints) > 1)} {', '.join(endpoints)}"
     writes = f"on the nodes and {through}" if endpoints else "directly on the nodes"
     if messaging.tested:
@@ -42,7 +46,10 @@ def scope_text(endpoints: Sequence[str], messaging: MessagingScope) -> str:
 
 
 def scope_of(judgement: Judgement) -> str:
-    """Return through which paths the drills of a run were measured."""
+    """Return a phrase that states how the clients of a run's drills reached the cluster.
+
+    An example is "on the nodes and through the endpoint app".
+    """
     names = (endpoint.name for drill in judgement.drills for endpoint in drill.endpoints)
     messaging = combined_scope(drill.messaging_scope for drill in judgement.drills)
     return scope_text(list(dict.fromkeys(names)), messaging)

@@ -62,10 +62,10 @@ def recovery_text(fault: FaultLatency) -> str:
 
 
 def latency_line(paths: Sequence[PathLatency]) -> tuple[str, str] | None:
-    """Return the two parts of the verdict's `latency` line: the figures and the recovery.
+    """Return two texts for the `latency` result line: the percentiles, and how latency recovered.
 
-    They describe the fault and the path (direct, or a client endpoint) with the slowest write.
-    Returns None if no latency was measured.
+    ``paths`` holds the latency of direct writes and of each client endpoint. Only the path and
+    fault with the worst latency are described. Returns None if no latency was measured.
     """
     measured = [
         (path, fault)

@@ -23,8 +23,8 @@ _MOST: Final = 5
 def notable(failovers: Sequence[Failover]) -> list[Failover]:
     """Return the failovers that a report shows individually, in their original order.
 
-    A controller's failover is always included. If many dynamic Raft groups failed over, only the
-    slowest one and a few with an unexpected result are included.
+    Failovers of permanent Raft groups are always included. If many dynamic Raft groups, such as
+    queues, failed over, only the slowest one and a few with an unexpected result are included.
     """
     dynamic = sorted(
         (failover for failover in failovers if failover.dynamic), key=_duration, reverse=True
@@ -35,7 +35,11 @@ def notable(failovers: Sequence[Failover]) -> list[Failover]:
 
 
 def describe_groups(failovers: Sequence[Failover]) -> str:
-    """Return the slowest failover of each Raft group such as a controller, and a summary of the rest."""
+    """Return one line that summarises the failovers of many Raft groups.
+
+    Dynamic Raft groups, such as queues, are summarised together. Each permanent Raft group follows
+    with its name and its slowest failover time.
+    """
     slowest = {each.group: each for each in sorted(failovers, key=_duration) if not each.dynamic}
     fixed = [f"{one_line(group)} {seconds(each.elected)}" for group, each in slowest.items()]
     return f"{describe_dynamic(failovers)}{''.join(f'; {text}' for text in fixed)}"

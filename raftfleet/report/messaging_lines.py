@@ -56,7 +56,7 @@ def by_workload(results: Iterable[MessagingResult]) -> list[list[MessagingResult
 
 
 def _why_unmeasured(results: Sequence[MessagingResult]) -> str:
-    """Return why no stall was measured, or "" if one was."""
+    """Return why a drill could not measure how long messages stalled, or "" if it could."""
     if any(result.longest for result in results):
         return ""
     if any(result.bug for result in results):
@@ -98,7 +98,10 @@ def faulty_node_text(results: Sequence[MessagingResult]) -> str:
 
 
 def lost_text(results: Sequence[MessagingResult]) -> tuple[str, Verdict]:
-    """Return the verdict's `lost` line for a product without key-value writes."""
+    """Return the text that reports how many messages were lost, and the verdict that colours it.
+
+    It is printed as the `lost` result line for products that are tested only with messages.
+    """
     acknowledged = sum(result.acknowledged for result in results)
     lost, allowed, undelivered = _missing(results)
     if lost:
@@ -111,7 +114,7 @@ def lost_text(results: Sequence[MessagingResult]) -> tuple[str, Verdict]:
 
 
 def _losses(results: Sequence[MessagingResult]) -> str:
-    """Describe the lost or undelivered messages in a phrase that needs no label."""
+    """Return a phrase on message loss, such as "LOST 3 of 80 acknowledged messages"."""
     acknowledged = sum(result.acknowledged for result in results)
     lost, allowed, undelivered = _missing(results)
     if lost or allowed:
@@ -122,7 +125,10 @@ def _losses(results: Sequence[MessagingResult]) -> str:
 
 
 def _count_lost(results: Sequence[MessagingResult]) -> str:
-    """Return a text such as "3 of 80 acknowledged messages", with the remedy for an allowed loss."""
+    """Return the number of lost messages as text, such as "3 of 80 acknowledged messages".
+
+    If the client's settings allowed the loss, the text also names settings that would prevent it.
+    """
     acknowledged = sum(result.acknowledged for result in results)
     lost, allowed, undelivered = _missing(results)
     parts = [f"{lost or allowed or 'none'} of {acknowledged} acknowledged messages"]
@@ -170,9 +176,10 @@ def _anomalies(results: Sequence[MessagingResult]) -> str:
 def messaging_text(
     results: Sequence[MessagingResult], limit: float | None = None, *, brief: bool = False
 ) -> str:
-    """Describe the results of one messaging workload. ``limit`` is the user's outage limit.
+    """Return one line with the lost messages, stalls and anomalies of a messaging workload.
 
-    A ``brief`` text leaves out the stalls and losses, for a verdict that has lines for them.
+    ``results`` has one entry per drill, and ``limit`` is the user's outage limit in seconds. If
+    ``brief`` is true, losses and stalls are left out, because the caller prints them separately.
     """
     name = results[0].name
     if why := _why_unmeasured(results):

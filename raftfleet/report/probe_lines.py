@@ -19,7 +19,11 @@ _ORDER = (Verdict.FAIL, Verdict.INCONCLUSIVE, Verdict.PASS)
 
 
 def probe_verdict(probe: ProbeResult) -> Verdict:
-    """Return FAIL if a probe failed beyond its limit, or INCONCLUSIVE if it could not show health."""
+    """Return the verdict of one health probe: FAIL if it failed for longer than its limit.
+
+    The verdict is INCONCLUSIVE if the probe was unable to run for that long, or never succeeded.
+    Otherwise it is PASS.
+    """
     if probe.tripped:
         return Verdict.INCONCLUSIVE if probe.tripped.unknown else Verdict.FAIL
     return Verdict.PASS if probe.succeeded else Verdict.INCONCLUSIVE
@@ -42,9 +46,9 @@ def describe_probe(probe: ProbeResult) -> str:
 
 
 def describe_probes(probes: Sequence[ProbeResult]) -> tuple[str, Verdict]:
-    """Return one line about the worst result of each health probe, and their worst verdict.
+    """Return a one-line summary of the health probes, and the worst verdict among them.
 
-    ``probes`` can hold the results of several drills.
+    If ``probes`` holds results of the same probe from several drills, the worst one is described.
     """
 
     def worst_first(probe: ProbeResult) -> tuple[int, float, float]:

@@ -124,7 +124,10 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
 
 
 def _with_few_endpoints(rows: Sequence[ResultRow]) -> list[ResultRow]:
-    """Replace the result lines of all but the first client endpoints with a count, to fit the screen."""
+    """Shorten the result lines to fit the screen if there are many client endpoints.
+
+    The first few endpoints keep their lines. The rest are replaced by one line, "and N more".
+    """
     hidden = [row for row in rows if row.about == "endpoint"][_ENDPOINTS:]
     if len(hidden) <= 1:
         return list(rows)

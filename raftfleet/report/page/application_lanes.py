@@ -51,7 +51,7 @@ class EndpointLanes:
             self._reads[lane].append(Attempt(event.sent, event.t, event.outcome, event.reason))
 
     def lanes(self, judgement: Judgement) -> Iterator[Lane]:
-        """Yield the lanes, with each endpoint's writes, failed reads and outages."""
+        """Yield timeline lanes with each client endpoint's writes, failed reads and outages."""
         outages: dict[str, list[Mark]] = defaultdict(list)
         for drill in judgement.drills:
             for endpoint in drill.endpoints:

@@ -25,7 +25,7 @@ _MOST: Final = 6
 
 
 def main_groups(journal: Journal, groups: Sequence[str]) -> list[str]:
-    """Return those of ``groups`` that are not dynamic Raft groups, such as queues or partitions."""
+    """Return the Raft groups that always exist, leaving out dynamic ones such as queues."""
     state = ClusterState(cluster=next(reversed(journal.of(ClusterDescribed)), None))
     return [group for group in groups if not state.is_dynamic(group)]
 
@@ -50,7 +50,11 @@ def folded_groups(judgement: Judgement, dynamic: Sequence[str]) -> set[str]:
 
 
 def dynamic_lane(judgement: Judgement, count: int) -> Lane:
-    """Return a timeline lane with one bar for all dynamic Raft groups that lost the same leader."""
+    """Return one timeline lane that summarises the failovers of all queues or partitions.
+
+    Those that lost their leader in the same node failure share a bar. ``count`` is the total number
+    of queues or partitions, which is shown in the lane's label.
+    """
     marks = [mark for drill in judgement.drills for mark in _leaderless(drill)]
     return Lane("Leaders", f"{count} dynamic groups", in_rows(marks), steps=True)
 

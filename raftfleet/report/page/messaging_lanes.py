@@ -42,7 +42,10 @@ def messaging_lanes(judgement: Judgement) -> Iterator[Lane]:
 
 
 def _similar(stalls: Iterable[Stall]) -> list[list[Stall]]:
-    """Group stalls that cover at least half of a longer one. Each group begins with its longest."""
+    """Group stalls that happened at about the same time, so that they can share a timeline bar.
+
+    Each group begins with its longest stall. The other stalls overlap at least half of it.
+    """
     groups: list[list[Stall]] = []
     for stall in sorted(stalls, key=lambda stall: stall.start - stall.end):
         for group in groups:

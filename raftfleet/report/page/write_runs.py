@@ -37,7 +37,10 @@ _WORDS: Final = {
 
 
 class Attempt(NamedTuple):
-    """A write, a read or a run of a health probe, or ``times`` of them with the same outcome."""
+    """The timing and outcome of one operation: a write, a read or a health probe's request.
+
+    If ``times`` is above 1, the record stands for that many operations with the same outcome.
+    """
 
     sent: float
     ended: float
