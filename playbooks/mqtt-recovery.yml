@@ -27,6 +27,7 @@
       - logs-clean
     evidence:
       kills: 1
+      groups_seen: 1
       watched_percent: 90
       log_lines: 10
   tasks:

@@ -28,6 +28,7 @@
       - logs-clean
     evidence:
       kills: "{{ (rounds | int) * (victims | length) }}"
+      groups_seen: 1
       watched_percent: 90
       log_lines: 10
   tasks:

@@ -56,10 +56,7 @@ def test_a_misspelt_variable_is_refused_with_the_nearest(
 ) -> None:
     code, output = plan(project, drill, "-e", given)
     assert code == 5, output
-    assert (
-        f"nothing in this drill reads the variable {given.partition('=')[0]}, so it would have no effect\n"
-        in output
-    )
+    assert f"nothing in this drill reads the variable {given.partition('=')[0]}\n" in output
     assert f"did you mean {close}?" in output
 
 

@@ -57,10 +57,11 @@ class RaftReplicas(_MessagingModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Wait until the broker's in-sync replicas are exactly the replicas on running nodes."""
-        messaging, timeout = self.control.writes.messaging, arguments["timeout"]
-        return self.with_client(
-            arguments["client"], context, lambda each: messaging.await_replicas(each, timeout)
-        )
+
+        def wait(workload: Workload) -> str:
+            return self.control.writes.messaging.await_replicas(workload, arguments["timeout"])
+
+        return self.with_client(arguments["client"], context, wait)
 
 
 class RaftDeliver(_MessagingModule):

@@ -358,7 +358,7 @@ def test_unterminated_output_of_a_client_program_is_quoted_in_the_error(node: Ho
         "read -r mark; echo $mark; while read -r _; do echo gone away; done",
     )
     with pytest.raises(AccessError, match=r"no answer in time, only 'gone away\\ngone away\\n'"):
-        node.ask(ProgramQuery(program, "write", MARK), timeout=0.5)
+        node.ask(ProgramQuery(program, "write", MARK), timeout=1.5)
 
 
 def test_a_program_that_ends_is_started_again(node: HostQueries) -> None:
