@@ -7,6 +7,8 @@ rabbitmq_erlang_cookie: ""
 rabbitmq_user: guest
 rabbitmq_password: guest
 rabbitmq_port: 5672
+# The seconds that a node is given to start.
+rabbitmq_start_timeout: 120
 # The directory into which RabbitMQ and Erlang are installed, such as a conda environment.
 rabbitmq_prefix: /usr
 # Whether to enable the MQTT plugin.

@@ -63,12 +63,11 @@
     enabled: true
     state: started
 
-# raftfleet reads the node's settings from the command line of the Erlang VM.
-- name: Wait until the start script has started the Erlang VM
-  shell: grep -qx beam.smp "/proc/$(systemctl show --property=MainPID --value rabbitmq-server)/comm"
-  register: rabbitmq_process
-  until: rabbitmq_process.rc == 0
-  retries: 60
-  delay: 1
-  changed_when: false
+# Forming a cluster can take longer than raftfleet waits for running nodes to agree. A node without a quorum never opens
+# its port, which `up` reports afterwards.
+- name: Wait until RabbitMQ accepts clients
+  wait_for:
+    port: "{{ rabbitmq_port }}"
+    timeout: "{{ rabbitmq_start_timeout }}"
+  failed_when: false
   when: not ansible_check_mode
