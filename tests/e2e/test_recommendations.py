@@ -19,6 +19,7 @@ from tests.requirements import need
 
 from .conftest import REPOSITORY, SOAK, only_in_soak, shipped_fleet
 from .daemon import until
+from .rabbitmq import rabbitmq_fleet
 from .test_existing_cluster import on
 from .test_patroni import patroni_fleet
 from .vault import vault_hosts
@@ -272,6 +273,18 @@ def test_zookeeper(tmp_path: Path) -> None:
         assert before.recommended == {"syncLimit": ("5", "2")}
         restart_with(zookeeper, zookeeper_sync_limit=2)
         after = Drill(zookeeper, "freeze-leader")
+        assert after.failover[1] < before.failover[0]
+        assert after.recommended == {}
+
+
+@only_in_soak
+def test_rabbitmq(tmp_path: Path) -> None:
+    setting = "raft.adaptive_failure_detector.poll_interval"
+    with rabbitmq_fleet(tmp_path, rabbitmq_conf={}) as rabbitmq:
+        before = Drill(rabbitmq, "freeze-leader")
+        assert before.recommended == {setting: ("5000", "1000")}
+        restart_with(rabbitmq, rabbitmq_conf={setting: 1000})
+        after = Drill(rabbitmq, "freeze-leader")
         assert after.failover[1] < before.failover[0]
         assert after.recommended == {}
 

@@ -1,0 +1,123 @@
+"""RabbitMQ from conda-forge, deployed by its role and drilled with AMQP producers and consumers."""
+
+from __future__ import annotations
+
+import json
+import sys
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from .clean_drills import check_clean_drills
+from .conftest import REPOSITORY, only_in_soak
+from .rabbitmq import rabbitmq_fleet
+from .test_existing_cluster import on
+from .test_idempotence import changed
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from .conftest import Fleet
+
+pytestmark = pytest.mark.hosts
+
+SLOW_CLIENT = """
+import pathlib, time
+from raftfleet.systems.drivers.amqp import AmqpClient
+
+BUSY, QUEUE = (pathlib.Path(__file__).with_name(name) for name in ("busy", "queue"))
+
+class SlowClient(AmqpClient):
+    def receive(self, timeout):
+        if BUSY.exists():
+            time.sleep(0.05)
+            return []
+        return super().receive(timeout)
+
+    def set_up(self):
+        super().set_up()
+        QUEUE.write_text(self.partitions()[0])
+"""
+"""A client whose consumers take no messages while a file exists, so that the queues fill up."""
+PURGE = """
+import pathlib, sys, pika
+url = f"amqp://drills:sandbox-password@{sys.argv[1]}"
+with pika.BlockingConnection(pika.URLParameters(url)) as connection:
+    purged = connection.channel().queue_purge(pathlib.Path("queue").read_text())
+pathlib.Path("count").write_text(str(purged.method.message_count))
+"""
+PURGE_DRILL = """
+- hosts: n1
+  gather_facts: false
+  drill:
+    id: purge
+    expects: [converges, one-leader-per-term, writes-survive]
+    evidence: {acknowledged_writes: 10, failovers: 1}
+    watch: 0
+  tasks:
+    - file: {path: "{{ playbook_dir }}/busy", state: touch}
+      delegate_to: localhost
+    - raft_write: {count: 90}
+    - shell: cd {{ playbook_dir }} && {{ python }} purge.py {{ hostvars.n1.ansible_host }} && rm busy
+      delegate_to: localhost
+    - raft_partition: {node: leader}
+      register: isolated
+    - raft_wait: {for: failover, node: "{{ isolated.node }}"}
+"""
+
+
+@pytest.fixture(scope="module")
+def rabbitmq(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
+    with rabbitmq_fleet(tmp_path_factory.mktemp("rabbitmq")) as fleet:
+        yield fleet
+
+
+def messaging(fleet: Fleet) -> dict[str, Any]:
+    result: dict[str, Any]
+    (result,) = fleet.summary()["drills"][0]["messaging"]
+    return result
+
+
+def test_a_purge_loses_messages_and_a_failover_does_not(rabbitmq: Fleet) -> None:
+    rabbitmq.write("purge.py", PURGE)
+    slow = rabbitmq.write("slow.py", SLOW_CLIENT)
+    # A send that timed out would be purged without counting as lost.
+    client = {"client": f"{slow}:SlowClient", "prefetch": 1, "timeout": 30}
+    variables = json.dumps({"raft_messaging": {"amqp": client}, "python": sys.executable})
+    playbook = rabbitmq.write("purge.yml", PURGE_DRILL)
+    output = rabbitmq.run("drill", playbook, "-i", rabbitmq.inventory, "-e", variables)
+    assert "verdict: FAIL" in output.text, output.text
+    assert messaging(rabbitmq)["lost"] == int((rabbitmq.folder / "count").read_text()) > 0
+    assert "metadata" in {failover["group"] for failover in rabbitmq.summary()["failovers"]}
+
+
+@only_in_soak
+def test_redeliveries_after_a_partition_are_reported_and_allowed(rabbitmq: Fleet) -> None:
+    """The partition outlasts `net_ticktime`, so the queues take back the node's deliveries."""
+    output = rabbitmq.run("drill", "isolate-follower", "-e", "seconds=15", "-i", rabbitmq.inventory)
+    assert output.code == 0, output.text
+    result = messaging(rabbitmq)
+    assert result["redelivered"] > 0
+    assert (result["lost"], result["undelivered"]) == (0, 0)
+    assert "redeliver" in output.text
+    assert "queue" not in rabbitmq.run("status", "-i", rabbitmq.inventory).text
+
+
+@only_in_soak
+def test_clean_drills_raise_no_alarm(rabbitmq: Fleet) -> None:
+    drills = ("isolate-leader", "freeze-leader", "one-way-partition", "crash")
+    check_clean_drills(rabbitmq, drills=drills)
+
+
+@only_in_soak
+def test_the_role_is_idempotent_and_leaves_no_process_after_a_stop(rabbitmq: Fleet) -> None:
+    role = REPOSITORY / "roles/rabbitmq"
+    book = rabbitmq.write("role.yml", f"- hosts: raft\n  gather_facts: false\n  roles: [{role}]\n")
+    output = rabbitmq.run("play", book, "-i", rabbitmq.inventory, "-v", "--diff")
+    assert output.code == 0, output.text
+    assert changed(output.text) == {"n1": 0, "n2": 0, "n3": 0}
+    assert "sandbox-cookie" not in output.text
+    assert "epmd" in on(rabbitmq, "n1", "ps -eo comm")
+    processes = on(rabbitmq, "n1", "systemctl stop rabbitmq-server; ps -eo comm").split()
+    assert not {"epmd", "beam.smp"} & {*processes}
+    rabbitmq.up()
