@@ -12,7 +12,7 @@ import yaml
 from raftfleet import sandbox
 from raftfleet.errors import SandboxError
 from raftfleet.sandbox.tools import require_systemd
-from tests.e2e.conftest import REPOSITORY, Fleet, need_hosts
+from tests.e2e.conftest import REPOSITORY, Fleet, need_hosts, only_in_soak
 from tests.e2e.links import nft
 from tests.e2e.test_cut_deploy import eventually
 from tests.e2e.test_drills import events
@@ -232,6 +232,7 @@ def test_a_fault_without_its_sudoers_line_is_reported_by_the_plan_and_skipped(
     assert not [event for event in events(attached.runs / "latest") if "write" in event["event"]]
 
 
+@only_in_soak
 def test_a_sudoers_file_with_the_size_before_the_file_name_still_fills_a_disk(
     attached: Fleet,
 ) -> None:

@@ -106,7 +106,7 @@ def test_without_a_quorum_nothing_is_acknowledged(etcd: Fleet) -> None:
     ("setting", "reason"),
     [
         ("compare_data_max_size=1kB", "exceed compare_data_max_size (1 kB)"),
-        ("compare_data=false", "compare_data is false"),
+        pytest.param("compare_data=false", "compare_data is false", marks=only_in_soak),
     ],
 )
 def test_hashing_is_planned_and_can_be_limited_or_switched_off(

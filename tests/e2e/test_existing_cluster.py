@@ -115,6 +115,7 @@ def test_a_graceful_stop_shows_that_the_next_leader_was_there_before_the_exit(
     assert soonest == 0, "without a hand-over the others wait for an election timeout"
 
 
+@only_in_soak
 def test_a_stopped_unit_is_restarted_by_its_host_when_the_controller_is_killed(
     existing: Fleet,
 ) -> None:

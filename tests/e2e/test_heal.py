@@ -15,6 +15,8 @@ from raftfleet.sandbox import state
 from tests.e2e.test_cut_deploy import eventually, processes
 from tests.e2e.test_drills import DRILL, events, new_run, run_names, until_event
 
+from .conftest import only_in_soak
+
 if TYPE_CHECKING:
     from pathlib import Path
     from subprocess import Popen
@@ -186,6 +188,7 @@ def test_heal_removes_the_keys_of_a_killed_drill_but_not_those_kept_earlier(
     assert cluster.run("heal", "-i", cluster.inventory).text == "nothing to heal\n"
 
 
+@only_in_soak
 def test_heal_keeps_the_keys_of_a_killed_drill_with_keep_data(cluster: Fleet) -> None:
     killed_drill(cluster, "writes-survive", "-e", "keep_data=true")
     output = cluster.run("heal", "-i", cluster.inventory)
@@ -203,6 +206,7 @@ def test_heal_does_not_restart_a_node_that_was_started_in_the_meantime(cluster: 
     assert output.text == "nothing to heal\n"
 
 
+@only_in_soak
 def test_deliberately_stopped_nodes_stay_stopped(cluster: Fleet) -> None:
     killed_drill(cluster, deadman=True)
     assert cluster.run("down", "-i", cluster.inventory).code == 0
@@ -236,6 +240,7 @@ def test_a_running_drill_locks_out_other_controllers(cluster: Fleet) -> None:
     assert cluster.run("status", "-i", cluster.inventory).code == 0
 
 
+@only_in_soak
 def test_read_only_commands_need_no_lock(cluster: Fleet) -> None:
     process, run = running_drill(cluster)
     seen = cluster.run("status", "-i", cluster.inventory)

@@ -16,6 +16,7 @@ from raftfleet.session.session import Session
 from raftfleet.systems import MARKER
 from raftfleet.transport import Command
 
+from .conftest import only_in_soak
 from .test_drills import DRILL, events, new_run, run_names, until_event
 
 if TYPE_CHECKING:
@@ -154,6 +155,7 @@ def test_an_acknowledged_write_that_is_gone_fails_the_drill(cluster: Fleet) -> N
     assert all("-b1-" in f["message"] for f in violated)
 
 
+@only_in_soak
 def test_a_node_that_hangs_does_not_hang_the_drill(cluster: Fleet) -> None:
     """The node is not stopped: its process is paused, and every request to it has a deadline."""
     play = cluster.write(

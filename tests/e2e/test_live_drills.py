@@ -63,6 +63,7 @@ def test_a_quickly_restarted_leader_keeps_its_term(cluster: Fleet) -> None:
     assert summary["evidence"]["leader_stops"] == 1
 
 
+@only_in_soak
 def test_without_a_quorum_nothing_is_acknowledged(cluster: Fleet) -> None:
     summary = drilled(cluster, "quorum-loss", "-e", "tries=1")
     stops, starts = events(cluster, "node.exited"), events(cluster, "node.start_intent")
@@ -95,6 +96,7 @@ def test_a_round_of_the_state_machine_drill_stops_the_groups_leader_first(cluste
     assert len({event["round"] for event in events(cluster, "read.store")}) == 2
 
 
+@only_in_soak
 def test_keep_data_keeps_the_keys_without_disturbing_later_drills(cluster: Fleet) -> None:
     for _ in range(2):
         drilled(cluster, "b-rejoin", "-e", "keep_data=true")

@@ -273,6 +273,7 @@ def _asking(log: Path) -> Callable[[str], float]:
     return query
 
 
+@only_in_soak
 def test_a_drill_in_another_process_is_exported_as_soon_as_it_starts(cluster: Fleet) -> None:
     variables = ("-e", "raft_cluster=beside")
     count = {"cluster": "beside", "drill": "a-remove", "verdict": "pass"}

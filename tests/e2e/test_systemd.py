@@ -181,6 +181,7 @@ def test_a_start_that_systemd_skips_is_not_recorded_as_a_start(running: Fleet) -
     assert on(running, "n1", known) == before
 
 
+@only_in_soak
 def test_heal_starts_the_unit_that_a_killed_drill_had_stopped(running: Fleet) -> None:
     run = killed_drill(running)
     victim = next(e["node"] for e in events(run) if e["event"] == "node.exited")
@@ -206,6 +207,7 @@ def test_the_host_starts_the_unit_that_a_killed_drill_had_stopped(running: Fleet
     assert victim not in output.text, "all that may be left is the dead run's lock"
 
 
+@only_in_soak
 def test_a_unit_that_is_bound_to_the_node_is_listed_and_restarted(running: Fleet) -> None:
     unit = "[Unit]\\nBindsTo=robustmq-n2.service\\n[Service]\\nExecStart=/bin/sleep infinity\\n"
     install = f"printf '{unit}' >/run/systemd/system/sidecar.service; systemctl daemon-reload"

@@ -202,6 +202,7 @@ def test_dependents_are_restarted_after_the_controller_was_killed(fleet: Fleet, 
     assert states(fleet, target) == ["active"] * 3
 
 
+@only_in_soak
 def test_a_start_limit_is_reset_or_the_stop_is_refused(fleet: Fleet) -> None:
     limit = f"{NO_RESTART}[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=1"
     on(fleet, "n2", f"{write(DROP_IN, limit)}systemctl daemon-reload")
@@ -242,6 +243,7 @@ def test_a_kill_by_the_watchdog_is_reported_as_such(fleet: Fleet, fault: str, re
         on(fleet, "n2", write(DROP_IN, NO_RESTART) + apply)
 
 
+@only_in_soak
 def test_a_dependent_is_restarted_after_the_node_crashed_by_itself(fleet: Fleet) -> None:
     allow(fleet, "ops ALL=(root) NOPASSWD: ALL\n")
     before = on(fleet, "n2", "systemctl show -P MainPID sidecar")

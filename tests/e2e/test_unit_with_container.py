@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.e2e.conftest import Fleet, sandbox_hosts
+from tests.e2e.conftest import Fleet, only_in_soak, sandbox_hosts
 from tests.e2e.test_attach import HOSTS
 from tests.e2e.test_containers import CGROUPS, DEVICES, RUN, members, on
 from tests.e2e.test_drills import events
@@ -80,7 +80,11 @@ def test_init_finds_the_unit_and_the_container(fleet: Fleet) -> None:
 
 
 @pytest.mark.parametrize(
-    ("task", "host", "exit_class"), [("raft_kill", "n2", "killed"), ("raft_stop", "n3", "graceful")]
+    ("task", "host", "exit_class"),
+    [
+        ("raft_kill", "n2", "killed"),
+        pytest.param("raft_stop", "n3", "graceful", marks=only_in_soak),
+    ],
 )
 def test_the_node_is_stopped_and_started_through_its_unit(
     fleet: Fleet, task: str, host: str, exit_class: str
@@ -95,6 +99,7 @@ def test_the_node_is_stopped_and_started_through_its_unit(
     assert on(fleet, host, CONTAINER_ID) != before
 
 
+@only_in_soak
 def test_heal_starts_a_node_whose_container_was_removed(fleet: Fleet) -> None:
     run = killed_drill(fleet, target="n3")
     assert "node.exited" in {event["event"] for event in events(run)}

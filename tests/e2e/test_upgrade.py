@@ -98,7 +98,7 @@ def test_an_interrupted_upgrade_restores_the_old_binary_if_the_new_one_did_not_s
     assert cluster.run("status", "-i", cluster.inventory).code == 0
 
 
-@pytest.mark.parametrize("by", ["its host", "heal"])
+@pytest.mark.parametrize("by", ["its host", pytest.param("heal", marks=only_in_soak)])
 def test_the_old_binary_is_restored_after_the_controller_was_killed(
     cluster: Fleet, by: str
 ) -> None:
@@ -117,6 +117,7 @@ def test_the_old_binary_is_restored_after_the_controller_was_killed(
     assert whole.code == 0, whole.text
 
 
+@only_in_soak
 def test_a_node_that_cannot_be_rolled_back_is_upgraded_again(cluster: Fleet) -> None:
     program = "/opt/robustmq/bin/broker-server"
     broken = f"- copy: {{content: 'exit 1', dest: {program}, mode: '0755'}}\n"
