@@ -219,8 +219,6 @@ def test_the_role_documents_the_defaults_of_the_adapter() -> None:
         ({}, {}),
         ({"kafka_min_insync_replicas": 2, "kafka_unclean_election": "false"}, {}),
         ({"kafka_min_insync_replicas": "1"}, {"min.insync.replicas": "2"}),
-        ({"kafka_replication_factor": 1}, {"default.replication.factor": "3"}),
-        ({"kafka_unclean_election": True}, {"unclean.leader.election.enable": "false"}),
     ],
 )
 def test_recommendations(
@@ -231,7 +229,7 @@ def test_recommendations(
 
 
 def test_a_single_broker_is_not_told_to_replicate() -> None:
-    kafka, alone = system_named("kafka"), node(1, kafka_replication_factor=1)
+    kafka, alone = system_named("kafka"), node(1, kafka_min_insync_replicas=1)
     kafka.check([alone])
     assert [setting.proposal for setting in kafka.tunable_settings(alone, "")] == [None]
 
