@@ -55,7 +55,7 @@ def trigger_findings(window: DrillFacts) -> Iterator[Finding]:
                 _NAME,
                 Severity.GAP,
                 f"the fault {fault}, which had been waiting for its trigger condition, was not injected: {reason or 'none of its target nodes was running when the condition was met'}",
-                hint="check in the task output why the fault was not injected, and run the drill again",
+                hint="make sure that the task's `node` selects a running node, fix any error in the task's output, and run the drill again",
             )
 
 

@@ -179,8 +179,8 @@ def may_remove(cluster_state: ClusterState, node: str, now: float | None = None)
         able = sorted(live.intersection(remaining).difference(behind))
         if len(able) < majority(len(remaining)):
             return (
-                f"{group} would have {_nodes(able)} of its remaining voters "
-                f"{', '.join(remaining) or 'none'}, and {majority(len(remaining))} make a quorum"
+                f"the Raft group {group} would have only {_nodes(able)} available of its remaining "
+                f"voters {', '.join(remaining) or 'none'}, and {majority(len(remaining))} make a quorum"
                 f"{_lags(behind, live.intersection(remaining))}"
             )
     return _dynamic_obstacle(cluster_state, [node], live - {node}, now)

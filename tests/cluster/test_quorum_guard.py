@@ -229,7 +229,9 @@ def test_a_voter_can_be_removed_if_the_remaining_voters_have_a_quorum() -> None:
     four = {**ALL_UP, "n4": DOWN}
     assert may_remove(cluster_state(four, {"main": (tuple(four),)}), "n3") is None
     refusal = may_remove(cluster_state({**ALL_UP, "n2": DOWN}, {"main": TRIO}), "n3")
-    assert re.fullmatch(r"main .* 1 \(n1\) .*remaining voters n1, n2, and 2 .*quorum", str(refusal))
+    assert re.fullmatch(
+        r".*main .* 1 \(n1\) .*remaining voters n1, n2, and 2 .*quorum", str(refusal)
+    )
     lagging = cluster_state(ALL_UP, {"main": TRIO}, {"n1": 5000, "n2": 3000, "n3": 5000})
     assert (may_remove(lagging, "n3") or "").endswith("(n2 is 2000 entries behind)")
     joint = cluster_state(ALL_UP, {"main": (("n1", "n2", "n3"), ("n1", "n2"))})

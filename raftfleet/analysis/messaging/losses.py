@@ -67,9 +67,11 @@ class Losses(Record, frozen=True):
 
 
 def find_losses(history: History, offsets: Offsets, *, delivery_worked: bool) -> Losses:
-    """Return the lost, undelivered and late messages of one messaging workload.
+    """Classify the acknowledged messages of one messaging workload that arrived late or never.
 
-    If delivery did not work before the first fault, no missing message is counted as lost.
+    A message that never arrived counts as lost only if delivery worked before the first fault and
+    the consumers finished reading at the end. Otherwise it counts as undelivered, because it may
+    still be on the broker.
     """
     drain = next(reversed(history.of(ev.DrainEnded)), None)
     decided = delivery_worked and drain is not None and drain.outcome in {"exhausted", "timeout"}

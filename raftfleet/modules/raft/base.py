@@ -55,9 +55,9 @@ class RaftModule(TaskModule):
             more = "" if wanted == "root" else f", ansible_become_user: {wanted}"
             raise TaskError(
                 f"{self.name}: become runs this task as {wanted}, but the node {node} belongs to {user}",
-                hint="a node must always be managed as the same Unix user. Remove `become` and "
-                "set the user in the inventory instead, so that every command uses it: "
-                f"ansible_become: true{more}",
+                hint="a node must always be managed as the same Unix user. Remove `become` from "
+                f"the task or play. If the node should run as {wanted} instead, set this in the "
+                f"inventory: ansible_become: true{more}",
             )
         return control
 

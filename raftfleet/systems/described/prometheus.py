@@ -38,7 +38,7 @@ def prometheus(text: str, by: str | Sequence[str] = ()) -> list[dict[str, object
                 number = float(value)
             except ValueError:
                 raise ValueError(
-                    f"the response is not in the Prometheus text format: {metric} has the value {value!r}"
+                    f"the response is not in the Prometheus text format: it contains '{metric} {value}' where a metric and a number belong. Check the path and the port of the query"
                 ) from None
             whole = (
                 int(value) if value.isdecimal() else int(number) if number.is_integer() else None

@@ -77,9 +77,14 @@ def shipped_rules(system: str, variables: tuple[str, ...]) -> tuple[Rule, ...]:
 def _rule(name: str, rule: Section, names: Collection[str]) -> Rule:
     rule.need(*_REQUIRED)
     if "symptom" not in rule and "risk" not in rule:
-        hint = "add `symptom` (a result of a drill), `risk` (a text for `--plan`), or both"
+        hint = (
+            "add `symptom` to recommend it after a drill with that result, or `risk` to recommend "
+            "it from the configuration alone. See docs/recommendations.md"
+        )
         raise SourceError(
-            f"{rule} has no evidence, so it would never be recommended", rule.mark, hint=hint
+            f"{rule} has neither `symptom` nor `risk`, so it would never be recommended",
+            rule.mark,
+            hint=hint,
         )
     return Rule(
         name=name,

@@ -117,7 +117,7 @@ def test_a_setting_lists_only_the_nodes_that_have_its_value() -> None:
 @pytest.mark.parametrize(
     ("keys", "message"),
     [
-        ("", "has no evidence"),
+        ("", "has neither `symptom` nor `risk`"),
         ("risk: x, hwo: y", "has no key 'hwo'"),
         ("risk: '{{ my_tiemout }}'", "my_tiemout"),
         ("symptom: {}", "must have either `check` or `figure`"),

@@ -281,7 +281,9 @@ def _at(environment: Environment, node: nodes.Node, value: Any) -> Any:
         return environment.getattr(_at(environment, node.node, value), node.attr)
     if isinstance(node, nodes.Getitem):
         return environment.getitem(_at(environment, node.node, value), node.arg.as_const())
-    raise ValueError("the `get_path` filter needs a path of keys and indexes, such as `a.b[0]`")
+    raise ValueError(
+        "the `get_path` filter needs a path of keys and indexes, such as `a.b[0]`. Put a key with other characters than letters, digits and underscores in brackets, as in `a['node-1']`"
+    )
 
 
 def _to_paths(value: Any, prepend: str | None = None, wantlist: bool = False) -> Any:  # noqa: FBT001, FBT002
