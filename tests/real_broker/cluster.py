@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import subprocess
 import sys
@@ -97,16 +98,18 @@ class Cluster:
 
 
 @contextmanager
-def running_cluster(name: str, folder: Path, program: Path) -> Iterator[Cluster]:
+def running_cluster(name: str, folder: Path, program: Path, **more: object) -> Iterator[Cluster]:
     """Create sandbox hosts, start the broker on them, and remove them afterwards.
 
-    If the simulator is used instead, it reproduces the broker's known defects.
+    If the simulator is used instead, it reproduces the broker's known defects. ``more`` holds
+    further inventory variables.
     """
     folder.mkdir(parents=True, exist_ok=True)
     if program != SIMULATOR:
         program = program.resolve()
     with sandbox.running(name, disk_mb=_DISK_MB) as hosts:
         variables = _VARIABLES.format(program=program)
+        variables += "".join(f"\n    {key}: {json.dumps(value)}" for key, value in more.items())
         text = hosts.inventory().replace("ansible_user: root", variables, 1)
         (folder / "hosts.yml").write_text(text)
         cluster = Cluster(folder)

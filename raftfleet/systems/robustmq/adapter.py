@@ -22,6 +22,7 @@ from .config_files import SERVER, files_of
 from .discovery import PRESET, Discovery
 from .messaging import LISTENERS
 from .program_version import SIMULATOR_NAME, program_name, program_version
+from .recommendations import tunable_settings
 from .settings import settings_of
 from .status import Leadership, read_status
 from .store import delete_register, read_registers, set_register, stored_tenants
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
     from pathlib import PurePosixPath
 
     from raftfleet.journal.log_rules import LogRule
+    from raftfleet.journal.tuning import Setting
     from raftfleet.journal.values import GroupStatus, Port, Timing
     from raftfleet.systems.protocol import (
         Access,
@@ -108,6 +110,10 @@ class RobustMQ(System):
         """
         era = era_of_version(program_version(at, timeout=timeout))
         return {f"{PREFIX}era": era} if era else {}
+
+    def tunable_settings(self, node: Node, version: str) -> Sequence[Setting]:
+        """Return the RobustMQ settings that have tuning advice, such as a topic's replicas."""
+        return tunable_settings(node, version)
 
     def check(self, nodes: Sequence[Node]) -> None:
         """Raise `UsageError` for settings that cannot work, before any host is changed."""

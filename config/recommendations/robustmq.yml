@@ -1,0 +1,14 @@
+# Recommended changes of RobustMQ's settings. docs/recommendations.md documents the keys.
+#
+# The variables are `version` and `topic_replicas`. The election timeouts cannot be configured.
+recommendations:
+  topic-replicas:
+    setting: runtime.default_topic_replica_num
+    current: topic_replicas
+    when: topic_replicas < 2
+    proposed: "2"
+    symptom: {check: message-flow, after: [kill, stop, pause, partition]}
+    trade_off: each message is stored on two nodes, and a topic can be created only while two nodes are up
+    how: >-
+      set it in server.toml, restart one node at a time, and create the topics again. If raftfleet deploys RobustMQ, set
+      `robustmq_topic_replicas: 2`
