@@ -21,7 +21,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -70,8 +70,9 @@ def measured(argv: Sequence[str | Path], folder: Path) -> Usage:
     """Run a command, and return its use of CPU and memory, including that of its child processes."""
     peaks: dict[str, int] = {}
     environment = {**os.environ, "NO_COLOR": "1", "COLUMNS": "200", "PYTHONPATH": str(REPOSITORY)}
-    with tempfile.TemporaryFile("w+") as output:
+    with tempfile.TemporaryFile("w+") as output, ExitStack() as stack:
         process = subprocess.Popen(argv, cwd=folder, env=environment, stdout=output, stderr=output)
+        stack.callback(process.kill)  # an interrupted drill must not outlive its hosts
         while not (ended := os.wait4(process.pid, os.WNOHANG))[0]:
             for children in Path(f"/proc/{process.pid}/task").glob("*/children"):
                 with suppress(OSError, IndexError):

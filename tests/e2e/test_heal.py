@@ -157,7 +157,7 @@ def test_a_drill_whose_heal_failed_does_not_pass(cluster: Fleet) -> None:
     try:
         output = cluster.run("drill", drill, "-i", cluster.inventory)
         assert output.code not in {0, 250}, output.text
-        assert "healing failed: partition-" in output.text
+        assert "healing failed: the fault partition-" in output.unwrapped
         assert "verdict: INCONCLUSIVE" in output.text
         stuck = cluster.run("heal", "-i", cluster.inventory)
         assert stuck.code not in {0, 250}, stuck.text
