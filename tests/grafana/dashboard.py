@@ -198,7 +198,33 @@ def _writes() -> Iterator[Builder[model.Panel]]:
         },
         size=(24, 8),
     )
+    yield from _messages()
     yield from _latency()
+
+
+def _messages() -> Iterator[Builder[model.Panel]]:
+    by, series = "cluster, drill, workload", "{{drill}} {{workload}}"
+    yield lines(
+        "Stalls of producers and consumers",
+        "The longest time in which a producer had no message acknowledged, or a subscription received none (lower bound). Clients of a faulty node are left out.",
+        {
+            f"{series} {{{{side}}}}": peak(
+                "raftfleet_messaging_stall_min_seconds", f"{by}, side", DRILL
+            )
+        },
+        size=(12, 8),
+    )
+    yield lines(
+        "Lost, duplicated and reordered messages",
+        "The messages of each drill's latest run that were not delivered exactly once and in order. Redeliveries and late messages do not fail a drill.",
+        {
+            f"{series} {{{{anomaly}}}}": peak(
+                "raftfleet_messaging_anomalies", f"{by}, anomaly", DRILL
+            )
+        },
+        unit="short",
+        size=(12, 8),
+    )
 
 
 def _latency() -> Iterator[Builder[model.Panel]]:

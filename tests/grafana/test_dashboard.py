@@ -14,6 +14,7 @@ import pytest
 import yaml
 
 from raftfleet.checks import judge
+from raftfleet.journal.messaging_events import DrainEnded
 from raftfleet.journal.values import Role
 from raftfleet.metrics import METRICS, MetricsState, state_path
 from raftfleet.metrics.backfill import write_openmetrics
@@ -21,6 +22,7 @@ from raftfleet.metrics.textfile import write_shared
 from raftfleet.shipped import shipped
 from raftfleet.testing.journal import Story
 from tests.checks.endpoint_story import EndpointStory
+from tests.checks.messaging_story import MessagingStory
 from tests.grafana.dashboard import FILE, rendered
 from tests.metrics.servers import Prometheus, prometheus, promtool, running, tool, until
 from tests.metrics.test_prometheus_files import unknown, wrong_labels
@@ -169,6 +171,8 @@ def told() -> Journal:
     )
     story.let(0.5).say("n1").let(1.5)
     story.fault("pause", "n3").let(7).undo("pause", "n3").let(2).writer_stops("n2")
+    messages = MessagingStory(story).works()
+    messages.wait().begin_drain().record(DrainEnded, outcome="complete")
     return EndpointStory(story).wait().end()
 
 

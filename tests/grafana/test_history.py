@@ -170,6 +170,8 @@ def expected_latest(history: History) -> dict[str, Values]:
         "Failovers: Phases of the latest failovers: A": phases,
         "Failovers: Phases over time: A": phases,
         "Writes: Outage through client endpoints: A": {},  # these runs have no endpoint
+        "Writes: Stalls of producers and consumers: A": {},  # and send no messages
+        "Writes: Lost, duplicated and reordered messages: A": {},
         "Writes: Outages: A": {"": outage},
         "Writes: Outages: C": {"": LIMITS["outage"]},
         "Writes: Write latency: A": latencies,
