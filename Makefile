@@ -83,7 +83,7 @@ real-broker: packages $(VENV)/.dev
 		$(if $(CLUSTERS),--clusters $(CLUSTERS)) $(if $(BROKER),--broker $(BROKER)) $(if $(RECORD),--record)
 
 # Downloads the affected releases from package registries and updates docs/published-defects.md.
-published: packages-all $(VENV)/.dev
+published: packages-soak $(VENV)/.dev
 	@$(BIN)/python -m tests.published $(NAMES)
 
 # Takes twelve minutes on an idle machine.

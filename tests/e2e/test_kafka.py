@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from .conftest import Fleet
 
-pytestmark = pytest.mark.hosts
+pytestmark = [pytest.mark.hosts, only_in_soak]
 
 
 def messages(
@@ -57,7 +57,6 @@ def test_a_crash_moves_the_controller_and_the_partitions(kafka: Fleet) -> None:
     assert moved & {partition["name"] for partition in result["partitions"]}
 
 
-@only_in_soak
 def test_lost_messages_are_those_that_an_independent_consumer_misses(kafka: Fleet) -> None:
     # The old leader keeps acknowledging, so its producer never moves and delivery does not recover.
     options = {"acks": 1, "client": "tests.e2e.kafka:KeepingClient", "recovery_timeout": "12s"}
@@ -71,7 +70,6 @@ def test_lost_messages_are_those_that_an_independent_consumer_misses(kafka: Flee
     assert (result["lost"], result["lost_as_configured"]) == (0, len(missing))
 
 
-@only_in_soak
 @pytest.mark.parametrize("drill", ["isolate-leader"])
 def test_stalls_agree_with_an_independent_client(kafka: Fleet, drill: str) -> None:
     config = client_config(kafka)
@@ -88,7 +86,6 @@ def test_stalls_agree_with_an_independent_client(kafka: Fleet, drill: str) -> No
     assert topics(config) == {"__consumer_offsets"}
 
 
-@only_in_soak
 def test_the_role_is_idempotent(kafka: Fleet) -> None:
     output = kafka.run("play", REPOSITORY / "playbooks/set-up.yml", "-i", kafka.inventory)
     assert output.text.count("changed=0") == 3, output.text
