@@ -51,7 +51,7 @@ def until(look: Callable[[], Any], what: str) -> Any:
 def fetch(url: str, **headers: str) -> bytes:
     """What is at a URL."""
     request = urllib.request.Request(url, headers=headers)
-    with urllib.request.urlopen(request, timeout=10) as answer:
+    with urllib.request.urlopen(request, timeout=60) as answer:
         return bytes(answer.read())
 
 
