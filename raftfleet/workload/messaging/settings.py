@@ -70,7 +70,7 @@ class Workload:
         rate: The number of messages per second of all producers together, or None for the default.
         recovery_timeout: How long a drill waits for delivery to work, in seconds. None means the
             cluster's default timeout for waits.
-        optional: Whether a drill goes on without this client if it cannot send any message.
+        optional: Whether the drill skips this client and continues if the client cannot send.
     """
 
     name: str
