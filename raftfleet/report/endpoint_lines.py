@@ -39,9 +39,8 @@ def scope_text(endpoints: Sequence[str], messaging: MessagingScope) -> str:
         return f"{text}; not with {' or '.join(messaging.untested)}" if messaging.untested else text
     if messaging.untested:
         covered = "the nodes' status" if messaging.only_messages else "key-value writes"
-        why = "not simulated" if messaging.simulated else "add `--messaging`"
-        text = f"only {messaging.covered or covered}, not message delivery ({why})"
-        return f"{text}; {writes}" if endpoints else text
+        text = f"{writes}; only {messaging.covered or covered}, not message delivery"
+        return text if messaging.simulated else f"{text} (add `--messaging`)"
     return writes if endpoints else f"{writes}; `raft_endpoints` adds the application's path"
 
 

@@ -8,14 +8,17 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
+from raftfleet.analysis.messaging.scope import MessagingScope
 from raftfleet.checks import Verdict, judge, judgement_json
 from raftfleet.checks.series import SeriesRun
 from raftfleet.journal import messaging_events as ev
 from raftfleet.metrics.messaging_samples import messaging_samples
+from raftfleet.report.endpoint_lines import scope_text
 from raftfleet.report.junit import junit_xml
 from raftfleet.report.page import run_page
 from raftfleet.report.page.messaging_lanes import messaging_lanes
 from raftfleet.report.terminal import Terminal
+from raftfleet.report.text import wrapped
 from raftfleet.report.verdict_lines import headline, result_rows, table_cells
 from raftfleet.report.verdict_screen import show_verdict_screen
 from raftfleet.report.verdict_summary import summarize_verdict
@@ -77,9 +80,17 @@ def test_a_drill_that_omits_messaging_passes_and_states_its_scope() -> None:
     journal = story.end().journal()
     assert judge(journal).verdict is Verdict.PASS
     assert rows(journal)["measured"] == (
-        "only the meta service, not message delivery (add `--messaging`)"
+        "directly on the nodes; only the meta service, not message delivery (add `--messaging`)"
     )
     assert judgement_json(judge(journal))["drills"][0]["untested_messaging"] == ["bus"]
+
+
+@pytest.mark.parametrize("simulated", [False, True])
+def test_the_scope_stays_complete_when_a_full_screen_leaves_it_one_line(simulated: bool) -> None:
+    scope = MessagingScope(untested=("bus",), covered="the meta service", simulated=simulated)
+    (line,) = wrapped(scope_text([], scope), 70, most=1)
+    assert line.startswith("directly on the nodes; only the meta service, not message delivery")
+    assert ("--messaging" in scope_text([], scope)) is not simulated
 
 
 def test_a_client_that_the_drill_gave_up_is_untested_and_leaves_the_verdict_alone() -> None:
