@@ -1,5 +1,5 @@
 # An externally managed cluster. Three variables identify it, and the other settings are discovered from the running
-# nodes (docs/attach.md). `raftfleet init node1 node2 node3` writes such a file for your cluster.
+# nodes (docs/guides/attach.md). `raftfleet init node1 node2 node3` writes such a file for your cluster.
 #
 #   raftfleet drill crash -e victim=leader --plan -i inventory/existing-cluster.yml
 all:

@@ -17,10 +17,12 @@ from raftfleet.modules.raft.fault_module import WAITING
 
 REPOSITORY = Path(__file__).parents[1]
 README = REPOSITORY / "README.md"
-PAGES = [README, *sorted((REPOSITORY / "docs").glob("*.md"))]
+PAGES = [README, *sorted((REPOSITORY / "docs").rglob("*.md"))]
 FOLDERS = r"(?:raftfleet|tests|playbooks|roles|config|inventory|docs)/"
 
-each_page = pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
+each_page = pytest.mark.parametrize(
+    "page", PAGES, ids=lambda page: str(page.relative_to(REPOSITORY))
+)
 
 
 def anchors(page: Path) -> set[str]:
@@ -69,9 +71,9 @@ def test_commands_are_found() -> None:
     assert sum(len(commands(page)) for page in PAGES) > 40
 
 
-def test_the_readme_links_every_page() -> None:
-    linked = set(re.findall(r"\]\(docs/([\w-]+\.md)", README.read_text()))
-    assert linked == {page.name for page in PAGES[1:]}
+def test_the_navigation_lists_every_page_once() -> None:
+    listed = re.findall(r" ([\w/-]+\.md)$", (REPOSITORY / "mkdocs.yml").read_text(), re.MULTILINE)
+    assert sorted(REPOSITORY / "docs" / name for name in listed) == PAGES[1:]
 
 
 def test_every_package_is_described_in_the_contributing_guide() -> None:
@@ -95,7 +97,7 @@ def test_every_page_that_the_source_refers_to_exists() -> None:
 
 
 def test_checks_evidence_and_tasks_of_drills_are_all_listed() -> None:
-    text = (REPOSITORY / "docs" / "own-drills.md").read_text()
+    text = (REPOSITORY / "docs/guides/write-a-drill.md").read_text()
     assert [name for name in (*CHECKS, *EVIDENCE) if f"`{name}`" not in text] == []
     modules = raft_modules(lambda: pytest.fail("only their arguments are asked for"))
     for name in modules:
@@ -108,6 +110,11 @@ def test_checks_evidence_and_tasks_of_drills_are_all_listed() -> None:
 
 def test_the_excerpt_in_any_system_md_matches_the_example() -> None:
     docs = REPOSITORY / "docs"
-    shown = (docs / "any-system.md").read_text().partition("```yaml\n")[2].partition("```")[0]
+    shown = (
+        (docs / "guides/write-a-description.md")
+        .read_text()
+        .partition("```yaml\n")[2]
+        .partition("```")[0]
+    )
     assert shown.startswith("ways:")
     assert shown in (docs / "examples/kv/systems/kv.yml").read_text()

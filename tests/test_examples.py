@@ -115,13 +115,13 @@ def commented(path: Path) -> Iterator[Example]:
             yield Example(f"{path.relative_to(REPOSITORY)}: {block.splitlines()[0]}", block)
 
 
-# The TLS example is tested in tests/serve/test_tls.py, and docs/any-system.md in
+# The TLS example is tested in tests/serve/test_tls.py, and docs/guides/write-a-description.md in
 # tests/e2e/test_any_system.py.
 ELSEWHERE = re.compile(r"tls_server_config:")
 EXAMPLES = [
     example
-    for path in [REPOSITORY / "README.md", *sorted((REPOSITORY / "docs").glob("*.md"))]
-    if path.name != "any-system.md"
+    for path in [REPOSITORY / "README.md", *sorted((REPOSITORY / "docs").rglob("*.md"))]
+    if path.name != "write-a-description.md"
     for example in blocks(path)
     if not ELSEWHERE.match(example.text)
 ] + [

@@ -1,4 +1,4 @@
-# Recommended changes of Kafka's broker settings. docs/recommendations.md documents the keys.
+# Recommended changes of Kafka's broker settings. docs/guides/recommendations.md documents the keys.
 #
 # The variables are `brokers` (their number), `kafka_replication_factor`, `kafka_min_insync_replicas` and
 # `kafka_unclean_election`. A variable is undefined if the broker did not report its value. A drill's topic has settings of
@@ -15,4 +15,4 @@ recommendations:
     trade_off: a partition with only one in-sync replica refuses messages with acks=all, so topics need three replicas
     how: >-
       set it in server.properties or with kafka-configs.sh. Try that on a test cluster first: after a change at run time, nodes
-      of Kafka 4.1.0 can fail to restart (see docs/products.md)
+      of Kafka 4.1.0 can fail to restart (see docs/products/kafka.md)

@@ -349,7 +349,7 @@ def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
             why = cluster.why_lacking.get(part)
             yield _gap(
                 f"{text}: {why}" if why else text,
-                "remove these checks from the drill, or extend the adapter as docs/adding-a-system.md explains",
+                "remove these checks from the drill, or extend the adapter as docs/guides/write-an-adapter.md explains",
             )
     if window.after.leaderless and "failover" in window.drill.stated:
         yield _gap(
@@ -412,7 +412,7 @@ _ABORT_HINTS = {
     phrases.PROBE_TRIPPED: "find out why the probe fails without a fault, and run the drill again",
     phrases.ENDPOINT_UNUSABLE: "fix the endpoint, its settings in `raft_endpoints` or its client, and run the drill again",
     phrases.NO_NODE_UP: "start the cluster with `raftfleet up -i INVENTORY`",
-    "the adapter of ": "docs/adding-a-system.md explains how to add the missing part to the adapter",
+    "the adapter of ": "docs/guides/write-an-adapter.md explains how to add the missing part to the adapter",
     phrases.NO_STEADY_STATE: "run `raftfleet status` to see why the cluster is not healthy",
     phrases.NEEDS_STEP: "set the variables that the step needs in the inventory, and run the drill again",
     phrases.SKIPPED: "provide the missing tools or privileges on the hosts, and run the drill again",

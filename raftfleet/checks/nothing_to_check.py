@@ -53,19 +53,19 @@ _PREREQUISITES = {
     "probes": _Prerequisite(
         lambda window: window.of(ProbeStarted),
         "no health probe is defined",
-        "define `raft_probes` in the inventory (docs/probes.md)",
+        "define `raft_probes` in the inventory (docs/guides/probes.md)",
     ),
     "endpoints": _Prerequisite(
         lambda window: window.endpoints,
         "the drill used no client endpoint",
-        "define `raft_endpoints` in the inventory (docs/endpoints.md)",
+        "define `raft_endpoints` in the inventory (docs/guides/endpoints.md)",
     ),
     **dict.fromkeys(
         MESSAGING_CHECKS,
         _Prerequisite(
             lambda window: window.messaging,
             "the drill sent no messages",
-            "run the drill with `--messaging` (docs/messaging.md)",
+            "run the drill with `--messaging` (docs/guides/messaging.md)",
         ),
     ),
     "replicas-in-sync": _Prerequisite(

@@ -205,7 +205,7 @@ def _no_such(node: Node, reply: Reply) -> UsageError:
 def _hidden(node: str, path: str) -> UsageError:
     return UsageError(
         f"{node}: cannot read the node's configuration file {path}",
-        hint=f"allow `cat -- {path}` in sudoers (docs/attach.md), or set `raft_node_id` and all "
+        hint=f"allow `cat -- {path}` in sudoers (docs/guides/privileges.md), or set `raft_node_id` and all "
         "non-default settings in the inventory",
     )
 

@@ -64,7 +64,7 @@ _GRANTS: Final = {
 _ANY_ARGUMENTS: Final = (
     "running this command as root with any arguments: treat it as EQUIVALENT TO ROOT"
 )
-_PAGE: Final = "docs/attach.md"
+_PAGE: Final = "docs/guides/privileges.md"
 _TAG: Final = re.compile(r"(?<=[A-Z]): *")
 _SPECIAL: Final = re.compile(r"[,:=\\]")
 _FILE_FIRST: Final = re.compile(r"fallocate (.*) -l \\\*")

@@ -39,7 +39,7 @@ __all__ = ["Ending", "Stopped", "dead_man_scripts", "signal_number", "stop"]
 _MARGIN = 15.0
 """Seconds beyond the grace period for connecting, starting interpreters and reading the result."""
 
-_RIGHTS = "docs/attach.md lists what sudo must allow"
+_RIGHTS = "docs/guides/privileges.md lists what sudo must allow"
 _ASKED = 0.001
 """The maximum seconds between systemd's timestamp of a stop and the signal that it sends."""
 _SHELL_TICK = 0.01
@@ -161,7 +161,7 @@ def stop(
         raise TaskError(
             f"{shell.node.name} did not stay down: something on its host has started it again "
             f"(pid {reply.last('again')})",
-            hint="docs/attach.md explains how to keep externally managed nodes from being restarted",
+            hint="docs/guides/attach.md explains how to keep externally managed nodes from being restarted",
         )
     return replace(stopped, dependents=dependents)
 

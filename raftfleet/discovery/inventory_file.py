@@ -26,7 +26,7 @@ _HEADING = """\
 #
 #   raftfleet drill crash -e victim=leader --plan {options}
 #
-# Omit --plan to run it. docs/attach.md lists what raftfleet needs on the hosts.
+# Omit --plan to run it. docs/guides/attach.md lists what raftfleet needs on the hosts.
 all:
   children:
 """
@@ -35,7 +35,7 @@ _ENVIRONMENT = """\
 #
 #   raftfleet validate --plan {options}
 #
-# Other commands take --cluster NAME. For the zone drills, set raft_zone on each host (docs/clusters.md).
+# Other commands take --cluster NAME. For the zone drills, set raft_zone on each host (docs/guides/clusters.md).
 all:
   children:
 """

@@ -105,7 +105,7 @@ def _nothing_found(
     return TaskError(
         "\n".join(lines),
         hint="to drill another product, describe it in `systems/NAME.yml` and list its process name "
-        "under `programs`: see docs/any-system.md. If /proc is mounted with `hidepid`, log in as root",
+        "under `programs`: see docs/guides/write-a-description.md. If /proc is mounted with `hidepid`, log in as root",
     )
 
 

@@ -1,4 +1,4 @@
-"""The public API for writing custom task modules. See docs/python.md.
+"""The public API for writing custom task modules. See docs/reference/python.md.
 
 These names are stable. Any incompatible change to them is announced as a breaking change.
 """

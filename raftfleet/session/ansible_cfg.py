@@ -292,7 +292,7 @@ _NOT_FOLLOWED: Final[tuple[tuple[str, str, str, str], ...]] = (
         "inventory ignore_extensions",
         "ANSIBLE_INVENTORY_IGNORE",
         "",
-        "docs/ansible.md lists the files that are skipped in an inventory directory",
+        "docs/reference/ansible.md lists the files that are skipped in an inventory directory",
     ),
     (
         "defaults enable_task_debugger",

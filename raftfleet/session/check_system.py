@@ -48,7 +48,7 @@ def check_system(session: Session, name: str) -> Iterator[TrialResult]:
         raise UsageError(
             f"{name} is implemented as a Python adapter, so it has no description to test: "
             "check-system only tests products that a systems/NAME.yml file defines",
-            hint="docs/adding-a-system.md explains how to test an adapter",
+            hint="docs/guides/write-an-adapter.md explains how to test an adapter",
         )
     missing = [
         privilege for privilege in privileges_missing_for(control, ()) if privilege.use == "ask"

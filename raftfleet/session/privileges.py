@@ -57,7 +57,7 @@ def privileges_missing_for(
     if names := _nodes_with_root_scripts(control):
         say(
             f"note: on {', '.join(names)}, sudo does not work without a password, so raftfleet's "
-            "scripts run as root (see docs/security.md)"
+            "scripts run as root (see docs/concepts/security.md)"
         )
     return [privilege for privilege in missing if privilege.use in uses]
 

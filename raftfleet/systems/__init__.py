@@ -108,7 +108,7 @@ def system_named(name: str, folders: Iterable[Path] = ()) -> System:
         hint = (
             f"did you mean {close}?"
             if close
-            else f"known: {', '.join(known)}. docs/any-system.md explains how to add a product"
+            else f"known: {', '.join(known)}. docs/guides/write-a-description.md explains how to add a product"
         )
         raise UsageError(f"there is no adapter for a system named {name!r}", hint=hint)
     return adapter

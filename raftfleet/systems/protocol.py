@@ -317,7 +317,7 @@ class System(Protocol):
     """Whether `status` also returns Raft groups that come and go, such as one per partition or queue.
 
     Every node reports the Raft groups in `groups`. It reports any other Raft group only while it
-    holds a replica, with all replicas as ``voters``. See docs/adding-a-system.md.
+    holds a replica, with all replicas as ``voters``. See docs/guides/write-an-adapter.md.
     """
     vote_order: VoteOrder = VoteOrder.TERM
     """How the Raft library compares votes. Some libraries allow several leaders in one term."""
@@ -662,7 +662,7 @@ def needed(part: Part | None, name: str, system: System) -> Part:
     if part is None:
         raise TaskError(
             f"the adapter of {system.name} does not implement `{name}`, which this task needs",
-            hint=f"remove the task, or add `{name}` to the adapter as docs/adding-a-system.md explains",
+            hint=f"remove the task, or add `{name}` to the adapter as docs/guides/write-an-adapter.md explains",
         )
     return part
 
@@ -1073,7 +1073,7 @@ class Logs(Protocol):
     ``markers`` maps event names to substrings of the log messages that indicate those events. The
     events ``shutdown_requested`` and ``terminating`` are required: an exit counts as graceful only
     if both are logged, in either order. Add ``forced`` if the product kills itself when its
-    shutdown takes too long. docs/any-system.md lists the other events.
+    shutdown takes too long. docs/guides/write-a-description.md lists the other events.
     """
 
     markers: Mapping[str, str]

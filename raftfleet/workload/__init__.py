@@ -1,7 +1,7 @@
 """The client workload of a drill: writes, reads, locks, read-back and clean-up.
 
-The names exported here are the interface for a user's own workload (see docs/endpoints.md and
-docs/messaging.md).
+The names exported here are the interface for a user's own workload (see
+docs/guides/write-a-workload.md).
 """
 
 from __future__ import annotations

@@ -11,7 +11,7 @@ from raftfleet.checks import ALIASES, CHECKS
 from raftfleet.drills.declaration import parse_declaration
 from raftfleet.errors import SourceError
 
-MANUAL = Path(__file__).parents[2] / "docs" / "own-drills.md"
+MANUAL = Path(__file__).parents[2] / "docs/guides/write-a-drill.md"
 
 
 @pytest.mark.parametrize(("alias", "check"), ALIASES.items())

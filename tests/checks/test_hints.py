@@ -27,7 +27,7 @@ def test_missing_evidence_has_a_hint_that_does_not_blame_the_system() -> None:
     [
         ("no steady state to begin with: no node is up: n1 not running", "raftfleet up"),
         ("no steady state to begin with: n2 has no leader", "raftfleet status"),
-        ("raft_member: the adapter of a does not implement `membership`", "adding-a-system.md"),
+        ("raft_member: the adapter of a does not implement `membership`", "write-an-adapter.md"),
         ("partition of n1 was skipped: n1: its host lacks nft", "missing tools"),
         ("raft_stop: n1 was not seen leading within 5 s", "`within:`"),
         ("pause of n1: its effect was not seen, so it was undone", "has no effect"),

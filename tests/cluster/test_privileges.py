@@ -158,7 +158,7 @@ def refuse_all(command: Command, _: bytes) -> Exited:
     ids=["unit", "container"],
 )
 def test_the_documentation_lists_the_required_privileges(runs_it: dict[str, str]) -> None:
-    page = (REPOSITORY / "docs/attach.md").read_text()
+    page = (REPOSITORY / "docs/guides/privileges.md").read_text()
     page = page.replace("/var/lib/etcd/default", str(runs_it["etcd_data_dir"]))
     documented = re.findall(r"^ops ALL=\(root\) NOPASSWD: .*$", page, re.MULTILINE)
     etcd_node = replace(node("etcd"), variables={"ansible_become": True, **runs_it})
@@ -220,7 +220,7 @@ def test_a_broad_line_is_labelled_with_what_it_grants(
 
 
 def test_a_wildcard_is_always_the_last_word_as_sudo_rs_requires() -> None:
-    page = (REPOSITORY / "docs/attach.md").read_text()
+    page = (REPOSITORY / "docs/guides/privileges.md").read_text()
     lines = suggested(broad=True, raft_service="etcd", etcd_data_dir="/data")
     lines += re.findall(r"^ops ALL=.*$", page, re.MULTILINE)
     assert [line for line in lines if "*" in line.removesuffix(" *")] == []

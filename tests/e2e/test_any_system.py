@@ -1,4 +1,4 @@
-"""The commands in docs/any-system.md work when run in order on the page's example."""
+"""The commands in docs/guides/write-a-description.md work when run in order on the page's example."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.hosts
 
-PAGE = (REPOSITORY / "docs" / "any-system.md").read_text()
+PAGE = (REPOSITORY / "docs/guides/write-a-description.md").read_text()
 EXAMPLE = REPOSITORY / "docs/examples/kv"
 COMMANDS = re.findall(r"^\$ raftfleet (.*)$", PAGE, re.MULTILINE)
 (LIBRARY,) = re.findall(r"^\$ (pip install .*)$", PAGE, re.MULTILINE)

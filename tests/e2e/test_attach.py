@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.hosts
 
 HOSTS = ("n1", "n2", "n3")
-PAGE = REPOSITORY / "docs/attach.md"
+PAGE = REPOSITORY / "docs/guides/privileges.md"
 SETUP = """
 printf '%s' '{settings}ETCD_NAME={host}-db' >/etc/default/etcd
 mount -t tmpfs -o size=300m,mode=700 tmpfs /var/lib/etcd && chown etcd: /var/lib/etcd
@@ -47,7 +47,7 @@ FILES = "find /etc /home/ops /run/raftfleet /opt -type f -printf '%p %s %T@ %m %
 
 
 def documented_rights(runs_it: str = "unit") -> str:
-    """Return the sudoers lines that docs/attach.md shows for a unit or a container."""
+    """Return the sudoers lines that docs/guides/privileges.md shows for a unit or a container."""
     fixed, broad, container = re.findall(r"```sudoers\n(.*?)```", PAGE.read_text(), re.DOTALL)
     unit = fixed + broad
     if runs_it == "unit":

@@ -146,7 +146,7 @@ def test_what_is_provisioned_is_there() -> None:
         (CONFIG / "provisioning" / "dashboards" / "raftfleet.yml").read_text()
     )["providers"]
     assert (provider["type"], provider["options"]["path"]) == ("file", "$RAFTFLEET_DASHBOARDS")
-    page = (Path(__file__).parents[2] / "docs" / "metrics.md").read_text()
+    page = (Path(__file__).parents[2] / "docs/guides/prometheus.md").read_text()
     assert "RAFTFLEET_DASHBOARDS" in page
     for panel in DASHBOARD["panels"]:
         if panel["type"] == "row":

@@ -1,4 +1,4 @@
-"""Generate the table of all metrics in docs/metrics.md.
+"""Generate the table of all metrics in docs/guides/prometheus.md.
 
 `python -m tests.metrics.page` updates the page.
 """
@@ -13,7 +13,7 @@ from raftfleet.metrics import TABLE
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-PAGE = Path(__file__).parents[2] / "docs" / "metrics.md"
+PAGE = Path(__file__).parents[2] / "docs/guides/prometheus.md"
 _BEGIN = "<!-- from here on: python -m tests.metrics.page -->\n"
 
 

@@ -1,4 +1,4 @@
-"""docs/metrics.md matches the metric definitions."""
+"""docs/guides/prometheus.md matches the metric definitions."""
 
 from __future__ import annotations
 

@@ -210,5 +210,5 @@ def test_errors_in_the_modules_of_a_package_name_the_package(
 def test_the_page_names_the_group_that_is_read() -> None:
     assert (
         f'[project.entry-points."{custom_modules.GROUP}"]'
-        in (EXAMPLE.parents[2] / "python.md").read_text()
+        in (EXAMPLE.parents[2] / "reference/python.md").read_text()
     )

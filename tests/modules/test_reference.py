@@ -1,4 +1,4 @@
-"""Module docstrings list every argument, and docs/ansible.md lists the ignored arguments."""
+"""Module docstrings list every argument, and docs/reference/ansible.md lists the ignored arguments."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import yaml
 from raftfleet.modules.ansible import ansible_modules
 from raftfleet.modules.base import SELINUX, TaskModule
 
-PAGE = Path(__file__).parents[2] / "docs/ansible.md"
+PAGE = Path(__file__).parents[2] / "docs/reference/ansible.md"
 MODULES: dict[str, Any] = dict(ansible_modules())
 NOT_OF_ANSIBLE = {"executable", "validate_args_context"}  # taken, without effect, as Ansible does
 each = pytest.mark.parametrize("module", MODULES.values(), ids=lambda module: module.name)

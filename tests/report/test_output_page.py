@@ -1,4 +1,4 @@
-"""The events that docs/output.md recommends exist."""
+"""The events that docs/reference/output.md recommends exist."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from pathlib import Path
 from raftfleet.journal import events
 from raftfleet.journal.events import Event
 
-PAGE = Path(__file__).parents[2] / "docs" / "output.md"
+PAGE = Path(__file__).parents[2] / "docs/reference/output.md"
 
 
 def test_the_events_that_it_names_are_there() -> None:

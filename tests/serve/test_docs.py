@@ -1,4 +1,4 @@
-"""docs/serve.md names only metrics that exist, and its example files are valid."""
+"""docs/guides/serve.md names only metrics that exist, and its example files are valid."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from raftfleet.serve.web_server import WebServer
 
 REPOSITORY = Path(__file__).parents[2]
-PAGE = (REPOSITORY / "docs" / "serve.md").read_text()
+PAGE = (REPOSITORY / "docs/guides/serve.md").read_text()
 
 
 @pytest.mark.skipif(not shutil.which("promtool"), reason="run: apt-get install prometheus")

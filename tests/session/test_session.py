@@ -106,7 +106,7 @@ def test_a_session_imports_nothing_of_the_command_line() -> None:
 def test_the_documented_dry_run_example_prints_the_steps(fleet_project: Make) -> None:
     drill = "- {hosts: raft, drill: {id: d, expects: [starts]}, tasks: [{raft_stop: {node: n2}}]}"
     project = fleet_project({"hosts.yml": INVENTORY, "drill.yml": drill})
-    page = (Path(__file__).parents[2] / "docs" / "python.md").read_text()
+    page = (Path(__file__).parents[2] / "docs/reference/python.md").read_text()
     blocks = (block.partition("```")[0] for block in page.split("```python\n")[1:])
     example = next(block for block in blocks if "dry_run(" in block)
     done = subprocess.run(

@@ -85,7 +85,7 @@ class ExternalSupervisor:
     externally_managed = True
     only_root = False
     root_commands: Mapping[str, str] = MappingProxyType({})
-    no_output = "docs/attach.md lists the required privileges"
+    no_output = "docs/guides/privileges.md lists the required privileges"
     keeps_records = False
     keeps_output = True
     starts_within = 8.0

@@ -31,7 +31,7 @@ can_start() {
   fi
   [ -n "$odd" ] || return 0
   echo "refused \`pid\` of raft_commands $odd"
-  case $odd in cannot*) echo "hint docs/attach.md lists what sudo must allow"; return 1 ;; esac
+  case $odd in cannot*) echo "hint docs/guides/privileges.md lists what sudo must allow"; return 1 ;; esac
   echo "hint it has to print one number, the pid of the node's process, and nothing while the node does not run"
   return 1
 }

@@ -73,7 +73,7 @@ class Request(Record, frozen=True):
 
 
 class Probe(Record, frozen=True):
-    """The settings of one health probe. docs/probes.md explains them.
+    """The settings of one health probe. docs/guides/probes.md explains them.
 
     Attributes:
         kind: ``http``, ``command`` or ``promql``.

@@ -40,7 +40,7 @@ class Setup(TaskModule):
         ``gather_timeout``: the timeout in seconds for each command that could hang (default 10).
 
     Returns: ansible_facts. Each fact is available as `ansible_hostname` and as
-    `ansible_facts.hostname`. Play variables take precedence over facts. docs/ansible.md lists the
+    `ansible_facts.hostname`. Play variables take precedence over facts. docs/reference/ansible.md lists the
     Ansible facts that are not gathered.
 
     Check mode: same as a normal run.

@@ -1,7 +1,7 @@
 """Reads and evaluates the rules that recommend better values for a product's settings.
 
 The rules are under `recommendations` in a YAML system description. An adapter that is written in
-Python has them in `config/recommendations/NAME.yml`. docs/recommendations.md documents the keys.
+Python has them in `config/recommendations/NAME.yml`. docs/guides/recommendations.md documents the keys.
 """
 
 from __future__ import annotations
@@ -79,7 +79,7 @@ def _rule(name: str, rule: Section, names: Collection[str]) -> Rule:
     if "symptom" not in rule and "risk" not in rule:
         hint = (
             "add `symptom` to recommend it after a drill with that result, or `risk` to recommend "
-            "it from the configuration alone. See docs/recommendations.md"
+            "it from the configuration alone. See docs/guides/recommendations.md"
         )
         raise SourceError(
             f"{rule} has neither `symptom` nor `risk`, so it would never be recommended",

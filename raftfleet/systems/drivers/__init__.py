@@ -96,7 +96,7 @@ def load_client(name: str, base: Path) -> type[Client]:
 
 def load_messaging_client(name: str, base: Path) -> type[MessagingClient]:
     """Import a `MessagingClient` class, in the way that `load_client` imports a key-value client."""
-    hint = "docs/messaging.md describes the methods of a messaging client"
+    hint = "docs/guides/write-a-workload.md describes the methods of a messaging client"
     return _load(name, base, MessagingClient, MESSAGING_DRIVERS, hint)
 
 

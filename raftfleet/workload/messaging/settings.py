@@ -175,7 +175,7 @@ def _chosen(system: System, clients: Mapping[str, _Client], wanted: object) -> l
     if not clients:
         raise UsageError(
             f"messaging was requested, but {system.name} has no messaging client",
-            hint="leave out `--messaging` and `raft_messaging_clients`, or see docs/messaging.md",
+            hint="leave out `--messaging` and `raft_messaging_clients`, or see docs/guides/messaging.md",
         )
     if everything:
         return list(clients)
@@ -322,7 +322,7 @@ class _Client:
             hint = error.hint if isinstance(error, UsageError) else None
             problem = describe_error(error, client, target).removeprefix(f"endpoint {self.name}: ")
             raise self._error(problem, hint or "check its settings in `raft_messaging`") from None
-        hint = f"fix the class {client.__name__}; docs/messaging.md describes its methods"
+        hint = f"fix the class {client.__name__}; docs/guides/write-a-workload.md describes its methods"
         if not isinstance(guarantees, Guarantees):
             raise self._error("`guarantees` did not return a `Guarantees` object", hint)
         is_list = isinstance(partitions, list | tuple)

@@ -38,7 +38,7 @@ etcd_config: {}
 etcd_environment: {}
 
 # --- authentication ----------------------------------------------------------------------------------------------------
-# The etcd user for raftfleet's requests, or empty if authentication is disabled. docs/products.md lists the permissions
+# The etcd user for raftfleet's requests, or empty if authentication is disabled. docs/products/etcd.md lists the permissions
 # that it needs. To keep the password out of the inventory: etcd_password: "{{ lookup('env', 'ETCD_PASSWORD') }}"
 etcd_user: ""
 etcd_password: ""
