@@ -29,7 +29,7 @@ from .outcome import Outcome
 from .transports import LoggedTransport, NoLogTransport, NoTransport
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
     from raftfleet.inventory import Host
     from raftfleet.playbook.module import Module, RunsForAllHosts
@@ -45,6 +45,7 @@ _RETRIES = 3
 _RESULT_KEYWORDS = ("delegate_facts", "ignore_unreachable", "no_log")
 _DELAY = 5.0  # default seconds between retries
 _POLL = 15.0  # default seconds between polls of an `async` task
+_PROGRESS_INTERVAL = 0.5  # least seconds between the recorded steps of a transfer
 _COMMAND_VERBOSITY = 3  # the verbosity at which remote commands are shown
 
 
@@ -152,7 +153,7 @@ class ModuleCall(Record, frozen=True):
             clock=services.clock,
             environment=connection.environment(job.inherited, scope),
             become=connection.become_user(job.inherited, scope),
-            progress=self._progress,
+            progress=self._throttled_progress(),
             mark=job.task.mark,
             stopping=services.stop.is_set,
             leave_after=self._leave_after(),
@@ -222,6 +223,21 @@ class ModuleCall(Record, frozen=True):
         if background.poll is None:
             return _POLL
         return connection.number(background.poll, self.scope, key="poll", default=_POLL)
+
+    def _throttled_progress(self) -> Callable[..., None]:
+        """Return a module's progress callback, which records only some steps of a long transfer.
+
+        A transfer reports every block, which would add thousands of events to the journal.
+        """
+        clock, due = self.job.services.clock, -math.inf
+
+        def progress(text: str, done: int | None = None, total: int | None = None) -> None:
+            nonlocal due
+            if done == total or clock.monotonic() >= due:
+                due = clock.monotonic() + _PROGRESS_INTERVAL
+                self._progress(text, done, total)
+
+        return progress
 
     def _progress(
         self,

@@ -5,8 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.events import PlayEnded, TaskCommand, TaskProgress, TaskStarted
+from raftfleet.playbook.module import Result
+from tests.playbook.conftest import FakeModule
 
 if TYPE_CHECKING:
+    from raftfleet.playbook import ModuleContext
     from tests.playbook.conftest import Ran, Stage
 
 
@@ -69,3 +72,16 @@ def test_commands_are_recorded_from_verbosity_3(stage: Stage) -> None:
 def test_commands_of_a_secret_task_are_hidden(stage: Stage) -> None:
     (command,) = commands(stage.tasks("- {ask: echo hunter2, no_log: true}", verbosity=3))
     assert command.line == "hidden by no_log"
+
+
+def test_a_transfer_records_its_progress_twice_a_second_and_at_its_end(stage: Stage) -> None:
+    def send(_arguments: object, context: ModuleContext) -> Result:
+        for block in range(1, 1001):
+            context.progress("sending", block, 1000)
+            stage.clock.advance(0.5 if block == 600 else 0)
+        context.progress("sent")
+        return Result()
+
+    stage.modules["send"] = FakeModule("send", send)
+    ran = stage.tasks("- send:")
+    assert [e.done for e in ran.events if isinstance(e, TaskProgress)] == [1, 601, 1000, None]
