@@ -32,6 +32,7 @@ __all__ = [
     "ProducerStarted",
     "ProducerStopped",
     "ReplicasAwaited",
+    "SampleBegan",
     "UnexpectedMessage",
 ]
 
@@ -279,6 +280,19 @@ class ReplicasAwaited(Event, frozen=True, kw_only=True, tag="messaging.replicas_
     since: float
     down: tuple[str, ...] = ()
     problem: str = ""
+
+
+class SampleBegan(Event, frozen=True, kw_only=True, tag="messaging.sample_began"):
+    """The task `raft_deliver` is about to create topics or queues whose names start with ``prefix``.
+
+    If raftfleet is killed, `heal` uses this event to delete them and their ``subscriptions``.
+    ``addresses`` are those of all nodes that accept the messaging client ``workload``.
+    """
+
+    workload: str
+    prefix: str
+    subscriptions: tuple[str, ...]
+    addresses: tuple[str, ...]
 
 
 class DeliverySampled(Event, frozen=True, kw_only=True, tag="messaging.sampled"):

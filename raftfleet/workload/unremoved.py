@@ -7,27 +7,25 @@ from typing import TYPE_CHECKING, TypeVar
 
 from raftfleet.errors import JournalError
 from raftfleet.journal import list_runs, runs_of
-from raftfleet.journal.endpoint_events import EndpointDescribed
 from raftfleet.journal.events import DrillStarted
-from raftfleet.journal.messaging_events import MessagingDescribed
 from raftfleet.journal.reader import journal_of, parse_journal, unpacked
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
     from pathlib import Path
 
     from raftfleet.journal import Journal
-    from raftfleet.journal.endpoint_events import EndpointKeysRemoved
+    from raftfleet.journal.endpoint_events import EndpointDescribed, EndpointKeysRemoved
     from raftfleet.journal.events import Event
-    from raftfleet.journal.messaging_events import MessagingRemoved
+    from raftfleet.journal.messaging_events import MessagingDescribed, MessagingRemoved, SampleBegan
 
 __all__ = ["unremoved"]
 
-E = TypeVar("E", EndpointDescribed, MessagingDescribed)
+E = TypeVar("E", bound="EndpointDescribed | MessagingDescribed | SampleBegan")
 
 
 def unremoved(
-    runs: Path, created: type[E], removed: type[EndpointKeysRemoved | MessagingRemoved]
+    runs: Path, created: Sequence[type[E]], removed: type[EndpointKeysRemoved | MessagingRemoved]
 ) -> Iterator[tuple[str, Journal, E]]:
     """Find the test data, such as keys or topics, that earlier runs created and did not delete.
 
@@ -35,7 +33,7 @@ def unremoved(
     events that record the creation and the deletion. Yields (run name, journal, creation event).
     Data that a run kept on purpose, or that a later run deleted, is omitted.
     """
-    journals = dict(_journals(runs, _tag(created), _tag(removed)))
+    journals = dict(_journals(runs, [_tag(kind) for kind in created], _tag(removed)))
     gone = {
         event.prefix
         for journal in journals.values()
@@ -43,7 +41,7 @@ def unremoved(
         if not event.reason
     }
     for run, journal in journals.items():
-        for event in journal.of(created):
+        for event in (event for kind in created for event in journal.of(kind)):
             drills = [drill for drill in journal.of(DrillStarted) if drill.seq < event.seq]
             if drills and not drills[-1].keep_data and event.prefix not in gone:
                 yield run, journal, event
@@ -53,7 +51,9 @@ def _tag(kind: type[Event]) -> bytes:
     return f'"{kind.__struct_config__.tag}"'.encode()
 
 
-def _journals(runs: Path, created: bytes, removed: bytes) -> Iterator[tuple[str, Journal]]:
+def _journals(
+    runs: Path, created: Sequence[bytes], removed: bytes
+) -> Iterator[tuple[str, Journal]]:
     """Yield (run name, journal) for each run that left test data or deleted another run's data.
 
     ``created`` and ``removed`` are the byte strings that mark creation and deletion events. To save
@@ -64,5 +64,5 @@ def _journals(runs: Path, created: bytes, removed: bytes) -> Iterator[tuple[str,
             file = journal_of(directory)
             raw = unpacked(file.read_bytes(), file)
             removals = [part.partition(b"\n")[0] for part in raw.split(removed)[1:]]
-            if raw.count(created) != sum(b'"reason"' not in line for line in removals):
+            if sum(map(raw.count, created)) != sum(b'"reason"' not in line for line in removals):
                 yield directory.name, parse_journal(raw, file, live=True)

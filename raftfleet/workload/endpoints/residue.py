@@ -45,7 +45,7 @@ def find_endpoint_residue(runs: Path, endpoints: Sequence[Endpoint]) -> Iterator
     """
     known = {(endpoint.name, endpoint.shown_address): endpoint for endpoint in endpoints}
     for run, journal, event in (
-        unremoved(runs, ev.EndpointDescribed, ev.EndpointKeysRemoved) if endpoints else ()
+        unremoved(runs, [ev.EndpointDescribed], ev.EndpointKeysRemoved) if endpoints else ()
     ):
         written = [write.key for write in journal.of(ev.EndpointWrite)]
         endpoint = known.get((event.endpoint, event.address))

@@ -49,13 +49,16 @@ def remove_partitions(
 
 def find_messaging_residue(
     runs: Path, workloads: Sequence[Workload]
-) -> Iterator[tuple[str, Workload, ev.MessagingDescribed]]:
+) -> Iterator[tuple[str, Workload, ev.MessagingDescribed | ev.SampleBegan]]:
     """Yield the partitions that earlier runs of these workloads did not delete, as their journals show.
 
     ``runs`` is the directory that contains the run directories. Each result consists of the run's
     name, the workload, and the event that describes the partitions.
     """
     known = {(workload.name, workload.servers): workload for workload in workloads}
-    for run, _, event in unremoved(runs, ev.MessagingDescribed, ev.MessagingRemoved):
+    created = (ev.MessagingDescribed, ev.SampleBegan)
+    found: Iterator[tuple[str, object, ev.MessagingDescribed | ev.SampleBegan]]
+    found = unremoved(runs, created, ev.MessagingRemoved)
+    for run, _, event in found:
         if workload := known.get((event.workload, event.addresses)):
             yield run, workload, event

@@ -35,6 +35,14 @@ def sample_delivery(
     """
     since, latencies, problem = context.clock.monotonic(), [], ""
     address = node if node in context.workload.addresses else ""
+    context.recorder.record(
+        ev.SampleBegan(
+            workload=context.workload.name,
+            prefix=context.prefix,
+            subscriptions=(_SUBSCRIPTION,),
+            addresses=context.workload.servers,
+        )
+    )
     with (
         closing(context.connection(address)) as producer,
         closing(context.connection(address)) as consumer,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import threading
 from typing import TYPE_CHECKING, Any
 
@@ -10,6 +11,8 @@ import pytest
 from raftfleet.clock import SystemClock
 from raftfleet.journal import Recorder
 from raftfleet.journal import messaging_events as ev
+from raftfleet.journal.events import DrillStarted
+from raftfleet.workload.messaging.residue import find_messaging_residue, remove_partitions
 from raftfleet.workload.messaging.sample import sample_delivery
 from raftfleet.workload.messaging.workers import Context
 
@@ -18,6 +21,7 @@ from .test_traffic import PATIENT, live, running, workload_of  # noqa: F401 - a 
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
+    from pathlib import Path
 
 
 class Replicated(FakeClient):
@@ -68,3 +72,20 @@ def test_a_sample_ends_at_a_lost_message() -> None:
     sample = sampled(broker, timeout=0.05)
     assert sample.latencies == ()
     assert sample.problem == "an acknowledged message did not arrive within 0.05 s"
+
+
+def test_the_topics_of_a_killed_sample_are_found_and_removed(tmp_path: Path) -> None:
+    broker, clock, stop = Broker(), SystemClock(), threading.Event()
+    workload, recorder = workload_of(broker), Recorder(tmp_path / "20260101-000000-drill", clock)
+    recorder.record(DrillStarted(drill="d", expects=()))
+    sample_delivery(Context(workload, "whole-", recorder, clock), "n1", 1, 0.5, PATIENT, stop)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("raftfleet.workload.messaging.sample._arrives", lambda *_: sys.exit())
+        with pytest.raises(SystemExit):
+            sample_delivery(Context(workload, "cut-", recorder, clock), "n1", 1, 0.5, PATIENT, stop)
+    recorder.close()
+    assert list(broker.partitions) == ["cut-0", "cut-1"]
+    ((_, _, began),) = find_messaging_residue(tmp_path, [workload])
+    context = Context(workload, began.prefix, Recorder(None, clock), clock)
+    remove_partitions(context, began.subscriptions, ["n2"])
+    assert (broker.partitions, broker.queues) == ({}, {})
