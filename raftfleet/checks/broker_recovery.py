@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from raftfleet.analysis.drill import DrillFacts
 
-__all__ = ["DELIVERY_SAMPLE", "REPLICAS_IN_SYNC"]
+__all__ = ["DELIVERY_SAMPLE", "REPLICAS_IN_SYNC", "p99_of"]
 
 _REPLICAS: Final = "replicas-in-sync"
 _SAMPLE: Final = "delivery-sample"
@@ -41,13 +41,18 @@ def _judge_replicas(window: DrillFacts) -> Iterator[Finding]:
             yield Finding(_REPLICAS, finding.severity, finding.message, finding.node, t=finding.t)
 
 
+def p99_of(sample: DeliverySampled) -> float:
+    """Return the p99 latency, in seconds, of the messages that a `raft_deliver` task received."""
+    return percentile([Interval(each, each) for each in sample.latencies], 99).seconds.hi
+
+
 def _judge_samples(window: DrillFacts) -> Iterator[Finding]:
     for sample in window.of(DeliverySampled):
         text = f"{len(sample.latencies)} of {sample.count} messages arrived through {sample.node}"
         if sample.problem:
             yield _failure(window, _SAMPLE, sample, f"{text}: {sample.problem}")
             continue
-        p99 = percentile([Interval(each, each) for each in sample.latencies], 99).seconds.hi
+        p99 = p99_of(sample)
         text += f" with a p99 latency of {p99 * 1000:.0f} ms (limit {sample.limit * 1000:g} ms)"
         if p99 > sample.limit:
             yield _failure(window, _SAMPLE, sample, text)

@@ -41,7 +41,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         else:
             yield from _recovery(window, result)
             yield from _outage(window, result)
-        yield from _residue(window, result)
+    yield from _residue(window)
 
 
 def _gap(result: MessagingResult, text: str, hint: str) -> Finding:
@@ -51,14 +51,14 @@ def _gap(result: MessagingResult, text: str, hint: str) -> Finding:
 def _omitted(window: DrillFacts) -> Iterator[Finding]:
     """Yield a finding if a drill did not test message delivery although it should have.
 
-    Either the messaging clients could not run, or they were not selected for a product that has no
+    Either the messaging clients could not run, or none was selected for a product that has no
     key-value writes to test instead.
     """
+    untested = window.has_only_messages and not window.messaging_scope.tested
     for omitted in window.of(MessagingOmitted):
-        if omitted.reason or window.has_only_messages:
+        if omitted.reason or untested:
             text = f"message delivery was not tested with {', '.join(omitted.workloads)}"
             text += f": {omitted.reason}" if omitted.reason else ""
-            untested = window.has_only_messages and not window.messaging
             hint = "run the drill with `--messaging`"
             if omitted.reason:
                 hint = "fix that cause, or correct the client's settings in `raft_messaging`"
@@ -125,12 +125,13 @@ def _outage(window: DrillFacts, result: MessagingResult) -> Iterator[Finding]:
         yield _gap(result, text, HINT_GAP if unobserved else hint)
 
 
-def _residue(window: DrillFacts, result: MessagingResult) -> Iterator[Finding]:
+def _residue(window: DrillFacts) -> Iterator[Finding]:
     for event in (*window.of(MessagingRemoved), *window.afterwards):
-        if isinstance(event, MessagingRemoved) and event.workload == result.name and event.reason:
+        if isinstance(event, MessagingRemoved) and event.reason:
             text = f"could not delete the topics and queues named {event.prefix}*: {event.reason}"
             hint = "run `raftfleet heal` when the cluster works again"
-            yield messaging_finding(_NAME, result, Severity.WARNING, text, hint)
+            text, name = f"{event.workload}: {text}", event.workload
+            yield Finding(_NAME, Severity.WARNING, text, stated=True, hint=hint, workload=name)
 
 
 MESSAGE_FLOW = Check(_NAME, _judge, hint=_HINT)

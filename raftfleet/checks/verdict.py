@@ -28,6 +28,7 @@ from raftfleet.analysis.upgrades import Upgrades
 from raftfleet.analysis.write_rate import WriteRate, write_rate
 from raftfleet.errors import ExitCode
 from raftfleet.journal.events import ClusterDescribed
+from raftfleet.journal.messaging_events import DeliverySampled
 from raftfleet.record import Record
 
 from .all_checks import CHECKS
@@ -172,6 +173,8 @@ class DrillJudgement(Record, frozen=True):
     write_rate: WriteRate | None = None
     messaging: tuple[MessagingResult, ...] = ()
     messaging_scope: MessagingScope = MessagingScope()
+    samples: tuple[DeliverySampled, ...] = ()
+    """The results of the drill's `raft_deliver` tasks."""
 
     def of(self, severity: Severity) -> tuple[Finding, ...]:
         """Return the findings of one severity."""
@@ -323,6 +326,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         endpoints=window.endpoints,
         messaging=window.messaging,
         messaging_scope=window.messaging_scope,
+        samples=tuple(window.of(DeliverySampled)),
         started=not refusal,
         probes=tuple(probe_results(window)),
         ended_by_probe=ended_by_probe(window),

@@ -40,7 +40,7 @@ def scope_text(endpoints: Sequence[str], messaging: MessagingScope) -> str:
     if messaging.untested:
         covered = "the nodes' status" if messaging.only_messages else "key-value writes"
         text = f"{writes}; only {messaging.covered or covered}, not message delivery"
-        return text if messaging.simulated else f"{text} (add `--messaging`)"
+        return text if messaging.simulated or messaging.given_up else f"{text} (add `--messaging`)"
     return writes if endpoints else f"{writes}; `raft_endpoints` adds the application's path"
 
 

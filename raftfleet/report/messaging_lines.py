@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.analysis.messaging.stalls import SHORTEST_STALL, SIDES
 from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import Verdict
+from raftfleet.checks.broker_recovery import p99_of
 
 from .latency_text import milliseconds
 from .text import aligned, duration_range, one_line
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from raftfleet.analysis.messaging.result import MessagingResult, PartitionResult
+    from raftfleet.journal.messaging_events import DeliverySampled
     from raftfleet.journal.values import Interval
 
 __all__ = [
@@ -29,6 +31,7 @@ __all__ = [
     "messaging_details",
     "messaging_text",
     "partition_cells",
+    "samples_text",
     "stall_text",
     "worst_first",
 ]
@@ -192,6 +195,20 @@ def messaging_text(
         parts.append(f"your limit of {limit:g} s {'is EXCEEDED' if counted.lo > limit else how}")
     parts += [faulty_node_text(results), _anomalies(results)]
     return f"{name}: {'; '.join(filter(None, parts))}"
+
+
+def samples_text(samples: Sequence[DeliverySampled]) -> str:
+    """Describe how many messages of some `raft_deliver` tasks arrived, and their highest p99 latency."""
+    names = " and ".join(dict.fromkeys(sample.workload for sample in samples))
+    arrived = sum(len(sample.latencies) for sample in samples)
+    text = f"{names}: {arrived} of {sum(sample.count for sample in samples)} messages arrived"
+    if problem := next((sample.problem for sample in samples if sample.problem), ""):
+        return f"{text}; stopped because {one_line(problem)}"
+    slowest = max(samples, key=p99_of)
+    return (
+        f"{text}; p99 latency at most {milliseconds(p99_of(slowest))} ms "
+        f"(limit {slowest.limit * 1000:g} ms)"
+    )
 
 
 def worst_first(partitions: Iterable[PartitionResult]) -> list[PartitionResult]:

@@ -10,6 +10,7 @@ from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
 from raftfleet.analysis.outages import longest_bounds
 from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import ExitClass, Outcome, Verdict
+from raftfleet.checks.broker_recovery import DELIVERY_SAMPLE
 from raftfleet.checks.message_findings import INTEGRITY_CHECKS, count_of
 from raftfleet.errors import ExitCode
 
@@ -22,6 +23,7 @@ from .messaging_lines import (
     lost_cell,
     lost_text,
     messaging_text,
+    samples_text,
     stall_text,
 )
 from .probe_lines import describe_probes
@@ -281,7 +283,14 @@ def _with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, 
     return text, Verdict.worst([verdict, limit.verdict])
 
 
+def _has_only_samples(drill: DrillSummary) -> bool:
+    """Return whether a drill sent messages with `raft_deliver`, but ran no continuous workload."""
+    return bool(drill.samples) and drill.messaging_scope.only_messages and not drill.messaging
+
+
 def _outage(drill: DrillSummary) -> tuple[str, Verdict]:
+    if _has_only_samples(drill):
+        return "not measured: the drill ran no continuous workload", Verdict.PASS
     if drill.messaging_scope.only_messages:
         text, verdict = _with_limit(*stall_text(drill.messaging), drill.outage_limit)
         return "; ".join(filter(None, (text, faulty_node_text(drill.messaging)))), verdict
@@ -341,6 +350,9 @@ def _messages(drill: DrillSummary) -> Iterator[ResultRow]:
         if brief:  # stalls and losses have their own lines
             verdict = Verdict.of(f for f in drill.look_at if f.check in INTEGRITY_CHECKS)
         yield ResultRow("messages", messaging_text(results, limit, brief=brief), verdict)
+    if drill.samples:
+        verdict = Verdict.of(f for f in drill.look_at if f.check == DELIVERY_SAMPLE.name)
+        yield ResultRow("messages", samples_text(drill.samples), verdict)
 
 
 def _kubectl(servers: Sequence[AppliedChanges]) -> Iterator[ResultRow]:
@@ -366,6 +378,10 @@ def _load(summary: VerdictSummary) -> Iterator[ResultRow]:
 
 
 def _lost(drill: DrillSummary) -> tuple[str, Verdict]:
+    if _has_only_samples(drill):
+        if any(sample.problem for sample in drill.samples):
+            return "not known: not all messages arrived", Verdict.INCONCLUSIVE
+        return f"none of {sum(sample.count for sample in drill.samples)} messages", Verdict.PASS
     if drill.messaging_scope.only_messages:
         return lost_text(drill.messaging)
     lost = [
@@ -443,6 +459,8 @@ def _clean(exits: Sequence[Exit]) -> str:
 def _lost_cell(drill: DrillSummary) -> str:
     if any(drill.lost.values()):
         return str(max(drill.lost.values()))
+    if _has_only_samples(drill):
+        return "unknown" if any(sample.problem for sample in drill.samples) else "none"
     if drill.messaging_scope.only_messages or any(
         result.lost or not result.is_verified for result in drill.messaging
     ):

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from raftfleet.checks import AppliedChanges, DrillJudgement, Exit, Failover, Judgement, Outage
     from raftfleet.checks.recommendations import Recommendation
     from raftfleet.journal import Journal
+    from raftfleet.journal.messaging_events import DeliverySampled
     from raftfleet.journal.values import Interval
 
 __all__ = [
@@ -127,6 +128,8 @@ class DrillSummary(Record, frozen=True):
     messaging: tuple[MessagingResult, ...]
     """The results of the producers and consumers, with one item per messaging client and drill."""
     messaging_scope: MessagingScope
+    samples: tuple[DeliverySampled, ...]
+    """The results of the `raft_deliver` tasks, which each send a fixed number of messages."""
 
 
 class VerdictSummary(Record, frozen=True):
@@ -236,6 +239,7 @@ def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSumma
         probes=drill.probes,
         messaging=drill.messaging,
         messaging_scope=drill.messaging_scope,
+        samples=drill.samples,
         lost_contact=drill.lost_contact,
     )
 
@@ -297,6 +301,7 @@ def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSumm
         probes=tuple(probe for drill in drills for probe in drill.probes),
         messaging=tuple(result for drill in drills for result in drill.messaging),
         messaging_scope=combined_scope(drill.messaging_scope for drill in drills),
+        samples=tuple(sample for drill in drills for sample in drill.samples),
         damaged=any(drill.damaged for drill in drills),
         lost_contact=tuple(dict.fromkeys(node for drill in drills for node in drill.lost_contact)),
     )

@@ -7,11 +7,13 @@ from typing import TYPE_CHECKING
 from xml.etree import ElementTree as ET
 
 import pytest
+from msgspec.structs import replace
 
 from raftfleet.analysis.messaging.scope import MessagingScope
 from raftfleet.checks import Verdict, judge, judgement_json
 from raftfleet.checks.series import SeriesRun
 from raftfleet.journal import messaging_events as ev
+from raftfleet.journal.values import VoteOrder
 from raftfleet.metrics.messaging_samples import messaging_samples
 from raftfleet.report.endpoint_lines import scope_text
 from raftfleet.report.junit import junit_xml
@@ -23,6 +25,7 @@ from raftfleet.report.verdict_lines import headline, result_rows, table_cells
 from raftfleet.report.verdict_screen import show_verdict_screen
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story
+from raftfleet.testing.story_system import TIMING, story_cluster
 from raftfleet.validate.record import Attempt
 from raftfleet.validate.result import attempt_result
 from tests.checks.messaging_story import ACKS_1, MessagingStory, drill
@@ -149,3 +152,39 @@ def test_the_reports_stay_small_with_a_hundred_partitions() -> None:
     page = run_page(judgement, journal)
     assert "90 more partitions" in page
     assert "<i>" not in page
+
+
+@pytest.mark.parametrize("inapplicable", [(), ("writes",)])
+@pytest.mark.parametrize(
+    ("problem", "lost", "messages"),
+    [
+        ("", "none of 4 messages", "4 of 4 messages arrived; p99 latency at most 30 ms (limit 500"),
+        ("it timed out", "not known", "3 of 4 messages arrived; stopped because it timed out"),
+    ],
+)
+def test_a_drill_that_sends_only_samples_reports_them(
+    inapplicable: tuple[str, ...], problem: str, lost: str, messages: str
+) -> None:
+    story = Story()
+    cluster = story_cluster(story.nodes, story.groups, TIMING, VoteOrder.TERM)
+    story.record(replace(cluster, inapplicable=inapplicable))
+    story.running().drill("delivery-sample")
+    sample = ev.DeliverySampled(workload="bus", node="n1", since=0.0, count=2, limit=0.5)
+    story.record(replace(sample, latencies=(0.01, 0.03)))
+    story.record(replace(sample, latencies=(0.02,) * (1 if problem else 2), problem=problem))
+    story.record(ev.MessagingRemoved(workload="bus", prefix="p-", reason="denied"))
+    journal = story.let(1).end().journal()
+    lines = rows(journal)
+    assert lines["outage"] == "not measured: the drill ran no continuous workload"
+    assert lines["lost"].startswith(lost)
+    assert lines["messages"].startswith(f"bus: {messages}")
+    assert lines["measured"] == "with bus producers and consumers"
+    assert "named p-*: denied" in str(judge(journal).drills[0].findings)
+
+
+def test_a_client_that_the_user_left_out_is_not_a_finding() -> None:
+    story = drill()
+    story.record(ev.MessagingOmitted(workloads=("other",)))
+    journal = MessagingStory(story).works().end()
+    assert rows(journal)["measured"] == "with bus producers and consumers; not with other"
+    assert not summarize_verdict(judge(journal), journal).whole.look_at

@@ -23,6 +23,7 @@ class MessagingScope(Record, frozen=True):
             are those of the messages.
         covered: The part of the product that key-value writes reach, if the product names it.
         simulated: Whether the nodes ran a simulator, which carries no messages.
+        given_up: The untested clients that a drill started, but that could not send any message.
     """
 
     tested: tuple[str, ...] = ()
@@ -30,6 +31,7 @@ class MessagingScope(Record, frozen=True):
     only_messages: bool = False
     covered: str = ""
     simulated: bool = False
+    given_up: tuple[str, ...] = ()
 
 
 def messaging_scope(window: Window) -> MessagingScope:
@@ -43,13 +45,14 @@ def messaging_scope(window: Window) -> MessagingScope:
         dict.fromkeys(e.workload for e in events if e.seq > omitted_at.get(e.workload, 0))
     )
     cannot_write = cluster is not None and "writes" in cluster.inapplicable
-    did_not_write = bool(window.of(MessagingDescribed)) and not window.writes_via
+    did_not_write = bool(events) and not window.writes_via
     return MessagingScope(
         tested=tested,
         untested=tuple(name for event in omitted for name in event.workloads if name not in tested),
         only_messages=did_not_write or (cannot_write and bool(tested or omitted)),
         covered=next((event.covered for event in omitted), ""),
         simulated=bool(omitted and cluster and cluster.simulated),
+        given_up=tuple(dict.fromkeys(e.workload for e in events if e.workload not in tested)),
     )
 
 
@@ -64,4 +67,5 @@ def combined_scope(scopes: Iterable[MessagingScope]) -> MessagingScope:
         only_messages=bool(each) and all(scope.only_messages for scope in each),
         covered=max((scope.covered for scope in each), default=""),
         simulated=any(scope.simulated for scope in each),
+        given_up=tuple(dict.fromkeys(name for scope in each for name in scope.given_up)),
     )
