@@ -29,11 +29,12 @@ from .record import ClusterPlan, PlannedDrill
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from raftfleet.journal import Journal
     from raftfleet.session import InventoryCluster, RunOptions
 
     from .suite import SuiteDrill
 
-__all__ = ["Context", "Drill", "Job", "Recover", "Survey"]
+__all__ = ["Context", "Drill", "Job", "Recover", "Survey", "warn_of_unusable_clients"]
 
 _OVERHEAD: Final = 2.0
 """The seconds that a drill takes to connect to the hosts and to evaluate its journal."""
@@ -143,12 +144,17 @@ class Drill(Record, frozen=True):
                 console = LiveConsole(Terminal(colour=False), verbose=session.options.verbose)
                 session.recorder.subscribe(stack.enter_context(console))
             result = session.run(session.prepare([self.drill.step(options.extra_vars)]))
-        started = {event.workload for event in result.journal.of(MessagingDescribed)}
-        for omitted in result.journal.of(MessagingOmitted):
-            for client in started.intersection(omitted.workloads):
-                warn(f"{name}: message delivery was not tested with {client}: {omitted.reason}")
+        warn_of_unusable_clients(name, result.journal)
         left_down = any(drill.leaves == "down" for drill in result.journal.of(DrillStarted))
         return result.exit_code is ExitCode.PASSED and not left_down
+
+
+def warn_of_unusable_clients(run: str, journal: Journal) -> None:
+    """Print a warning for each messaging client that a drill gave up because it could not send."""
+    started = {event.workload for event in journal.of(MessagingDescribed)}
+    for omitted in journal.of(MessagingOmitted):
+        for client in started.intersection(omitted.workloads):
+            warn(f"{run}: message delivery was not tested with {client}: {omitted.reason}")
 
 
 class Recover(Record, frozen=True):

@@ -162,7 +162,8 @@ class Objective(msgspec.Struct, frozen=True, kw_only=True):
 class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
     """The results of the drills on one cluster.
 
-    ``problem`` explains why the cluster could not be drilled further, or why no drill ran.
+    ``problem`` explains why the cluster could not be drilled further, why no drill ran, or which
+    messaging client could not send. A cluster with a problem does not pass.
     """
 
     name: str

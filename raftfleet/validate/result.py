@@ -6,6 +6,7 @@ import datetime as dt
 import math
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.analysis.messaging.scope import combined_scope
 from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.checks.recommendations import distinct
 from raftfleet.errors import ExitCode, JournalError
@@ -205,6 +206,7 @@ def _cluster_result(
 ) -> ClusterResult:
     drills = tuple(_drill_result(drill, plan, today, evaluate) for drill in plan.drills)
     outcomes = {drill.outcome for drill in drills}
+    problem = problem or _unusable_clients(drills)
     if any(drill.outcome is Outcome.FAILED and not drill.accepted for drill in drills):
         verdict = Verdict.FAIL
     elif problem or outcomes & {Outcome.INCONCLUSIVE, Outcome.NOT_RUN}:
@@ -220,6 +222,18 @@ def _cluster_result(
         objectives=tuple(_objective(name, limit, drills) for name, limit in plan.limits.items()),
         problem=problem,
         recommendations=distinct([*observed, *plan.recommendations]),
+    )
+
+
+def _unusable_clients(drills: Sequence[DrillResult]) -> str:
+    """Describe the messaging clients that drills gave up because they could not send, or return ""."""
+    names = combined_scope(drill.final.messaging for drill in drills if drill.final).given_up
+    if not names:
+        return ""
+    return (
+        f"message delivery was not tested with {', '.join(names)} in at least one drill, because "
+        "no message could be sent. Correct the client's settings in `raft_messaging`, or leave it "
+        "out with `--messaging OTHER_CLIENTS` or `--no-messaging`"
     )
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.messaging.scope import combined_scope
+from raftfleet.analysis.messaging.scope import MessagingScope, combined_scope
 from raftfleet.checks import Severity
 from raftfleet.journal.values import Interval
 from raftfleet.report.endpoint_lines import scope_text
@@ -82,7 +82,13 @@ def figures(attempt: AttemptResult | None) -> tuple[str, str, str]:
 def headline(result: Result) -> str:
     """Summarise a validation in one line, without its verdict."""
     count = len(result.clusters)
-    return f"{count} cluster{'s' * (count != 1)}: {tally(result.clusters) or 'no drills'}"
+    text = f"{count} cluster{'s' * (count != 1)}: {tally(result.clusters) or 'no drills'}"
+    untested = dict.fromkeys(name for each in result.clusters for name in _messaging(each).untested)
+    return f"{text}; message delivery not tested with {', '.join(untested)}" if untested else text
+
+
+def _messaging(cluster: ClusterResult) -> MessagingScope:
+    return combined_scope(drill.final.messaging for drill in cluster.drills if drill.final)
 
 
 def objective_text(objective: Objective) -> str:
@@ -127,8 +133,7 @@ def scope(cluster: ClusterResult) -> str:
     """
     attempts = [drill.final for drill in cluster.drills if drill.final]
     endpoints = dict.fromkeys(name for attempt in attempts for name in attempt.endpoints)
-    messaging = combined_scope(attempt.messaging for attempt in attempts)
-    return f"measured {scope_text(list(endpoints), messaging)}" if attempts else ""
+    return f"measured {scope_text(list(endpoints), _messaging(cluster))}" if attempts else ""
 
 
 def change_text(change: Change) -> str:

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from raftfleet.cli import run
 from raftfleet.errors import ExitCode
 from raftfleet.journal.events import ClusterDescribed, RunEnded
+from raftfleet.journal.messaging_events import MessagingOmitted
 from raftfleet.journal.probe_events import ProbeStarted, ProbeTripped
 from raftfleet.journal.values import Role
 from raftfleet.session import Session
@@ -22,6 +23,7 @@ from raftfleet.validate.jobs import Drill, Survey
 from raftfleet.validate.objectives import accepted_failures, limits_of
 from raftfleet.validate.record import ClusterPlan, PlannedDrill
 from raftfleet.validate.worker import Failure, Finished, RunCreated
+from tests.checks.messaging_story import MessagingStory
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -47,13 +49,19 @@ all:
 def journal_of(kind: str, cluster: str, election: float = 4.0) -> Journal:
     """Return the journal of a leader crash whose verdict is ``pass``, ``fail`` or ``gap``.
 
-    The kind ``probe`` fails because of a health probe. With the suffix `` interrupted`` or `` killed``, the run ended in that way.
+    The kind ``probe`` fails because of a health probe. ``unusable`` passes after it gave up a
+    messaging client, and ``uninstalled`` passes without starting one. With the suffix
+    `` interrupted`` or `` killed``, the run ended in that way.
     """
     verdict, _, ending = kind.partition(" ")
     story = (
         Story().running().drill("writes-survive", evidence={"kills": 2 if verdict == "gap" else 1})
     )
     story.writer("n1").write("kept", "1").write("last", "2")
+    if verdict == "unusable":
+        MessagingStory(story)
+    if verdict in {"unusable", "uninstalled"}:
+        story.record(MessagingOmitted(workloads=("bus",), reason=f"it is {verdict}"))
     story.stop("n1", "KILL").let(election).elect("n2", term=2)
     story.let(1).start("n1", role=Role.FOLLOWER, term=2, leader="n2").let(1)
     if verdict == "probe":
