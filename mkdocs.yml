@@ -28,6 +28,8 @@ nav:
       - guides/recommendations.md
       - guides/repeat.md
       - guides/run-drills.md
+      - guides/robustmq.md
+      - guides/clean-up.md
       - guides/sandbox.md
       - guides/secrets.md
       - guides/serve.md
