@@ -144,5 +144,8 @@ def end_in(records: Path, transport: Transport) -> None:
     for record in records.rglob("life-*"):
         fields = dict(line.split(" ", 1) for line in record.read_text().splitlines())
         line = f'read -r s </proc/{fields["pid"]}/stat && set -- ${{s##*) }} && [ "${{20}}" = {fields["start"]} ]'
-        transport.run(Command(f"{line} && kill -9 {fields['pid']}; true"), timeout=TIMEOUT)
+        # An exit record that is written during the removal below would remain for the next test.
+        waiter = "while grep -qs waiter /proc/$2/cmdline; do sleep 0.01; done"
+        kill = f"{line} && kill -9 {fields['pid']} && {waiter}; true"
+        transport.run(Command(kill), timeout=TIMEOUT)
     transport.run(Command("rm -rf /run/raftfleet /opt/toy*"), timeout=TIMEOUT)
