@@ -43,21 +43,35 @@ read_steal_time() {
   stolen=$((${stolen:-0} / all_cores))
 }
 
-# Succeeds once the process has run for 0.5 s and has used at least 80% of its share of the time that the host had.
-# Times are in hundredths of a second.
-has_used_its_share() {
+add_cpu_time() {
+  set -- ${stat##*) }
+  used=$((used + ${12} + ${13} + ${14} + ${15}))
+}
+
+# Sets $used to the CPU time of all load processes, and $clock to the time that the host has had. Both are in hundredths
+# of a second.
+measure() {
+  used=0
+  each add_cpu_time || return
   now
   read_steal_time
-  available=$((now - start - (stolen - stolen_before)))
-  set -- ${stat##*) }
-  [ "$available" -ge 50 ] && [ $(((${12} + ${13} + ${14} + ${15}) * 125)) -ge $((available * percent)) ]
+  clock=$((now - stolen))
+}
+
+# Succeeds once the load has used at least 80% of its share for half a second. Each half second counts on its own, so
+# that a short stall of the host does not hide the load.
+has_used_its_share() {
+  measure && available=$((clock - clock_before)) && [ "$available" -ge 50 ] || return
+  [ $(((used - used_before) * 125)) -lt $((available * percent * cores)) ] || return 0
+  used_before=$used clock_before=$clock
+  return 1
 }
 
 fault_holds() {
   all_cores=$(grep -c '^cpu[0-9]' /proc/stat)
-  read_steal_time
-  stolen_before=$stolen
-  within 300 each has_used_its_share
+  measure || return
+  used_before=$used clock_before=$clock
+  within 800 has_used_its_share
 }
 
 fault_undo() { end_all; }
