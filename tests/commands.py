@@ -35,13 +35,17 @@ def run(
     *,
     timeout: float,
 ) -> int:
-    """Run raftfleet in a fork, write its output to the file ``output``, and return its exit code."""
+    """Run raftfleet in a fork, write its output to the file ``output``, and return its exit code.
+
+    The command is killed when it times out, or when the caller removes ``output``.
+    """
     _import_raftfleet()
+    output.touch()
     child = os.fork()
     if child == 0:
         _become(words, folder, environment, output)
     deadline = time.monotonic() + timeout
-    while time.monotonic() < deadline:
+    while time.monotonic() < deadline and output.exists():
         ended, status = os.waitpid(child, os.WNOHANG)
         if ended:
             return os.waitstatus_to_exitcode(status)

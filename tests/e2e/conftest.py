@@ -10,8 +10,9 @@ import subprocess
 import sys
 import tempfile
 import warnings
-from contextlib import contextmanager
-from dataclasses import dataclass
+from concurrent.futures import wait
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -86,6 +87,7 @@ class Fleet:
     name: str
     folder: Path
     inventory: Path
+    started: list[subprocess.Popen[str]] = field(default_factory=list, compare=False, repr=False)
 
     @property
     def runs(self) -> Path:
@@ -126,24 +128,22 @@ class Fleet:
         return bool(gaps) and all(map(_OBSERVATION_GAP.search, gaps))
 
     def _run_once(self, words: Sequence[str | Path], timeout: float) -> Output:
-        with tempfile.NamedTemporaryFile() as output:
-            code = (
-                _workers()
-                .submit(
-                    commands.run,
-                    [str(word) for word in words],
-                    self.folder,
-                    self.environment,
-                    Path(output.name),
-                    timeout=timeout,
-                )
-                .result()
+        # An interrupted test removes the file, which ends the command before its hosts are removed.
+        with ExitStack() as at_exit, tempfile.NamedTemporaryFile() as output:
+            command = _workers().submit(
+                commands.run,
+                [str(word) for word in words],
+                self.folder,
+                self.environment,
+                Path(output.name),
+                timeout=timeout,
             )
-            return Output(code, output.read().decode())
+            at_exit.callback(wait, [command])
+            return Output(command.result(), output.read().decode())
 
     def start(self, *words: str | Path, first: str = "") -> subprocess.Popen[str]:
         """Start a command and leave it running; see ``argv``."""
-        return subprocess.Popen(
+        process = subprocess.Popen(
             self.argv(*words, first=first),
             cwd=self.folder,
             stdout=subprocess.PIPE,
@@ -152,6 +152,8 @@ class Fleet:
             env=self.environment,
             start_new_session=True,
         )
+        self.started.append(process)
+        return process
 
     def write(self, name: str, text: str) -> Path:
         path = self.folder / name
@@ -188,6 +190,10 @@ def sandbox_hosts(
         assert listed.code == 0, listed.text
         yield made, listed.text
     finally:
+        # A command that outlived its hosts would send its traffic to the default route.
+        for process in made.started:
+            process.kill()
+            process.wait()
         output = made.run("sandbox", "down", "--name", name)
         assert output.code == 0, output.text
 
