@@ -9,6 +9,7 @@ import sys
 from typing import TYPE_CHECKING
 
 import pytest
+from hypothesis.internal.conjecture import providers
 
 from raftfleet import redaction
 from raftfleet.inventory.vault import VAULT
@@ -99,6 +100,9 @@ def pytest_runtest_teardown() -> None:
 def pytest_configure() -> None:
     sys.addaudithook(_refuse_example_addresses)
     _reset_glibc_signals()
+    # Hypothesis would parse all imported source files for constants to use in examples. That takes
+    # seconds, and makes the examples of a seeded test depend on which other tests were collected.
+    providers.is_local_module_file = lambda _: False
 
 
 def _reset_glibc_signals() -> None:
