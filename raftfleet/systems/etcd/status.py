@@ -44,6 +44,8 @@ GROUP = "raft"
 _ALARM = re.compile(r"alarm:(\w+)")
 _PEER_PORT_RETRY = 5.0
 """Seconds between attempts to read a learner's member list from a peer port that is unreachable."""
+_BUSY_ENTRIES, _BUSY_SECONDS = 25, 0.25
+"""A member list is reused for this long while the member applies at least this many entries."""
 _WRITE_BLOCKING_ALARMS = {
     "NOSPACE": "compact and defragment it, then `etcdctl alarm disarm`",
     "CORRUPT": "replace the member whose data differ, then `etcdctl alarm disarm`",
@@ -115,6 +117,22 @@ class _PeerMember(Member, frozen=True):
     id: int = 0
 
 
+class _MemberList(msgspec.Struct, frozen=True):
+    """A member list, with the node's status and the monotonic time at which it was read."""
+
+    members: tuple[Member, ...]
+    status: _Status
+    time: float
+
+    def is_current(self, status: _Status) -> bool:
+        """Return whether the list can be reused for a node that now reports ``status``."""
+        if (status.header, status.leader) != (self.status.header, self.status.leader):
+            return False
+        applied = status.raft_applied_index - self.status.raft_applied_index
+        recent = time.monotonic() - self.time < _BUSY_SECONDS
+        return not applied or (applied >= _BUSY_ENTRIES and recent)
+
+
 def read_cluster_id(at: Access, *, timeout: float) -> str:
     """Return the ID of a node's cluster, in hexadecimal as etcdctl prints it."""
     return f"{call(at, 'maintenance/status', {}, _Status, timeout=timeout).header.cluster_id:x}"
@@ -147,7 +165,8 @@ def _read_at_peer_port(at: Access, *, timeout: float) -> Sequence[Member]:
 class NodeView:
     """Reads one etcd member's Raft status and member list.
 
-    The member list is cached until the member applies another log entry.
+    The member list is cached until the member applies another log entry. Under a high write rate it
+    is cached for a quarter of a second, because reading it at every poll would cost too much CPU.
 
     ``names`` maps member IDs to names. It is shared by all instances, because a learner's member
     list cannot always be read. ``by_peer_url`` maps peer URLs to node names. It is used for members
@@ -160,7 +179,7 @@ class NodeView:
         self._settled: tuple[int, int] | None = None
         self._by_peer_url = by_peer_url
         self._peer_port_retry = 0.0
-        self._listed: tuple[tuple[int, int, int], Sequence[Member]] | None = None
+        self._listed: _MemberList | None = None
 
     def read(self, *, timeout: float) -> GroupStatus:
         """Return the member's Raft status. Raises `AccessError` if it does not respond in time."""
@@ -208,8 +227,7 @@ class NodeView:
         return raft.term, _ROLES[raft.state], int(raft.lead, 16)
 
     def _members(self, status: _Status, until: float) -> Sequence[Member] | None:
-        state = (status.header.cluster_id, status.header.member_id, status.raft_applied_index)
-        if self._listed is None or self._listed[0] != state:
+        if self._listed is None or not self._listed.is_current(status):
             if not status.is_learner:
                 members = read_members(self._at, timeout=_left(until))
             elif time.monotonic() < self._peer_port_retry:
@@ -221,8 +239,8 @@ class NodeView:
                     self._peer_port_retry = time.monotonic() + _PEER_PORT_RETRY
                     return None
             self._names.update({member.id: self._label(member) for member in members})
-            self._listed = (state, members)
-        return self._listed[1]
+            self._listed = _MemberList(tuple(members), status, time.monotonic())
+        return self._listed.members
 
     def _labels(self, members: Sequence[Member], *, learners: bool) -> tuple[str, ...]:
         return tuple(

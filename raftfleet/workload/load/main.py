@@ -32,17 +32,31 @@ __all__ = ["main"]
 
 _NICENESS = 5
 """Lowers the priority, so that observation and fault injection get the CPU first."""
+_BATCH_SECONDS = 0.002
+"""Responses are collected at most this often, because a wake-up costs more CPU than a response."""
 
 
 class _TimedSelector(selectors.DefaultSelector):
-    """Adds up the seconds that an event loop waits for I/O, without the time it waits for a CPU."""
+    """Collects an event loop's I/O events in batches, and adds up the seconds that it waits for them.
+
+    The sum, ``idle``, does not include the time that the process waits for a CPU.
+    """
 
     idle = 0.0
+    _next_batch = 0.0
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
         began = time.monotonic()
-        ready = super().select(timeout)
-        self.idle += min(time.monotonic() - began, timeout or 0.0)
+        pause = self._next_batch - began
+        if timeout is not None and timeout > pause > 0:
+            time.sleep(pause)
+            ready = super().select(timeout - pause)
+        else:
+            ready = super().select(timeout)
+        now = time.monotonic()
+        self.idle += min(now - began, timeout or 0.0)
+        if ready:
+            self._next_batch = now + _BATCH_SECONDS
         return ready
 
 

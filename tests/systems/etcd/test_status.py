@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import time
 from typing import TYPE_CHECKING
 
 import pytest
@@ -100,9 +101,9 @@ def answer(**fields: object) -> Answer:
     return Answer(200, {}, json.dumps(fields).encode())
 
 
-def status_of(*, term: int, leader: int, committed: int = 9) -> Answer:
+def status_of(*, term: int, leader: int, committed: int = 9, applied: int = 9) -> Answer:
     header = {"cluster_id": "1", "member_id": "2"}
-    indices = {"raftIndex": str(committed), "raftAppliedIndex": "9"}
+    indices = {"raftIndex": str(committed), "raftAppliedIndex": str(applied)}
     return answer(header=header, raftTerm=str(term), leader=str(leader), **indices)
 
 
@@ -129,6 +130,26 @@ def test_a_new_leader_is_not_shown_with_the_term_of_the_old_one(at: At) -> None:
         (5, Role.FOLLOWER),
         *[(6, Role.LEADER)] * 3,
     ]
+
+
+@pytest.mark.parametrize(
+    ("applied", "seconds", "reads"), [(10, 0.0, 2), (100, 0.1, 1), (100, 0.3, 2), (9, 60.0, 1)]
+)
+def test_the_member_list_is_reused_briefly_under_load(
+    at: At, monkeypatch: pytest.MonkeyPatch, applied: int, seconds: float, reads: int
+) -> None:
+    node = at({MEMBERS: "members"})
+    answers = [status_of(term=5, leader=3, committed=n, applied=n) for n in (9, applied)]
+    node.answers = {
+        **node.answers,
+        ("client", f"/v3/{STATUS}"): answers,
+        ("client", VARIABLES): raft(term=5, leader=3),
+    }
+    adapter = Adapter()
+    for now in (0.0, seconds):
+        monkeypatch.setattr(time, "monotonic", lambda now=now: now)
+        adapter.status(node, timeout=1)
+    assert sum(path.endswith(MEMBERS) for _, _, path, _ in node.requests) == reads
 
 
 def test_an_index_that_was_applied_while_etcd_answered_is_in_its_log(at: At) -> None:
