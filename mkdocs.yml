@@ -53,6 +53,14 @@ nav:
       - products/vault.md
       - products/zookeeper.md
   - Reference:
+      - reference/commands.md
+      - reference/exit-codes.md
+      - reference/drills.md
+      - reference/tasks.md
+      - reference/checks.md
+      - reference/inventory-variables.md
+      - reference/description-keys.md
+      - reference/metrics.md
       - reference/ansible.md
       - reference/clients.md
       - reference/output.md

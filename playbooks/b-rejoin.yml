@@ -1,6 +1,9 @@
 # Drill B: start a stopped node. It must recover its data, rejoin as the same member and catch up.
 #
 # If every node is up, the drill first stops a follower.
+#
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Drill B: let a node rejoin"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false

@@ -4,10 +4,12 @@
 #
 #   -e victim=n2            target node (default: a follower)
 #   -e count=1300           keys to create while the node is down; must exceed the number of entries that the log retains
-#                           (default: 1300; for etcd use 6500, and deploy it with etcd_config: {snapshot-count: 1000})
+#                           (default: 1300). For etcd, use 6500 and deploy it with `etcd_config: {snapshot-count: 1000}`
 #   -e within=60            seconds to wait for the snapshot transfer to start (default: 60)
 #   -e delay=0.2            seconds of latency added to the node's inbound traffic, so that a small snapshot does not finish
 #                           before the kill (default: 0)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Crash in a snapshot: kill {{ victim }} while it receives one"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false

@@ -1,7 +1,7 @@
 # Drill E: run repeated rolling restarts. In each round, also stop the first node while it is recovering.
 #
 #   -e rounds=10                    number of rounds (default: 10)
-#   -e kill_during_recovery=false   let the first node recover fully before it is stopped again
+#   -e kill_during_recovery=false   whether to stop the first node again before it has recovered fully
 #   -e stop_signal=TERM             signal that stops a node: INT or TERM (default: INT)
 #   -e stop_grace=25                seconds that a node is given to exit (default: 25)
 - name: "Drill E: stop and restart under stress"

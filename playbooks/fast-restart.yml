@@ -4,6 +4,8 @@
 # difference. If an election happens before the leader is back, the verdict is inconclusive.
 #
 #   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)
+#   -e stop_signal=TERM              signal that stops a node: INT or TERM (default: INT)
+#   -e stop_grace=25                 seconds that a node is given to exit (default: 25)
 - name: "Fast restart: stop {{ victim }} and restart it immediately"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false

@@ -3,7 +3,7 @@
 # On etcd, compaction IRREVERSIBLY discards all earlier revisions of every key, including the keys of your application.
 # `raftfleet validate` skips such commands unless you pass `--allow damage-data`. No snapshot file is left behind.
 #
-#   -e discard_history=false    skip commands that delete data irreversibly (default: true)
+#   -e discard_history=false    whether to run commands that delete data irreversibly (default: true)
 #   -e operations=defragment    the commands to run, separated by commas (default: all; `--plan` lists them)
 #   -e victim=follower          the nodes that run them: all, leader, follower, any or a node name (default: all)
 #   -e within=600               seconds allowed for one command on one node (default: 300)

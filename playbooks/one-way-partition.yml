@@ -1,6 +1,6 @@
 # One-way partition: drop the leader's outbound traffic to its peers. It still receives their traffic.
 #
-#   -e direction=in                  drop the leader's inbound traffic instead (default: out)
+#   -e direction=in                  the leader's traffic to drop: in or out (default: out)
 #   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)
 - name: "One-way partition: drop the {{ direction }}bound traffic of {{ victim }}"
   hosts: "{{ raft_group | default('raft') }}"

@@ -3,6 +3,8 @@
 # The remaining node is allowed to keep reporting itself as leader. It can still be read, but its data may be stale.
 #
 #   -e tries=2              number of writes to attempt without a quorum (default: 2)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Quorum loss: every follower is down"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false

@@ -5,8 +5,10 @@
 #   -e wiped=true           also wipe the node's data while it is down; an empty node can join only through a node that is
 #                           leader of every Raft group, so the drill first moves all leadership to one node
 #   -e count=1300           keys to create while the node is down; must exceed the number of entries that the log retains
-#                           (default: 1300; for etcd use 6500, and deploy it with etcd_config: {snapshot-count: 1000})
+#                           (default: 1300). For etcd, use 6500 and deploy it with `etcd_config: {snapshot-count: 1000}`
 #   -e victim=n2            target node (default: a follower)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Snapshot rejoin: {{ victim }} misses {{ count }} writes"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false

@@ -3,12 +3,13 @@
 # For nodes that raftfleet deployed, set the new version in the role's variables, such as etcd_binary=/path/to/etcd.
 #
 #   -e upgrade=upgrade-one-node.yml   a task file that upgrades one node, or a command to run on the controller
-#   -e downgrade=...                  the same for the rollback
+#   -e downgrade=...                  a task file or a command that rolls one node back
 #   -e order=n3,n1,n2                 the nodes to upgrade, in this sequence
 #   -e then=crash                     run another drill halfway through, while versions are mixed
 #   -e back=first                     roll back after the first node (`all`: after all nodes)
 #   -e one_way=true                   upgrade even if the product does not support a downgrade
 #   -e same_version=true              change only the configuration, not the version
+#   -e part=first                     upgrade only the `first` half of the nodes, or the `rest`; `then` uses this (default: all)
 #   -e stop_signal=TERM               signal that stops a node: INT or TERM (default: INT)
 #   -e stop_grace=25                  seconds that a node is given to exit (default: 25)
 #
@@ -32,7 +33,7 @@
     same_version: false
     stop_signal: INT
     stop_grace: 25
-    part: all                       # `first`: the first half of the nodes; `rest`: the remaining nodes
+    part: all
     every: "{{ groups[raft_group | default('raft')] | length }}"
     wanted: "{{ (order.split(',') | map('trim') | list if order is string else order) if order else [] }}"
     goes_back: "{{ {'true': 'first', 'false': ''}[back | string | lower] | default(back) }}"

@@ -70,7 +70,23 @@ _PASSWORD = re.compile(r"""(ansible_\w*pass(?:word)?["']?\s*[=:]\s*+)(?!["']?\{\
 
 
 class ExitCode(enum.IntEnum):
-    """The exit codes of raftfleet."""
+    """The exit codes of raftfleet.
+
+    Attributes:
+        PASSED: The command succeeded. Every drill has the verdict PASS.
+        TASK_FAILED: A task or another operation on a host failed, or raftfleet refused to act, for
+            example because another controller holds the cluster lock.
+        DRILL_FAILED: A drill has the verdict FAIL: a check found a violation, or a limit was
+            exceeded.
+        UNREACHABLE: A host did not respond, or it rejected the login. This includes an untrusted
+            host key or API certificate.
+        USAGE: The command line, the inventory or another input is invalid, or a sandbox cannot be
+            created on this machine.
+        INCONCLUSIVE: A drill has the verdict INCONCLUSIVE: its fault had too little effect, or too
+            little was observed. The verdict names the missing evidence.
+        INTERRUPTED: raftfleet received SIGINT (Ctrl-C), SIGTERM or SIGHUP.
+        DEFECT: raftfleet has an internal error. Please report it with the run directory.
+    """
 
     PASSED = 0
     TASK_FAILED = 2

@@ -3,19 +3,29 @@ about: MariaDB Galera
 driver: mysql
 
 variables:
+  # The port for SQL clients.
   galera_port: 3306
+  # The port for replication between the nodes.
   galera_cluster_port: 4567
+  # The port for incremental state transfers (IST).
   galera_ist_port: 4568
+  # The port for state snapshot transfers (SST).
   galera_sst_port: 4444
   # The system user that can log in to MariaDB through the local socket.
   galera_user: mysql
-  galera_socket: ""                 # empty for the default of the mariadb client
-  galera_logs: output               # or the file in log_error
-  galera_data_dir: ""               # empty: read from the server
-  galera_flush_log: 1               # innodb_flush_log_at_trx_commit
-  galera_suspect_timeout: 5         # evs.suspect_timeout of wsrep_provider_options, in seconds
+  # The local socket, or empty for the default of the mariadb client.
+  galera_socket: ""
+  # The log: `output` for the output of the process, or the file in `log_error`.
+  galera_logs: output
+  # The data directory. If it is empty, it is read from the server.
+  galera_data_dir: ""
+  # The value of `innodb_flush_log_at_trx_commit`.
+  galera_flush_log: 1
+  # The value of `evs.suspect_timeout` in `wsrep_provider_options`, in seconds.
+  galera_suspect_timeout: 5
 
-  galera_arbitrators: 0             # how many garbd processes are members of the cluster
+  # The number of garbd processes that are members of the cluster.
+  galera_arbitrators: 0
 ports: {client: "{{ galera_port }}", cluster: "{{ galera_cluster_port }}"}
 beside: {ist: "{{ galera_ist_port }}", sst: "{{ galera_sst_port }}"}      # open only during a state transfer
 programs: [mariadbd, mysqld]

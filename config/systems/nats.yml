@@ -14,17 +14,29 @@ about: NATS JetStream
 driver: nats
 
 variables:
+  # The port for clients.
   nats_port: 4222
+  # The HTTP monitoring port.
   nats_monitoring_port: 8222
+  # The port for routes between the servers.
   nats_cluster_port: 6222
+  # The user for the drills, or empty if none is required.
   nats_user: ""
+  # That user's password.
   nats_password: ""
+  # A token for the drills, as an alternative to a user.
   nats_token: ""
-  nats_logs: output                 # or the file in log_file
+  # The log: `output` for the output of the process, or the file in `log_file`.
+  nats_logs: output
+  # The number of client connections. Each adds one second to the time limit for a graceful exit.
   nats_connections: 0
+  # The value of `lame_duck_grace_period`, in seconds. It extends the time limit for a graceful exit.
   nats_lame_duck_grace_period: 10
-  nats_store_dir: ""                # empty: read from the server
+  # The data directory. If it is empty, it is read from the server.
+  nats_store_dir: ""
+  # The value of JetStream's `sync_interval`, in seconds.
   nats_sync_interval: 120
+  # Whether JetStream has `sync_interval: always`.
   nats_sync_always: false
   # The client's CONNECT message. It is safe to repeat on an open connection.
   nats_hello: "CONNECT {{ {'user': nats_user, 'pass': nats_password, 'auth_token': nats_token, 'verbose': false,

@@ -3,29 +3,43 @@ about: PostgreSQL under Patroni
 driver: postgresql
 
 variables:
+  # The port of Patroni's REST API.
   patroni_port: 8008
+  # The port of PostgreSQL.
   patroni_postgresql_port: 5432
+  # The client port of the DCS.
   patroni_store_port: 2379
+  # The port for traffic between the members of the DCS.
   patroni_store_peer_port: 2380
-  # The system user that can log in to PostgreSQL through the local socket, and the database for the drills' table.
+  # The system user that can log in to PostgreSQL through the local socket.
   patroni_user: postgres
+  # The database for the drills' table.
   patroni_database: postgres
-  # As in Patroni's dynamic configuration (`patronictl show-config`), in seconds.
+  # The value of `ttl` in the dynamic configuration (`patronictl show-config`), in seconds.
   patroni_ttl: 30
+  # The value of `loop_wait`, in seconds.
   patroni_loop_wait: 10
+  # The value of `retry_timeout`, in seconds.
   patroni_retry_timeout: 10
-  # asynchronous; synchronous (synchronous_mode: true); strict (synchronous_mode_strict: true as well).
+  # The replication mode: `asynchronous`, `synchronous` (`synchronous_mode`) or `strict` (also `synchronous_mode_strict`).
   patroni_mode: asynchronous
   # With failsafe_mode, the primary stays writable during a DCS outage as long as it reaches all other members.
   patroni_failsafe_mode: false
-  patroni_data_dir: ""             # empty: read from PostgreSQL
-  patroni_socket_dir: ""           # PostgreSQL's unix_socket_directories; empty for the default of psql
+  # The data directory. If it is empty, it is read from PostgreSQL.
+  patroni_data_dir: ""
+  # PostgreSQL's `unix_socket_directories`, or empty for the default of psql.
+  patroni_socket_dir: ""
+  # The name or path of the psql binary.
   patroni_psql: psql
-  patroni_api_user: ""             # restapi.authentication, which only a switchover needs
+  # The user in `restapi.authentication`. Only a switchover needs it.
+  patroni_api_user: ""
+  # That user's password.
   patroni_api_password: ""
-  patroni_logs: output             # or Patroni's own file, with log.dir
-  patroni_postgresql_logs: output    # or PostgreSQL's own files, with logging_collector: on
-  # In bytes. A replica that lags by more is not promoted.
+  # Patroni's log: `output` for the output of the process, or its file in `log.dir`.
+  patroni_logs: output
+  # PostgreSQL's log: `output` for the output of the process, or its files if `logging_collector` is on.
+  patroni_postgresql_logs: output
+  # The lag in bytes above which a replica is not promoted.
   patroni_maximum_lag_on_failover: 1048576
 
 ports: {api: "{{ patroni_port }}"}

@@ -12,25 +12,42 @@ about: RabbitMQ with quorum queues
 shared_prefix: true                 # Ansible roles for RabbitMQ name their variables rabbitmq_* too
 
 variables:
+  # The user for the drills. RabbitMQ accepts `guest` only from the node's own host. The role creates this user in a new
+  # cluster.
   rabbitmq_user: guest
+  # That user's password.
   rabbitmq_password: guest
+  # The virtual host for the drills' queues.
   rabbitmq_vhost: /
-  rabbitmq_erlang_cookie: ""        # empty: read `rabbitmq_erlang_cookie_file` as `rabbitmq_system_user`
-  rabbitmq_erl_args: ""             # the value of RABBITMQ_CTL_ERL_ARGS, for example for TLS between the nodes
-  rabbitmq_queues: ""               # a regular expression for the queues to observe; empty: all, unless there are over 100
-  rabbitmq_prefix: ""               # the directory with bin/erl, for a node that is down when a run begins; empty: use PATH
+  # The Erlang cookie, which grants full control of the nodes. If it is empty, drills read `rabbitmq_erlang_cookie_file` as
+  # `rabbitmq_system_user`. The role requires it.
+  rabbitmq_erlang_cookie: ""
+  # The value of `RABBITMQ_CTL_ERL_ARGS`, for example for TLS between the nodes.
+  rabbitmq_erl_args: ""
+  # A regular expression for the queues to observe. If it is empty, all queues are observed, unless there are over 100.
+  rabbitmq_queues: ""
+  # The directory with `bin/erl`, for a node that is down when a run begins. If it is empty, `PATH` is used.
+  rabbitmq_prefix: ""
+  # The seconds that a node is given to start.
   rabbitmq_start_timeout: 120
-  # These are read from the node's process and its rabbitmq-env.conf.
-  rabbitmq_node_name: rabbit        # NAME or NAME@HOST
+  # The Erlang node name, as NAME or NAME@HOST. It is read from the node's process and its rabbitmq-env.conf.
+  rabbitmq_node_name: rabbit
+  # The system user that runs the node. It is read from the node's process.
   rabbitmq_system_user: rabbitmq
+  # The file with the Erlang cookie. Its path is read from the node's process.
   rabbitmq_erlang_cookie_file: /var/lib/rabbitmq/.erlang.cookie
+  # The `erl` binary. By default it is found through `rabbitmq_prefix`.
   rabbitmq_erl: "{{ rabbitmq_prefix ~ '/bin/erl' if rabbitmq_prefix else 'erl' }}"
-  # These are read from the running node.
+  # The AMQP port. Like the following settings, it is read from the running node.
   rabbitmq_port: 5672
+  # The port for Erlang distribution between the nodes.
   rabbitmq_distribution_port: 25672
+  # The data directory. If it is empty, it is read from the server.
   rabbitmq_data_dir: ""
+  # The path or glob of the node's log files.
   rabbitmq_logs: /var/log/rabbitmq/*@*.log
-  rabbitmq_poll_interval: 5000      # raft.adaptive_failure_detector.poll_interval, in milliseconds
+  # The value of `raft.adaptive_failure_detector.poll_interval`, in milliseconds.
+  rabbitmq_poll_interval: 5000
 
 ports: {amqp: "{{ rabbitmq_port }}", distribution: "{{ rabbitmq_distribution_port }}"}
 programs: [beam.smp rabbit boot]

@@ -2,9 +2,12 @@
 about: the Sentinels that choose the leader of Redis
 
 variables:
+  # The port of the Sentinels.
   redis_sentinel_port: 26379
+  # The Sentinels' password, or empty if none is required.
   redis_sentinel_password: ""
-  redis_sentinel_name: mymaster     # the name of the monitored master
+  # The master's name in the Sentinel configuration.
+  redis_sentinel_name: mymaster
 
 ports: {sentinel: "{{ redis_sentinel_port }}"}
 programs:

@@ -5,23 +5,40 @@ driver: redis
 
 # The defaults are those of Redis. All times are in seconds, even if Redis configures them in milliseconds.
 variables:
+  # The port of the servers.
   redis_port: 6379
-  redis_password: ""                # empty if no password is required
-  redis_user: ""                    # empty for the default user
+  # The servers' password, or empty if none is required.
+  redis_password: ""
+  # The ACL user, or empty for the default user.
+  redis_user: ""
+  # The port of the Sentinels.
   redis_sentinel_port: 26379
+  # The Sentinels' password, or empty if none is required.
   redis_sentinel_password: ""
-  redis_sentinel_name: mymaster     # the master's name in the Sentinel configuration
-  redis_sentinels: []               # the Sentinels' addresses, if they run on separate hosts
+  # The master's name in the Sentinel configuration.
+  redis_sentinel_name: mymaster
+  # The Sentinels' addresses, if they run on separate hosts.
+  redis_sentinels: []
+  # Sentinel's `down-after-milliseconds`, in seconds.
   redis_down_after: 30
+  # Sentinel's `failover-timeout`, in seconds.
   redis_failover_timeout: 180
+  # The value of `min-replicas-to-write`.
   redis_min_replicas: 0
+  # The value of `min-replicas-max-lag`, in seconds.
   redis_max_lag: 10
-  redis_shutdown_timeout: 10        # how long a stopping server waits for its replicas
-  redis_save_time: 0                # how long the last snapshot took; a stopping server saves again
-  redis_masters: 1                  # how many masters the Sentinels monitor
+  # The seconds that a stopping server waits for its replicas.
+  redis_shutdown_timeout: 10
+  # The seconds that the last snapshot took. A stopping server saves again.
+  redis_save_time: 0
+  # The number of masters that the Sentinels monitor.
+  redis_masters: 1
+  # The path or glob of the server's log files.
   redis_logs: /var/log/redis/redis-server*.log
-  redis_data_dir: ""                # empty: read from the server
-  redis_appendfsync: never          # the fsync policy of the append-only file; never if there is no such file
+  # The data directory. If it is empty, it is read from the server.
+  redis_data_dir: ""
+  # The fsync policy of the append-only file, or `never` if there is no such file.
+  redis_appendfsync: never
 
 ports: {redis: "{{ redis_port }}"}
 beside: {sentinel: "{{ redis_sentinel_port }}"}

@@ -16,17 +16,27 @@ driver: vault
 shared_prefix: true                 # by convention, the secrets in ansible-vault files are named vault_* too
 
 variables:
+  # The port of the API.
   vault_port: 8200
+  # The port for traffic between the nodes. The default is `vault_port` plus 1.
   vault_cluster_port: "{{ vault_port | int + 1 }}"
+  # The token for the drills.
   vault_token: ""
-  vault_unseal_keys: []             # at least as many key shares as the threshold; none with auto-unseal
-  vault_unsealed_externally: false  # true if another tool or a person unseals restarted nodes
-  vault_test_path: cubbyhole        # or a path in a KV version 1 secrets engine
+  # At least as many key shares as the threshold. Auto-unseal needs none.
+  vault_unseal_keys: []
+  # Whether another tool or a person unseals restarted nodes.
+  vault_unsealed_externally: false
+  # The path of the drills' keys: `cubbyhole`, or a path in a KV version 1 secrets engine.
+  vault_test_path: cubbyhole
+  # The seconds that a node is given to start.
   vault_start_timeout: 90
-  vault_client_timeout: 16          # the longest timeout of a client that uses standbys; 16 s is raftfleet's own
-  # These are read from the nodes.
+  # The longest timeout of a client that uses standbys, in seconds. The default is raftfleet's own timeout.
+  vault_client_timeout: 16
+  # The number of key shares that unseal a node, or 0 with auto-unseal. It is read from the nodes.
   vault_shamir_threshold: 0
+  # The value of `performance_multiplier`, which scales the election timeout. It is read from the nodes.
   vault_performance_multiplier: 5
+  # The data directory. If it is empty, it is read from the server.
   vault_data_path: ""
 
 ports: {api: "{{ vault_port }}", cluster: "{{ vault_cluster_port }}"}

@@ -4,18 +4,29 @@ about: ZooKeeper
 driver: zookeeper
 
 variables:
+  # The port for clients.
   zookeeper_client_port: 2181
+  # The port on which followers connect to the leader.
   zookeeper_quorum_port: 2888
+  # The port for leader elections.
   zookeeper_election_port: 3888
-  zookeeper_client_address: 127.0.0.1     # clientPortAddress, if it is set
-  zookeeper_logs: output            # or the log file
+  # The value of `clientPortAddress`, if it is set.
+  zookeeper_client_address: 127.0.0.1
+  # The log: `output` for the output of the process, or the log file.
+  zookeeper_logs: output
+  # The data directory.
   zookeeper_data_dir: /var/lib/zookeeper
-  zookeeper_client: /usr/lib/zookeeper/bin/cli_mt    # used for writes and reads; apt-get install zookeeper-bin
-  zookeeper_user: ""                # for digest authentication
+  # The client program for writes and reads. Debian has it in the package zookeeper-bin.
+  zookeeper_client: /usr/lib/zookeeper/bin/cli_mt
+  # The user for digest authentication, or empty if none is required.
+  zookeeper_user: ""
+  # That user's password.
   zookeeper_password: ""
-  # As in zoo.cfg: the tick time is in milliseconds, and the limits are in ticks.
+  # The value of `tickTime`, in milliseconds.
   zookeeper_tick_time: 2000
+  # The value of `initLimit`, in ticks.
   zookeeper_init_limit: 10
+  # The value of `syncLimit`, in ticks.
   zookeeper_sync_limit: 5
 
 ports: {client: "{{ zookeeper_client_port }}", election: "{{ zookeeper_election_port }}"}

@@ -81,4 +81,13 @@ def _failure(
 REPLICAS_IN_SYNC = Check(
     _REPLICAS, _judge_replicas, hint="read the logs of the partition's replicas in logs/"
 )
+"""`replicas-in-sync`: a partition's in-sync replicas must be exactly those on running nodes.
+
+The check evaluates the results of the task `raft_replicas`.
+"""
+
 DELIVERY_SAMPLE = Check(_SAMPLE, _judge_samples, hint="read the node's log in logs/")
+"""`delivery-sample`: a sample of messages must arrive completely, and within a latency limit.
+
+The check evaluates the results of the task `raft_deliver`.
+"""

@@ -217,7 +217,44 @@ EVIDENCE: Mapping[str, Callable[[DrillFacts], int]] = {
     "version_changes": lambda window: sum(bool(step.changed) for step in window.upgrades.steps),
     "watched_percent": _watched_percent,
 }
-"""The counters for which a drill's `evidence:` can set a minimum, and their counting functions."""
+"""The counters for which a drill's `evidence:` can set a minimum, and their counting functions.
+
+Counters:
+    acknowledged_writes: All acknowledged writes.
+    acknowledged_before: Writes that were acknowledged before the faults.
+    acknowledged_during: Writes that were acknowledged during the faults.
+    acknowledged_after: Writes that were acknowledged after the faults.
+    bad_disks: Hanging, slow or failing disks whose effect was confirmed.
+    clock_jumps: Clock jumps whose effect was confirmed.
+    cpu_loads: CPU loads whose effect was confirmed.
+    failovers: Raft groups that elected a new leader, or whose partitioned leader was allowed to
+        keep its role. In a system without a leader, it counts the unavailable nodes whose clients
+        wrote through other nodes.
+    faults: Faults of any kind whose effect was confirmed, except stops and kills.
+    follower_stops: Stops and kills of followers.
+    full_disks: Full disks whose effect was confirmed.
+    groups_seen: Raft groups that the nodes reported.
+    kills: Nodes that were killed.
+    leader_returns: Stopped leaders that resumed as leader of the same Raft groups in the same term.
+    leader_stops: Stops and kills of leaders.
+    log_lines: Log lines that were read.
+    maintenance_operations: Completed maintenance commands, counted per node.
+    members_replaced: Removed nodes that became voters again.
+    nodes_read: Nodes whose local data was read.
+    nodes_seen: Nodes that responded.
+    partitions: Network partitions whose effect was confirmed.
+    pauses: Pauses whose effect was confirmed.
+    power_cuts: Power failures whose effect was confirmed.
+    process_kills: Kills of one supervised process whose effect was confirmed.
+    slow_links: Slow links whose effect was confirmed.
+    starts: Starts of nodes.
+    stops: Stops of nodes, including kills.
+    strikes: The total of faults, stops, kills and planned operations.
+    switchovers: Completed switchovers.
+    upgrades: Nodes that were upgraded or rolled back.
+    version_changes: Upgraded or rolled back nodes that then reported a different version.
+    watched_percent: The percentage of the drill's duration for which the nodes were observed.
+"""
 
 
 def adds_up(name: str) -> bool:

@@ -1,4 +1,9 @@
-"""`exits-graceful`: every node that was asked to stop must shut down cleanly and in time."""
+"""`exits-graceful`: every node that was asked to stop must shut down cleanly and in time.
+
+An exit is graceful if the log shows a shutdown. For a system without a shutdown watchdog, the exit
+status can also prove it. The other outcomes are `slow`, `forced` (by the system's own watchdog),
+`killed`, `crashed`, `none` (still running) and `unknown`.
+"""
 
 from __future__ import annotations
 

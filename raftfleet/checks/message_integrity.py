@@ -93,10 +93,33 @@ NO_PHANTOM_MESSAGES = Check(
     _phantoms,
     hint=f"check that no other client uses the drill's topics. If none does, {_HINT_REPORT}",
 )
+"""`no-phantom-messages`: a consumer must receive only messages that could have been stored.
+
+A message that is corrupt, was never sent to its partition or was definitely refused is a violation.
+The check applies to every drill that sends messages.
+"""
+
 NO_DUPLICATE_MESSAGES = Check("no-duplicate-messages", _duplicates, hint=_HINT_REPORT)
+"""`no-duplicate-messages`: a message of an idempotent producer must not be stored twice.
+
+Duplicates of other producers and repeated deliveries of one stored message are only reported. The
+check applies to every drill that sends messages.
+"""
+
 MESSAGE_ORDER = Check("message-order", _order, hint=_HINT_REPORT)
+"""`message-order`: a producer's messages must be stored and first delivered in their order.
+
+The order is checked within each partition. If the client's settings do not guarantee it, a
+reordering is only reported. The check applies to every drill that sends messages.
+"""
+
 MESSAGE_OFFSETS = Check(
     "message-offsets",
     _offsets,
     hint="a log was truncated or had two leaders: check whether an out-of-sync replica can be elected",
 )
+"""`message-offsets`: two messages must not be acknowledged or delivered at the same offset.
+
+A loss that the settings allow frees its offset. The check applies to every drill that sends
+messages.
+"""

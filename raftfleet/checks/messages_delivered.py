@@ -3,6 +3,8 @@
 If the settings allow a message to be lost, its loss is only a warning, unless it exceeds the user's
 limit (`max_data_loss`). A message that arrives late is not lost. If the final drain could not tell
 the two apart, the drill is inconclusive.
+
+The check applies to every drill that sends messages.
 """
 
 from __future__ import annotations

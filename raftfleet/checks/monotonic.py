@@ -242,15 +242,20 @@ TERMS_MONOTONIC = Check(
     hint="check that the node syncs its term to disk and that its data directory survives a restart",
     gap_hint=_HINT_GAP,
 )
+"""`terms-monotonic`: a node's term must never decrease, even across a restart."""
+
 APPLIED_MONOTONIC = Check(
     "applied-monotonic",
     _applied,
     hint="look for lost data or a restored snapshot in the node's log in logs/ of the run directory",
     gap_hint=_HINT_GAP,
 )
+"""`applied-monotonic`: a node's applied index must not decrease, or stay lower after a restart."""
+
 APPLIED_WITHIN_LOG = Check(
     "applied-within-log",
     _within,
     hint="look for a truncated Raft log in the node's log in logs/ of the run directory",
     gap_hint=_HINT_GAP,
 )
+"""`applied-within-log`: a node's applied index must not exceed the last index of its log."""

@@ -98,8 +98,18 @@ SWITCHOVER_COMPLETES = Check(
     _judge_switchovers,
     hint="read the leader's log in logs/ of the run directory, and check that a follower is eligible and has caught up",
 )
+"""`switchover-completes`: a switchover must move the leadership, and to the requested node.
+
+The check applies to every drill that requests a switchover.
+"""
+
 MAINTENANCE_COMPLETES = Check(
     _MAINTENANCE,
     _judge_maintenance,
     hint="read the node's log in logs/ and check its free disk space; if the command is only slow, raise its `timeout`",
 )
+"""`maintenance-completes`: no maintenance command may fail or time out.
+
+An election during maintenance is a warning. The check applies to every drill that runs a
+maintenance command.
+"""

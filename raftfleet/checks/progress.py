@@ -9,6 +9,8 @@ recovery. The shutdown time does not excuse an election that never completes.
 
 If the user set no limit and the election timeouts are unknown, an outage is a violation only if it
 never ends.
+
+A stall through only one node is a warning.
 """
 
 from __future__ import annotations

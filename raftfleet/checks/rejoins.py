@@ -2,6 +2,9 @@
 
 The node has caught up once it has applied all entries that each Raft group's leader had applied
 when the node became ready. If a Raft group had no leader then, its next leader sets the target.
+
+A node is allowed to start without data after a power failure if its configuration does not limit
+that loss.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 The nodes' local data is compared directly. An API listing may come from a cache, and equal
 indices do not prove equal data, because a snapshot may be installed without its content.
+
+If the product can hash its data, the comparison includes the keys of other clients.
 """
 
 from __future__ import annotations

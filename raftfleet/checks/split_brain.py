@@ -5,6 +5,8 @@ has died. Any writes that it acknowledges from then on are discarded when it rej
 
 The system's configuration can allow such writes for some seconds, and then only later writes are
 violations. If the configuration allows them without a time limit, the check only reports a note.
+
+The check applies to every drill, whether or not the drill lists it under `expects:`.
 """
 
 from __future__ import annotations

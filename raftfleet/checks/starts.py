@@ -1,4 +1,7 @@
-"""`starts`: every node that was started must become ready and keep running."""
+"""`starts`: every node that was started must become ready and keep running.
+
+A node is ready when it listens on all its ports and the cluster reports it as a member.
+"""
 
 from __future__ import annotations
 

@@ -37,14 +37,14 @@ class FabricTask(TaskModule):
     The task's pre- and post-tasks run once, on the controller.
 
     Arguments:
-        ``name`` (or free form): the task, as `fab --list` shows it, such as `db.restart`.
-        ``arguments`` (dict): the task's keyword arguments.
-        ``fabfile``: the Python file or package with the tasks (default `fabfile.py` or `fabfile/`).
+        name: The task as `fab --list` shows it, such as `db.restart`. It can be given in free form.
+        arguments: The task's keyword arguments.
+        fabfile: The Python file or package with the tasks (default `fabfile.py` or `fabfile/`).
 
-    Returns: result (the task's return value), rc, stdout, stderr, stdout_lines, stderr_lines.
-
-    Check mode: the fabfile is imported and the name and arguments are checked. The task is skipped.
-    Idempotence: the task reports "changed" whenever it runs, unless `changed_when` is set.
+    The result has the keys `result` (the task's return value), `rc`, `stdout`, `stderr`,
+    `stdout_lines` and `stderr_lines`. The task reports "changed" whenever it runs, unless
+    `changed_when` is set. Check mode imports the fabfile, checks the name and the arguments, and
+    skips the task.
     """
 
     name = "fabric_task"

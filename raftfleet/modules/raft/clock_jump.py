@@ -30,6 +30,8 @@ class RaftClockJump(FaultModule):
     In a drill, the task fails if the fault would break the quorum. If raftfleet is killed, the
     hosts undo the fault automatically.
 
+    Restarting a node also ends the fault.
+
     Arguments:
         node: The target nodes (required).
         ahead: The offset in whole seconds (default 3600). At least 5, or at most -5 to go back.

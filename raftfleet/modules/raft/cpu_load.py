@@ -31,6 +31,8 @@ class RaftCpuLoad(FaultModule):
     the fault would break the quorum. If raftfleet is killed, the hosts undo the fault
     automatically.
 
+    The load comes from processes with real-time priority.
+
     Arguments:
         node: The target nodes (required).
         percent: The share of each core to consume, at most 90 (default 80).

@@ -30,6 +30,8 @@ class RaftDisk(FaultModule):
     In a drill, the task fails if the fault would break the quorum. If raftfleet is killed, the
     hosts undo the fault automatically.
 
+    The fault uses strace to intercept the node's sync system calls.
+
     Arguments:
         node: The target nodes (required).
         effect: ``hang`` (the default) blocks syncs, ``delay`` slows them, ``error`` fails them.

@@ -28,6 +28,8 @@ class RaftFillDisk(FaultModule):
     quorum. If raftfleet is killed, the hosts undo the fault automatically. A reboot also frees the
     space.
 
+    The space is taken by an unlinked file.
+
     Arguments:
         node: The target nodes (required).
         free_mb: The megabytes to leave free (default 0).

@@ -45,8 +45,12 @@ class RaftReplicas(_MessagingModule):
     """Wait until the broker's in-sync replicas (ISR) match the nodes that are running.
 
     For each topic partition that the drill uses, replicas on stopped nodes have to leave the ISR,
-    and replicas on running nodes have to be in it. ``client`` names the messaging client to use.
-    The task starts that client's workload if the drill does not run it yet.
+    and replicas on running nodes have to be in it.
+
+    Arguments:
+        client: The messaging client to use (required). It has to implement `replicas()`. The task
+            starts the client's workload if the drill does not run it yet.
+        timeout: The seconds to wait (default: the client's `recovery_timeout`).
 
     A timeout fails the drill's check `replicas-in-sync`. The result has the key `met`, which is
     false after a timeout.
@@ -68,8 +72,15 @@ class RaftDeliver(_MessagingModule):
     """Send ``count`` messages through a broker node, and measure their delivery latency.
 
     The producer and a new subscriber both connect to ``node``. The drill's check `delivery-sample`
-    fails if a message does not arrive, or if the p99 latency exceeds ``max_latency`` seconds. The
-    result has the key `met`, which is true if all messages arrived.
+    fails if a message does not arrive, or if the p99 latency exceeds ``max_latency`` seconds.
+
+    Arguments:
+        client: The messaging client to use (required).
+        node: The node to which the producer and the subscriber connect (required).
+        count: The number of messages, which are sent one at a time through a new topic.
+        max_latency: The limit for the p99 end-to-end latency, in seconds.
+
+    The result has the key `met`, which is true if all messages arrived.
     """
 
     name = "raft_deliver"

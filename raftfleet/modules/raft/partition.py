@@ -30,6 +30,9 @@ class RaftPartition(HostWideModule):
     SSH, clients and raftfleet are not affected. In a drill, the task fails if the fault would break
     the quorum. If raftfleet is killed, the hosts undo the fault automatically.
 
+    The rules are in an nftables table of their own. With `node: [n1, n2]` and `others: [n4, n5]`,
+    n3 stays connected to both sides.
+
     Arguments:
         node: The target nodes (required).
         others: The nodes on the other side of the partition (default: all other nodes).

@@ -26,6 +26,8 @@ class RaftPowerOff(FaultModule):
     drill, the task fails if the fault would break the quorum. If raftfleet is killed, the hosts
     remount the file systems and start the nodes automatically.
 
+    All target nodes are killed within 10 ms, and their file systems are shut down without a sync.
+
     Arguments:
         node: The target nodes (required).
         seconds: How long the fault lasts (default: until `raft_start`, `raft_heal` or the end of

@@ -26,6 +26,8 @@ class RaftResetHost(FaultModule):
     the hosts have rebooted and the nodes are up. In a drill, the task fails if the fault would
     break the quorum.
 
+    The reset uses `/proc/sysrq-trigger`. Containers and the controller's own host cannot be reset.
+
     Arguments:
         node: The target nodes (required).
 

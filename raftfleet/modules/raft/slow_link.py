@@ -28,6 +28,8 @@ class RaftSlowLink(FaultModule):
     and raftfleet are not affected. In a drill, the task fails if the fault would break the quorum.
     If raftfleet is killed, the hosts undo the fault automatically.
 
+    The fault uses netem, or else a netfilter queue. Kernel modules that it loads stay loaded.
+
     Arguments:
         node: The target nodes (required).
         others: The nodes whose traffic is delayed (default: all other nodes).

@@ -49,8 +49,11 @@ class RaftWait(RaftModule):
     - ``recovered``: ``node`` has acknowledged new writes and caught up, and ``agreement`` holds.
     - ``fault``: All fault tasks started with `while` and `poll: 0` have injected their faults.
 
-    ``timeout`` is in seconds, and by default derived from the cluster's timeout settings. With
-    ``fault``, the timeouts of the fault tasks apply instead.
+    Arguments:
+        for: The condition (required).
+        node: The node that ``failover``, ``caught_up`` and ``recovered`` refer to.
+        timeout: The seconds to wait (default: derived from the cluster's timeout settings). With
+            ``fault``, the timeouts of the fault tasks apply instead.
 
     The result has the keys `met` (a boolean) and `last_seen` (why the condition was unmet at the
     timeout). With ``fault`` it also has `nodes` (the target nodes), `node` (the first of them) and

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import UsageError
 
+from . import keys
 from .client import Expressions, UnexpectedResponseError
 from .config_formats import FORMATS, options_in, parse_config
 from .description import DiscoverySection, Unsupported
@@ -22,7 +23,7 @@ __all__ = ["DescribedDiscovery", "read_discovery"]
 
 _NAMES: Final = ("arguments", "options", "environment", "files", "text", "config")
 """The variables that the section's expressions can use."""
-_GENERAL: Final = ("api_address", "api_via", "raft_output_file", "raft_peer_address")
+_GENERAL: Final = tuple(key for key in keys.DISCOVERY if key.startswith(("api_", "raft_")))
 """The variables that the section can set in addition to the product's own."""
 _TLS_FILES: Final = {
     "ca": ("api_ca_file", "api_host_ca_file"),
@@ -40,17 +41,15 @@ def read_discovery(top: Section, variables: Collection[str]) -> DiscoverySection
     product's inventory variables, which the section is allowed to set.
     """
     settable = (*variables, *_GENERAL)
-    section = top.section(
-        "discovery", ("files", "format", "values", "tls", "unsupported", *settable)
-    )
+    section = top.section("discovery", (*keys.DISCOVERY, *variables))
     values, cases = section.names("values"), section.names("unsupported")
     names = (*_NAMES, *values)
-    tls = section.section("tls", ("ports", *_TLS_FILES))
+    tls = section.section("tls", keys.TLS)
     if "tls" in section:
         tls.need("ports")
     unsupported = []
     for problem in cases:
-        case = cases.section(problem, ("when", "hint"))
+        case = cases.section(problem, keys.UNSUPPORTED)
         case.need("when")
         unsupported.append(Unsupported(case.expression("when", names), problem, case.text("hint")))
     return DiscoverySection(

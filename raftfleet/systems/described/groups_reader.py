@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from . import keys
 from .description import GroupsSection
 
 if TYPE_CHECKING:
@@ -13,9 +14,7 @@ if TYPE_CHECKING:
 
 __all__ = ["read_groups"]
 
-_OF_ITEM: Final = tuple(
-    key for key in GroupsSection.__struct_fields__ if key not in {"each", "values"}
-)
+_OF_ITEM: Final = tuple(key for key in keys.GROUPS if key != "each")
 
 
 def read_groups(
@@ -29,7 +28,7 @@ def read_groups(
     """
     if "groups" not in status:
         return None
-    section, values = status.section("groups", ("each", *_OF_ITEM)), tuple(status.names("values"))
+    section, values = status.section("groups", keys.GROUPS), tuple(status.names("values"))
     section.need("each", "name", "leader")
     known = (*variables, *values, "item", "node_id", "node_ids")
     expressions = {key: section.expression(key, known) for key in _OF_ITEM}

@@ -8,6 +8,7 @@ from zoneinfo import ZoneInfo
 
 from raftfleet.systems.log_rules import LEVELS
 
+from . import keys
 from .description import OUTPUT_WORD, LogsSection, Seconds, TimingSection
 from .section import check_pattern
 
@@ -16,22 +17,8 @@ if TYPE_CHECKING:
 
     from .section import Section
 
-__all__ = ["STOP_KEYS", "read_logs", "read_seconds", "read_timing"]
+__all__ = ["read_logs", "read_seconds", "read_timing"]
 
-STOP_KEYS: Final = ("signal", "within", "status")
-_FAILOVER: Final = ("from", "to", "silent", "again", "store", "stall", "hands_over", "shares_terms")
-_LOGS: Final = ("files", "line", "time", "zone", "levels", "markers", "harmless", "problems")
-_MARKERS: Final = (
-    "shutdown_requested",
-    "terminating",
-    "forced",
-    "recovering",
-    "joining",
-    "snapshot_receiving",
-    "snapshot_received",
-    "snapshot_taking",
-    "snapshot_taken",
-)
 _HOST: Final = "host"
 
 
@@ -39,10 +26,10 @@ def read_logs(top: Section, names: Collection[str]) -> LogsSection | None:
     """Parse `logs`, if it is present. ``names`` are the variables that its templates can use."""
     if "logs" not in top:
         return None
-    section = top.section("logs", _LOGS)
+    section = top.section("logs", keys.LOGS)
     section.need("line")
     levels = section.names("levels")
-    markers = section.section("markers", _MARKERS)
+    markers = section.section("markers", keys.MARKERS)
     for key in ("harmless", "problems"):
         for text in section.texts(key):
             check_pattern(text, section.name_of(key), section.at(key))
@@ -74,16 +61,16 @@ def read_timing(top: Section, names: Collection[str]) -> TimingSection | None:
     """Parse `failover` and `stop`, if either is present. Their expressions can use ``names``."""
     if "failover" not in top and "stop" not in top:
         return None
-    failover = top.section("failover", _FAILOVER)
+    failover = top.section("failover", keys.FAILOVER)
     if "failover" in top:
         failover.need("from", "to")
-    stop = top.section("stop", STOP_KEYS)
+    stop = top.section("stop", keys.STOP)
     status = stop.given.get("status", 0)
     if isinstance(status, bool) or not isinstance(status, int):
         raise stop.error("status", f"must be an integer exit status, not {status!r}")
     return TimingSection(
         failover=_span(failover, names),
-        silent=_span(failover.section("silent", ("from", "to")), names),
+        silent=_span(failover.section("silent", keys.SILENT), names),
         again=read_seconds(failover, "again", names),
         store=read_seconds(failover, "store", names),
         stall=read_seconds(failover, "stall", names),
@@ -106,3 +93,6 @@ def read_seconds(section: Section, key: str, names: Collection[str]) -> Seconds 
     text = section.text(key)
     whole = section.template(key, names) if "{{" in text else section.expression(key, names)
     return Seconds(section.name_of(key), whole, section.at(key))
+
+
+STOP_KEYS = keys.STOP

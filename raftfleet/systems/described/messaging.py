@@ -11,6 +11,7 @@ from raftfleet.playbook.templating import Scope
 from raftfleet.systems.drivers import MESSAGING_DRIVERS
 from raftfleet.systems.messaging import Listener
 
+from . import keys
 from .description import MessagingSection
 from .section import check_templates_in
 from .settings import port_number, settings_of
@@ -30,7 +31,7 @@ def read_messaging(top: Section, names: Collection[str]) -> dict[str, MessagingS
     """Parse a description's `messaging` section. Its templates can use the variables in ``names``."""
     clients, parsed = top.names("messaging"), {}
     for name in clients:
-        section = clients.section(name, ("port", "options", "default", "client"))
+        section = clients.section(name, keys.MESSAGING)
         section.need("port")
         if "client" not in section and name not in MESSAGING_DRIVERS:
             hint = f"use one of {', '.join(MESSAGING_DRIVERS)}, or add `client: FILE.py:Class`"

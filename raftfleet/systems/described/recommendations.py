@@ -18,6 +18,7 @@ from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.record import Record
 from raftfleet.shipped import shipped
 
+from . import keys
 from .section import Section
 
 if TYPE_CHECKING:
@@ -26,7 +27,6 @@ if TYPE_CHECKING:
 __all__ = ["Rule", "evaluate_rules", "read_rules", "shipped_rules"]
 
 _REQUIRED: Final = ("setting", "current", "when", "proposed", "trade_off")
-_KEYS: Final = (*_REQUIRED, "how", "symptom", "risk")
 _STRAINS: Final = ("slow-link", "fill-disk", "hanging-disk", "slow-disk", "failing-disk")
 _POWER: Final = ("power-off", "power-off-all")
 _FAULTS: Final = (*CAUSES, *_STRAINS, *_POWER, "lose-store", "cpu-load", "clock-jump")
@@ -61,7 +61,7 @@ def read_rules(top: Section, variables: Collection[str]) -> tuple[Rule, ...]:
     ``variables`` names the Jinja variables that the rules are allowed to use, besides `version`.
     """
     rules, names = top.names("recommendations"), (*variables, "version")
-    return tuple(_rule(name, rules.section(name, _KEYS), names) for name in rules)
+    return tuple(_rule(name, rules.section(name, keys.RULE), names) for name in rules)
 
 
 @cache
@@ -100,7 +100,7 @@ def _rule(name: str, rule: Section, names: Collection[str]) -> Rule:
 
 
 def _symptom(rule: Section) -> Symptom:
-    symptom = rule.section("symptom", ("check", "figure", "over", "after"))
+    symptom = rule.section("symptom", keys.SYMPTOM)
     if ("check" in symptom) == ("figure" in symptom):
         raise rule.error("symptom", "must have either `check` or `figure`")
     over = symptom.given.get("over")

@@ -22,23 +22,27 @@ etcd_digest: ""
 etcd_home: /opt/etcd
 # The data directory. A relative path is resolved against the install root.
 etcd_data_dir: data
+# The port for clients.
 etcd_client_port: 2379
+# The port for traffic between the members.
 etcd_peer_port: 2380
 
 # --- etcd options ------------------------------------------------------------------------------------------------------
-# In milliseconds. A follower waits one to two election timeouts before it starts an election.
+# The time between heartbeats, in milliseconds.
 etcd_heartbeat_interval: 100
+# The election timeout in milliseconds. A follower waits one to two of these before it starts an election.
 etcd_election_timeout: 1000
 # Additional options, named as in `etcd --help`:
 #   etcd_config:
 #     pre-vote: true
 #     snapshot-count: 10000
 etcd_config: {}
-# Added to the environment of the process.
+# Variables that are added to the environment of the process.
 etcd_environment: {}
 
 # --- authentication ----------------------------------------------------------------------------------------------------
-# The etcd user for raftfleet's requests, or empty if authentication is disabled. docs/products/etcd.md lists the permissions
-# that it needs. To keep the password out of the inventory: etcd_password: "{{ lookup('env', 'ETCD_PASSWORD') }}"
+# The etcd user for raftfleet's requests, or empty if authentication is disabled. docs/products/etcd.md lists the
+# permissions that it needs.
 etcd_user: ""
+# That user's password. To keep it out of the inventory, write `"{{ lookup('env', 'ETCD_PASSWORD') }}"`.
 etcd_password: ""

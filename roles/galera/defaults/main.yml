@@ -3,4 +3,5 @@ galera_port: 3306
 galera_cluster_port: 4567
 galera_ist_port: 4568
 galera_sst_port: 4444
-mariadb_data_dir: /var/lib/mysql-galera    # not the package's directory, because a joining node discards its data
+# The data directory. It is not the package's directory, because a joining node discards its data.
+mariadb_data_dir: /var/lib/mysql-galera

@@ -10,7 +10,9 @@ patroni_mode: asynchronous
 
 # The inventory group of the etcd cluster that Patroni uses as its DCS.
 store_group: store
+# The major version of PostgreSQL that is installed on the hosts.
 postgresql_version: 15
+# The data directory. The default is `/var/lib/postgresql/VERSION/patroni`.
 postgresql_data_dir: "/var/lib/postgresql/{{ postgresql_version }}/patroni"
 # Additional PostgreSQL parameters, for example {work_mem: 16MB}.
 postgresql_parameters: {}

@@ -13,6 +13,7 @@ rabbitmq_start_timeout: 120
 rabbitmq_prefix: /usr
 # Whether to enable the MQTT plugin.
 rabbitmq_mqtt: false
+# The port of the MQTT plugin.
 rabbitmq_mqtt_port: 1883
 # Additional plugins, for example [rabbitmq_prometheus].
 rabbitmq_plugins: []

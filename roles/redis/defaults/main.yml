@@ -11,6 +11,8 @@ redis_sentinels: []
 redis_group: "{{ 'raft' if raft_system == 'redis-sentinel' else raft_group | default('raft') }}"
 # Additional redis.conf settings, for example {appendfsync: always}.
 server_settings: {}
+# The programs that the role configures on a host. By default these are a server and a Sentinel, unless the Sentinels have
+# separate hosts.
 redis_programs:
   - {program: redis-server, file: redis, port: "{{ redis_port }}", here: "{{ raft_system != 'redis-sentinel' }}"}
   - {program: redis-sentinel, file: sentinel, port: "{{ redis_sentinel_port }}", here: "{{ not redis_sentinels }}"}

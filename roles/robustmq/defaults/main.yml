@@ -33,11 +33,14 @@ robustmq_version: ""
 robustmq_home: /opt/robustmq
 # Added to the environment of the process. ROBUST_MQ_SERVER_* is rejected, because it would override server.toml.
 robustmq_environment: {}
-# PEM files on the controller. If empty, openssl creates a self-signed pair on the host (the simulator needs none).
+# A TLS certificate as a PEM file on the controller. If empty, openssl creates a self-signed pair on the host (the simulator
+# needs none).
 robustmq_tls_cert: ""
+# The certificate's private key, as a PEM file on the controller.
 robustmq_tls_key: ""
 
 # --- server.toml -----------------------------------------------------------------------------------------------------
+# The value of `cluster_name` in server.toml.
 robustmq_cluster_name: robustmq-cluster
 # The number of nodes that store each message of a new topic, limited to the number of nodes with the role `engine`.
 # Existing topics keep their replicas. The broker cannot create a topic while fewer nodes are up, so on three nodes, 3 stops
@@ -57,7 +60,8 @@ robustmq_config: {}
 robustmq_era: ""
 # Overrides for the preset, in seconds: heartbeat, election_min, election_max, leader_lease, tick.
 robustmq_timing: {}
-# The time limit for a graceful exit, and the time after which the broker forces its exit, in seconds. null selects the
-# preset's values (head: 3 and 20, seed: 8 and 20, fast: 1.5 and 2, no preset: 8 and 20).
+# The time limit for a graceful exit, in seconds. null selects the preset's value (head: 3, seed: 8, fast: 1.5, no preset:
+# 8).
 robustmq_exit_bound: null
+# The seconds after which the broker forces its exit. null selects the preset's value (fast: 2, otherwise 20).
 robustmq_watchdog: null

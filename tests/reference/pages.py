@@ -1,0 +1,419 @@
+"""Builds each page of docs/reference/ as a sequence of Markdown blocks."""
+
+from __future__ import annotations
+
+import collections
+import inspect
+import itertools
+import re
+import sys
+import textwrap
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NoReturn
+
+import click
+import yaml
+
+from raftfleet import errors
+from raftfleet.checks import ALIASES, CHECKS, EVIDENCE, evidence
+from raftfleet.cli import root
+from raftfleet.drills import known_variables
+from raftfleet.drills.declaration import parse_declaration
+from raftfleet.inventory import load_yaml
+from raftfleet.metrics import TABLE
+from raftfleet.metrics.names import LABELS
+from raftfleet.modules.ansible import ansible_modules
+from raftfleet.modules.fabric.task import FabricTask
+from raftfleet.modules.raft import raft_modules
+from raftfleet.modules.raft.fault_module import WAITING, FaultModule
+from raftfleet.modules.raft.host_wide import HostWideModule
+from raftfleet.session import shipped_drills
+from raftfleet.systems.described import keys
+
+from .markdown import (
+    UndocumentedError,
+    constant_docstrings,
+    described,
+    inline,
+    literal,
+    names,
+    prose,
+    sentence,
+    split_entries,
+    table,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+    from types import ModuleType
+
+    from raftfleet.playbook.module import Argument
+
+REPOSITORY = Path(__file__).parents[2]
+DIRECTORY = REPOSITORY / "docs" / "reference"
+_DEFAULT = re.compile(r"\s*\(default:?\s+([^)]*)\)")
+_SHARED_BY = 4
+"""The number of commands from which an option is described only once."""
+
+
+def _link(name: str) -> str:
+    return f"[`{name}`](#{name.replace(' ', '-')})"
+
+
+def _index(title: str, summaries: Mapping[str, str]) -> str:
+    rows = (f"| {_link(name)} | {inline(text)} |" for name, text in summaries.items())
+    return "\n".join((f"| {title} | summary |", "|---|---|", *rows))
+
+
+def _summary(text: str) -> str:
+    return text.partition("\n\n")[0]
+
+
+def _split_default(text: str) -> tuple[str, str]:
+    """Return a description without its `(default: ...)`, and that default."""
+    match = _DEFAULT.search(text)
+    return _DEFAULT.sub("", text), match[1] if match else ""
+
+
+def _tables(module: ModuleType) -> Iterator[tuple[list[str], Any]]:
+    """Yield the heading and introduction of each public table of a module, and the table."""
+    docstrings = constant_docstrings(module)
+    for name, value in vars(module).items():
+        if isinstance(value, dict) and name[0].isupper():
+            heading, *introduction = prose(described(docstrings.get(name), name))
+            yield [f"## {heading}", *introduction], value
+
+
+# --- commands ------------------------------------------------------------------------------------
+
+
+def _subcommands(group: click.Group, path: str) -> Iterator[tuple[str, click.Command]]:
+    context = click.Context(group)
+    for name in group.list_commands(context):
+        command = group.get_command(context, name)
+        yield path + name, command
+        if isinstance(command, click.Group):
+            yield from _subcommands(command, f"{path}{name} ")
+
+
+def _option(option: click.Option) -> tuple[str, str]:
+    """Return an option's syntax and description. Click's own format depends on its version."""
+    syntax = ", ".join([*sorted(option.opts, key=len), *option.secondary_opts])
+    text = described(option.help, f"the option {syntax}")
+    text = re.sub(r"\[default: (.*)\]", r"Default: \1.", text)
+    if isinstance(option.type, click.Choice) and not option.metavar:
+        syntax += " VALUE"
+        text += f" Values: {names(map(str, option.type.choices))}."
+    elif not (option.is_flag or option.count):
+        syntax += f" {option.metavar or option.type.name.split()[0].upper()}"
+    if shown := option.show_default:
+        text += f" Default: {literal(shown if isinstance(shown, str) else option.default)}."
+    if option.envvar:
+        text += f" Environment variable: `{option.envvar}`."
+    return f"`{syntax}`", text
+
+
+def _usage(path: str, command: click.Command) -> str:
+    words = ["raftfleet", path, "[OPTIONS]"]
+    for argument in command.params:
+        if isinstance(argument, click.Argument):
+            word = argument.name.upper() if argument.required else f"[{argument.name.upper()}]"
+            words.append(argument.metavar or word + "..." * (argument.nargs == -1))
+    if isinstance(command, click.Group):
+        words.append("[COMMAND]" if command.invoke_without_command else "COMMAND")
+    return " ".join(words)
+
+
+def commands() -> Iterator[str]:
+    by_path = dict(_subcommands(root, ""))
+    texts = {path: inspect.cleandoc(described(by_path[path].help, path)) for path in by_path}
+    options = {
+        path: [_option(p) for p in command.params if isinstance(p, click.Option) and not p.hidden]
+        for path, command in by_path.items()
+    }
+    counts = collections.Counter(itertools.chain(*options.values()))
+    shared = [option for option, count in counts.items() if count >= _SHARED_BY]
+    yield "# Commands"
+    yield "`raftfleet COMMAND --help` prints the same text, and `raftfleet --version` the version. See also [exit codes](exit-codes.md)."
+    yield _index("command", {path: _summary(text) for path, text in texts.items()})
+    yield "## Shared options"
+    yield "Each command lists which of these options it accepts."
+    yield table(("option", "description"), shared)
+    for path, command in by_path.items():
+        yield f"## {path}"
+        yield f"```text\n{_usage(path, command)}\n```"
+        yield from prose(texts[path])
+        yield from prose(inspect.cleandoc(command.epilog or ""))
+        if specific := [option for option in options[path] if option not in shared]:
+            yield table(("option", "description"), specific)
+        flags = [
+            re.findall(r"--[\w-]+", option[0])[0] for option in options[path] if option in shared
+        ]
+        yield f"[Shared options](#shared-options): {names(flags)}." if flags else ""
+
+
+def exit_codes() -> Iterator[str]:
+    _, meanings, _ = split_entries(errors.ExitCode.__doc__, "Attributes")
+    yield "# Exit codes"
+    yield table(
+        ("code", "meaning"),
+        ((str(code.value), meanings.get(code.name, "")) for code in errors.ExitCode),
+    )
+    order = ", ".join(str(code.value) for code in errors._PRECEDENCE)
+    yield f"If several codes apply to a run, raftfleet exits with the first of them in this order: {order}."
+    yield "Commands that run no drill, such as `status` and `compare`, describe their use of these codes under [Commands](commands.md)."
+
+
+# --- drills, tasks and checks --------------------------------------------------------------------
+
+
+def _drill_variables(
+    drill: str, header: str, defaults: Mapping[str, Any]
+) -> Iterator[tuple[str, ...]]:
+    """Yield a row for each `-e NAME=EXAMPLE  DESCRIPTION` in a playbook's header comment."""
+    # Other templates compute a value from the variables, and are not meant to be overridden.
+    literals = {name: value for name, value in defaults.items() if "{{" not in str(value)}
+    missing = set(literals)
+    for example, text in re.findall(r"^  -e (\S.*?)  +(.+(?:\n    +.+)*)", header, re.MULTILINE):
+        name = re.search(r"\w+", example)[0]
+        missing.discard(name)
+        text, default = _split_default(text)  # noqa: PLW2901
+        if literals.get(name) not in (None, "", []):
+            if default and literal(literals[name]).strip("`") not in default.split():
+                raise UndocumentedError(
+                    f"the header of {drill}.yml has a wrong default for `{name}`"
+                )
+            default = literal(literals[name])
+        yield f"`{name}`", default, f"`-e {example}`", sentence(text)
+    for name in missing:
+        raise UndocumentedError(f"`{name}` has no description in the header of {drill}.yml")
+
+
+def drills() -> Iterator[str]:
+    summaries = shipped_drills.drills()
+    yield "# Drills"
+    yield "Run a drill with `raftfleet drill NAME`, and set its variables with `-e`. Every drill also reads the [limits](inventory-variables.md#limits) and the [workload variables](inventory-variables.md#the-workload-of-every-drill). `raftfleet drill --list -i INVENTORY` shows which drills apply to a cluster."
+    steps = dict.fromkeys(step.path.stem for step in shipped_drills.full_run())
+    yield f"`raftfleet drill full` runs {names(step for step in steps if step in summaries)} in this order."
+    yield _index(
+        "drill",
+        {name: sentence(text.partition(": ")[2] or text) for name, text in summaries.items()},
+    )
+    for name in summaries:
+        path = shipped_drills.playbook_of(name)
+        lines = itertools.takewhile(
+            lambda line: line[:1] == "#", path.read_text("utf-8").splitlines()
+        )
+        header = described("\n".join(line[2:] for line in lines), f"the drill {name}")
+        (play,) = (play for play in load_yaml(path=path) if "drill" in play)
+        declaration = parse_declaration(play["drill"], None)
+        yield f"## {name}"
+        yield from prose(re.sub(r"^  -e \S.*?  +.+(\n    +.+)*", "", header, flags=re.MULTILINE))
+        if rows := list(_drill_variables(name, header, play.get("vars", {}))):
+            yield table(("variable", "default", "example", "description"), rows)
+        suite, facts = declaration.suite, [f"[Checks](checks.md): {names(declaration.expects)}"]
+        if suite.level:
+            allow = f", with `--allow {','.join(suite.opt_in)}`" if suite.opt_in else ""
+            facts.append(f"Run by `raftfleet validate` from the level `{suite.level}` on{allow}")
+        if declaration.requires:
+            facts.append(f"[Requires](../guides/validate.md): {names(declaration.requires)}")
+        yield "\n".join(f"- {fact}" for fact in facts)
+
+
+def _arguments(task: str, arguments: Mapping[str, Argument], texts: Mapping[str, str]) -> str:
+    rows = []
+    for name, argument in arguments.items():
+        text = described(texts.get(name), f"the argument `{name}` of {task}")
+        text, default = _split_default(re.sub(r"\s+\(required\)", "", text))
+        if argument.required:
+            default = "required"
+        elif argument.default not in (None, ()):
+            default = literal(argument.default)
+        if any(f"`{word}`" not in text for word in argument.choices):
+            text += f" Values: {names(argument.choices)}."
+        if argument.aliases:
+            text += f" Alias: {names(argument.aliases)}."
+        rows.append((f"`{name}`", {"raw": "any"}.get(argument.kind, argument.kind), default, text))
+    return table(("argument", "type", "default", "description"), rows)
+
+
+def _no_cluster() -> NoReturn:
+    raise AssertionError("the reference runs no task")
+
+
+def tasks() -> Iterator[str]:
+    modules = {**raft_modules(_no_cluster), FabricTask.name: FabricTask()}
+    texts = {
+        name: split_entries(described(type(module).__doc__, name), "Arguments")
+        for name, module in modules.items()
+    }
+    _, shared, remarks = split_entries(FaultModule.__doc__, "Arguments")
+    yield "# Tasks"
+    yield "Playbooks and [your own drills](../guides/write-a-drill.md) can use these tasks, and [Ansible's modules](#ansible-modules). A `raft_*` task runs once for the whole cluster, not once per host, unless its description mentions the current host."
+    yield "`node` takes a node name, a list of names, or one of the selectors `leader`, `follower`, `leader of GROUP`, `follower of GROUP`, `learner`, `any`, `down` and `all`. GROUP is a Raft group."
+    yield _index("task", {name: _summary(text[0]) for name, text in texts.items()})
+    yield "## Waiting for a condition"
+    yield "A fault task injects its fault immediately, unless it has the argument `while`."
+    yield _arguments("fault tasks", WAITING, shared)
+    yield from prose(remarks)
+    for name, module in modules.items():
+        before, entries, after = texts[name]
+        is_fault = isinstance(module, FaultModule)
+        specific = {k: v for k, v in module.arguments.items() if not (is_fault and k in WAITING)}
+        yield f"## {name}"
+        yield from prose(before)
+        yield _arguments(name, specific, entries) if specific else ""
+        if is_fault:
+            yield "The task can [wait for a condition](#waiting-for-a-condition)."
+        if isinstance(module, HostWideModule):
+            yield "`node` also accepts `host of NODE`, `zone of NODE`, `zone NAME` and [nodes of other clusters](../guides/clusters.md). The result then has the key `clusters`, which lists the target nodes by cluster."
+        yield from prose(after)
+    yield "## Ansible modules"
+    yield "These modules are built in, and their arguments mean the same as in Ansible. Other modules and arguments [run through your own Ansible](ansible.md)."
+    yield table(
+        ("module", "arguments"),
+        (
+            (f"`{name}`", names(sorted(module.arguments)).replace("`*`", "any name") or "none")
+            for name, module in ansible_modules().items()
+        ),
+    )
+
+
+def _check_text(name: str) -> str:
+    """Return the docstring after a check's definition, or else that of the check's module."""
+    module = sys.modules[CHECKS[name].judge.__module__]
+    for text in (*constant_docstrings(module).values(), inspect.cleandoc(module.__doc__ or "")):
+        if match := re.match(rf"`{name}`( \(.*?\))?: (.*)", text, re.DOTALL):
+            summary, _, rest = match[2].partition("\n\n")
+            warning = " Its findings are warnings." * (match[1] == " (warning)")
+            return f"{sentence(summary)}{warning}\n\n{rest}"
+    raise UndocumentedError(f"the check has no docstring that begins with `{name}`:")
+
+
+def checks() -> Iterator[str]:
+    texts = {name: _check_text(name) for name in CHECKS}
+    _, counters, _ = split_entries(constant_docstrings(evidence)["EVIDENCE"], "Counters")
+    yield "# Checks"
+    yield "A check evaluates the journal of a drill. The checks in the drill's `expects` determine the [verdict](../concepts/verdicts.md), as do those that are described as applying to every drill. A violation fails the drill, and missing evidence makes it inconclusive. A warning fails the drill only if its check is listed in `forbids`. Violations of other checks are reported as notes."
+    yield "You can use a check's alias in `expects`, `forbids` and `--forbid`. Verdicts, reports, journals and metrics always use its name."
+    yield _index("check", {name: _summary(text) for name, text in texts.items()})
+    for name, text in texts.items():
+        yield f"## {name}"
+        yield from prose(text)
+        yield from (f"Alias: `{alias}`." for alias in ALIASES if ALIASES[alias] == name)
+    yield "## Evidence"
+    yield "A drill's `evidence` sets minimums for these counters. With less evidence, the verdict is inconclusive. `raftfleet analyze` shows the values of a run."
+    yield table(("counter", "counts"), ((f"`{n}`", counters.get(n, "")) for n in sorted(EVIDENCE)))
+
+
+# --- variables, description keys and metrics -----------------------------------------------------
+
+
+def _on_one_line(block: re.Match[str]) -> str:
+    """Convert a comment's indented YAML example or list of definitions to text for a table cell."""
+    text = textwrap.dedent(block[0])
+    if re.match(r"\w+:", text):
+        flow = yaml.dump(yaml.safe_load(text), default_flow_style=True, sort_keys=False, width=1000)
+        return f"`{flow.strip()[1:-1]}`.\n"
+    return re.sub(r"^(\S+)  +", r"`\1`: ", text, flags=re.MULTILINE)
+
+
+def _comments(path: Path, indent: str) -> dict[str, str]:
+    """Return the comment behind each key of a YAML file, or else the comment directly above it."""
+    pattern = rf"((?:^{indent}#(?! ---).*\n)*)^{indent}(\w+):.*?(?:  +# (.*))?$"
+    comments: dict[str, str] = {}
+    for above, name, behind in re.findall(pattern, path.read_text("utf-8"), re.MULTILINE):
+        text = behind or re.sub(rf"^{indent}# ?", "", above, flags=re.MULTILINE)
+        text = re.sub(r"(^  .*\n)+", _on_one_line, text, flags=re.MULTILINE)
+        comments.setdefault(name, text.strip())
+    return comments
+
+
+def product_variables(product: str) -> Iterator[tuple[str, str, str]]:
+    """Yield the name, default and description of each variable of a product's description and role."""
+    description = REPOSITORY / "config" / "systems" / f"{product}.yml"
+    role = REPOSITORY / "roles" / product / "defaults" / "main.yml"
+    of_drills = load_yaml(path=description).get("variables", {}) if description.exists() else {}
+    of_role = load_yaml(path=role) if role.exists() else {}
+    comments = _comments(role, "") if of_role else {}
+    if of_drills:
+        comments |= {k: v for k, v in _comments(description, "  ").items() if k in of_drills}
+    for name, value in (of_drills | of_role).items():
+        value = of_drills.get(name, value)  # noqa: PLW2901
+        default = "computed" if "{{" in str(value) else literal(value)
+        if of_role.get(name, value) != value:
+            default += f"; {literal(of_role[name])} in the role"
+        text = sentence(described(comments.get(name), f"the variable `{name}` of {product}"))
+        yield (
+            name,
+            default,
+            text + " Used by the role." * bool(of_drills and name not in of_drills),
+        )
+
+
+PRODUCTS = sorted(
+    {path.stem for path in REPOSITORY.glob("config/systems/*.yml")}
+    | {path.parts[-3] for path in REPOSITORY.glob("roles/*/defaults/main.yml")}
+)
+
+
+def inventory_variables() -> Iterator[str]:
+    header = ("variable", "default", "description")
+    yield "# Inventory variables"
+    yield "Set these variables on a host or an inventory group, or pass them with `-e`. `raftfleet init` writes those that an existing cluster needs. Each drill also has [variables of its own](drills.md)."
+    for introduction, variables in _tables(known_variables):
+        yield from introduction
+        yield table(header, ((f"`{name}`", *cells) for name, cells in variables.items()))
+    yield "## Products"
+    yield "For a cluster that is already running, raftfleet reads most of these values from the nodes. A value in the inventory takes precedence. A product's role sets up a new cluster, for example in a sandbox."
+    for product in PRODUCTS:
+        yield f"### {product}"
+        yield table(header, ((f"`{name}`", *cells) for name, *cells in product_variables(product)))
+
+
+def description_keys() -> Iterator[str]:
+    yield "# Description keys"
+    yield "A description is a YAML file that defines how raftfleet queries a product. [Write a description](../guides/write-a-description.md) explains templates, expressions and queries, with examples."
+    for introduction, meanings in _tables(keys):
+        yield from introduction
+        yield table(("key", "description"), ((f"`{key}`", text) for key, text in meanings.items()))
+
+
+def metrics() -> Iterator[str]:
+    yield "# Metrics"
+    yield "[Prometheus and Grafana](../guides/prometheus.md) explains how to export and query these metrics. A histogram has series with the suffixes `_bucket`, `_sum` and `_count`."
+    for topic, definitions in TABLE.items():
+        yield f"## {topic}"
+        yield table(
+            ("metric", "type", "labels", "description"),
+            (
+                (f"`{m.series[0].removesuffix('_bucket')}`", m.kind.value, names(m.labels), m.help)
+                for m in definitions
+            ),
+        )
+    used = {label for definitions in TABLE.values() for m in definitions for label in m.labels}
+    yield "## Labels"
+    yield table(
+        ("label", "value"), ((f"`{label}`", LABELS.get(label, "")) for label in sorted(used))
+    )
+
+
+PAGES = {
+    DIRECTORY / f"{page.__name__.replace('_', '-')}.md": page
+    for page in (
+        commands,
+        exit_codes,
+        drills,
+        tasks,
+        checks,
+        inventory_variables,
+        description_keys,
+        metrics,
+    )
+}
+
+
+def render(path: Path) -> str:
+    """Return the text that a page of the reference has to have."""
+    notice = "<!-- Generated from the source by `python -m tests.reference`. Do not edit. -->"
+    return "\n\n".join(filter(None, [*PAGES[path](), notice])) + "\n"
