@@ -40,7 +40,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield from _end(window, process)
         if not process.over and not _looked_at(window, process, action):
             text = f"the process of {process.node} was not checked after the drill's last action, so a restart may have been missed"
-            hint = "check that the host is reachable over SSH"
+            hint = "check that its host is reachable over SSH, and run the drill again"
             yield Finding(_NAME, Severity.GAP, text, process.node, hint=hint)
     yield from _unexplained_starts(window)
     yield from _dependents_down(window)

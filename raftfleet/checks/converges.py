@@ -40,7 +40,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             _NAME,
             Severity.GAP,
             "no node was up when the drill ended, so it is unknown whether the nodes agree on a leader and on their log",
-            hint="start the nodes with `raftfleet up`. A drill that leaves them down must not list `converges` under `expects:`",
+            hint="start the nodes with `raftfleet up`. Then end the drill with a `raft_start` task, or remove `converges` from `expects:`",
         )
         return
     settles = min(SETTLES, window.end - window.start)
@@ -72,7 +72,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             _NAME,
             Severity.GAP,
             f"only {nodes[0]} was up when the drill ended, so there is no other node to compare its leader and log with",
-            hint="start the other nodes with `raftfleet up`, and run the drill again",
+            hint="start the other nodes with `raftfleet up`. Then end the drill with a `raft_start` task, or remove `converges` from `expects:`",
         )
 
 

@@ -44,7 +44,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             yield from _failover(window, failover)
     for node, group in dict.fromkeys(changes.stranded):
         text = f"{group}: no failover was possible while {node} was unavailable, because the Raft group has too few replicas"
-        hint = "give it three replicas if it must stay available when a node fails"
+        hint = "give the Raft group three replicas if it must stay available when a node fails"
         yield Finding(_NAME, Severity.WARNING, text, node, group, hint=hint)
     for leader in changes.retained:
         why = "the coordinator that chooses the leader could still reach it"

@@ -139,6 +139,6 @@ def _shown(value: str | None) -> str:
 READS_AND_WRITES_IN_ORDER = Check(
     _NAME,
     _judge,
-    hint="locks and counters on this system are unsafe: report it to its maintainers with the client.key events of the journal",
+    hint="locks and counters on this system are unsafe: report it to its maintainers with the `client.key` events of journal.jsonl",
     gap_hint="run the drill again. The `client.key` events of journal.jsonl show which requests timed out or failed",
 )

@@ -53,7 +53,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             _NAME,
             Severity.GAP,
             "the drill sent no lock request, so it is unknown whether the product's locks are exclusive",
-            hint="locks are tested only in drills that write, on products that have locks. Otherwise remove `locks-hold` from `expects:`",
+            hint="remove `locks-hold` from `expects:`. raftfleet tests locks only on products that have them, while a drill's write workload runs",
         )
     elif not held:
         yield Finding(
@@ -115,5 +115,5 @@ def _concurrent_holders(holdings: Iterable[_Holding]) -> Iterator[Finding]:
 LOCKS_HOLD = Check(
     _NAME,
     _judge,
-    hint="the lock does not guarantee mutual exclusion: report it to the system's maintainers with the client.lock events of the journal",
+    hint="the lock does not guarantee mutual exclusion: report it to the system's maintainers with the `client.lock` events of journal.jsonl",
 )

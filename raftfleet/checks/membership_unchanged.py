@@ -124,7 +124,7 @@ def _changed(view: View, baseline: View) -> Finding:
     return Finding(
         _NAME,
         Severity.VIOLATION,
-        f"{view.group}: {view.node} reports {now}, but the voters were {before}",
+        f"the voters of the Raft group `{view.group}` changed: {view.node} reports {now}, but the voters were {before}",
         view.node,
         view.group,
         view.t,

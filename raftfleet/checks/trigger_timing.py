@@ -51,12 +51,14 @@ def trigger_findings(window: DrillFacts) -> Iterator[Finding]:
                 hint=hint,
             )
         elif triggered.injected and not (reason and any(reason in text for text in errors)):
-            yield Finding(
-                _NAME,
-                Severity.GAP,
-                f"the fault {fault}, which had been waiting for its trigger condition, was not injected: {reason or 'none of its target nodes was running when the condition was met'}",
-                hint="make sure that the task's `node` selects a running node, fix any error in the task's output, and run the drill again",
+            why = reason or "none of its target nodes was running when the condition was met"
+            hint = (
+                "fix that cause, and run the drill again"
+                if reason
+                else "change the task's `node` to a node that is running at that point of the drill"
             )
+            text = f"the fault {fault}, which had been waiting for its trigger condition, was not injected: {why}"
+            yield Finding(_NAME, Severity.GAP, text, hint=hint)
 
 
 def _timing_message(triggered: TriggeredFault) -> str:

@@ -85,6 +85,6 @@ def _was_restored(window: DrillFacts) -> bool:
 WATCHES_COMPLETE = Check(
     _NAME,
     _judge,
-    hint="clients that rely on watches can end up with wrong data: report it to the system's maintainers with the watch.received events of the journal",
-    gap_hint="check in the watch.closed events of the journal why the watches failed",
+    hint="clients that rely on watches can end up with wrong data: report it to the system's maintainers with the `watch.received` events of journal.jsonl",
+    gap_hint="the `watch.closed` events of journal.jsonl in the run directory show why the watches failed",
 )

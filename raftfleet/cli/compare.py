@@ -42,7 +42,7 @@ def command(old: str, new: str, runs: Path) -> int:
     if not drills[0] & drills[1]:
         named = [", ".join(sorted(names)) or "none" for names in drills]
         raise UsageError(
-            f"the runs have no drill in common: {old} has {named[0]}, and {new} has {named[1]}",
+            f"the runs have no drill in common: {old} ran {named[0]}, and {new} ran {named[1]}",
             hint="choose two runs of the same drill: `raftfleet runs` lists them",
         )
     if old_cluster and new_cluster:

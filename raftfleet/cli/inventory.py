@@ -137,13 +137,17 @@ def _cluster_table(clusters: Iterable[InventoryCluster]) -> str:
 def _group(inventory: Inventory, name: str) -> str:
     if name in inventory.groups:
         return name
-    raise UsageError(f"there is no group {name!r}", hint=_hint(name, inventory.groups))
+    raise UsageError(
+        f"there is no group {name!r} in the inventory", hint=_hint(name, inventory.groups)
+    )
 
 
 def _host(inventory: Inventory, name: str) -> Host:
     host = inventory.host(name)
     if host is None:
-        raise UsageError(f"there is no host {name!r}", hint=_hint(name, inventory.hosts))
+        raise UsageError(
+            f"there is no host {name!r} in the inventory", hint=_hint(name, inventory.hosts)
+        )
     return host
 
 

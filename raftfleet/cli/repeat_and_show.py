@@ -70,7 +70,7 @@ def repeat_and_show(
     for limit in before.limits:
         if before.wanted < (needed := values_needed(limit.percent)):
             warn(
-                f"{before.wanted} runs are too few to verify {limit.source}: at least {needed} are needed (`--repeat {needed}`)"
+                f"{before.wanted} runs are too few to verify {limit.source} with statistical confidence: at least {needed} are needed (`--repeat {needed}`)"
             )
     series = before
     try:

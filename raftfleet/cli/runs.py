@@ -38,7 +38,9 @@ def command(context: click.Context, runs: Path, cluster: str | None, *, everythi
     if cluster is not None and cluster not in known:
         raise UsageError(
             f"there is no run on the cluster {cluster!r} in {runs}",
-            hint=f"its runs are on {', '.join(known)}" if known else "leave out `--cluster`",
+            hint=f"the runs in that directory are on these clusters: {', '.join(known)}"
+            if known
+            else "leave out `--cluster`",
         )
     rows = [row for row in rows if cluster in {None, row.cluster}]
     shown = [row for row in rows if row.verdict or everything]

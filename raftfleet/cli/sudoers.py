@@ -36,9 +36,9 @@ def command(shared: SharedOptions, *, broad: bool) -> int:
         control = session.control()
         if not session.fleet.externally_managed:
             raise UsageError(
-                "raftfleet deploys these nodes itself, which runs arbitrary commands, so sudoers "
-                "lines for individual commands are not enough",
-                hint="log in as the user that runs the nodes, or let sudo allow every command as that user",
+                "no sudoers lines can be generated: raftfleet deploys these nodes itself, which "
+                "needs arbitrary commands, so sudoers lines for individual commands are not enough",
+                hint="set `ansible_user` to the Unix user that runs the nodes, or let sudo allow every command as that user",
             )
         missing = all_missing_privileges(control)
     for line in sudoers_text(missing, broad=broad) or ["# No sudoers lines are missing."]:

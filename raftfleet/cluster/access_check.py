@@ -78,7 +78,7 @@ def _tls_mismatch(
         if "CERTIFICATE_VERIFY_FAILED" in reason:
             return AuthenticationError(
                 f"{node.name}: its API's TLS certificate is not trusted: {reason}",
-                hint="set `api_ca_file` to the issuing CA, and `api_server_name` to a name in the certificate",
+                hint="set `api_ca_file` to the certificate of the issuing CA, and `api_server_name` to a name in the certificate",
             )
         if _CLIENT_CERTIFICATE.search(reason):
             return AuthenticationError(

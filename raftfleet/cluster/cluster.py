@@ -276,7 +276,7 @@ class Cluster:
         if name not in self._processes:
             close = nearest(name, self._processes)
             hint = f"did you mean {close}?" if close else f"its nodes: {', '.join(self.names)}"
-            raise UsageError(f"{self.name} has no node {name!r}", hint=hint)
+            raise UsageError(f"the cluster {self.name} has no node {name!r}", hint=hint)
         return self._processes[name]
 
     def access(self, name: str) -> NodeAccess:
@@ -530,7 +530,7 @@ class Cluster:
             self.led[name] = stopped.led
         if stopped.ending is Ending.UNKNOWN:
             raise UnreachableError(
-                f"{name}: the connection broke while it was being stopped, "
+                f"{name}: the connection to its host broke while it was being stopped, "
                 "so it is unknown whether the node is still running",
                 hint="check the node with `raftfleet status`",
             )

@@ -51,8 +51,8 @@ class ContainerSetup(Record, frozen=True):
             raise UsageError(
                 f"{node}: its container publishes none of the ports {shown}, "
                 "so raftfleet cannot reach the node's API",
-                hint="set api_address to the container's address, and api_via: ssh if only its host can "
-                "reach that address. The address must not change when the container restarts",
+                hint="in the inventory, set `api_address` to the container's address, which must not change "
+                "on a restart. Add `api_via: ssh` if only the container's host can reach that address",
             )
         address = next(iter(published.values()))[0]
         bound_to = ipaddress.ip_address(address or "0.0.0.0")  # noqa: S104 - an empty HostIp means this

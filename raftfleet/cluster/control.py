@@ -379,7 +379,7 @@ class Control:
         if reason := no_failover(self.recorder.cluster_state):
             raise TaskError(
                 f"{self.cluster.display_name} would not fail over: {reason}",
-                hint="fix that with the product's own tools, and run the drill again. If the leader failed now, no node would replace it",
+                hint="if the leader failed now, no node would replace it. Restore automatic failover with the product's own tools, and run the drill again",
             )
 
     def check_restart(self) -> None:

@@ -57,7 +57,7 @@ class DependentUnits:
             self.expect(down)
         elif down:
             raise NodeError(
-                f"{node}: {', '.join(down)} stopped with the node and did not start again",
+                f"{node}: {', '.join(down)} stopped with the node and did not start again when the node was restarted",
                 hint=f"run `systemctl status {down[0]}` on {self._shell.host}, fix the cause, and "
                 "run `raftfleet heal`",
             )

@@ -118,7 +118,8 @@ class DrillMessaging:
         cluster = self._cluster
         if not workload.addresses.keys() & {"", node}:
             raise TaskError(
-                f"{node} does not accept {workload.name} clients", hint="choose another `node`"
+                f"{node} does not accept {workload.name} clients",
+                hint=f"set the task's `node` to one that does: {', '.join(workload.addresses)}",
             )
         context = Context(workload, self._new_prefix(), cluster.recorder, cluster.clock)
         timeout = workload.recovery_timeout or cluster.settings.wait_timeout

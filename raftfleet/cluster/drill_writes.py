@@ -268,8 +268,8 @@ class DrillWrites:
         vias = [name for name in names if name in traffic.vias]
         if not vias:
             raise TaskError(
-                f"{', '.join(names)}: a learner or witness of {system.name} does not accept writes",
-                hint="set `node` to a voter that stores data",
+                f"cannot write through {', '.join(names)}: a learner or witness of {system.name} does not accept writes",
+                hint="set the task's `node` to a voter that stores data",
             )
         acknowledged = traffic.burst(kind, count, vias)
         self._waits.raise_if_interrupted()

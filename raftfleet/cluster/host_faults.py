@@ -237,8 +237,8 @@ class HostFaults:
             replies = self._on_each(plan, "inject", fault, moments)
             if not_set := [node for node, reply in replies.items() if "set" not in reply]:
                 raise NodeError(
-                    f"{', '.join(not_set)}: the host refused to be reset (a forced reboot)",
-                    hint="the host no longer meets a prerequisite of the reset. Run the drill again to see which one",
+                    f"{', '.join(not_set)}: the drill could not force a reboot of the node's host, because a prerequisite that was met at the start is now missing",
+                    hint="run the drill again: its initial check reports the missing prerequisite",
                 )
             return await_boots(self._cluster, scheduled)
         finally:
@@ -316,7 +316,7 @@ class HostFaults:
         ]:
             raise NodeError(
                 f"the fault {fault} could not be undone on {', '.join(left)}",
-                hint="the host keeps retrying. To retry now, run `raftfleet heal`",
+                hint="the fault may still be active. Each affected host keeps retrying by itself. To retry now, run `raftfleet heal`",
             )
         by_host = any("before" in reply for reply in replies.values())
         return _span(replies.values()), "deadman" if by_host else "us"

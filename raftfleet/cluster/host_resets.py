@@ -53,7 +53,7 @@ def _await_boot(cluster: Cluster, node: str, after: float, deadline: Deadline) -
                 return booted
         if deadline.passed:
             raise NodeError(
-                f"{shell.host} is not back {_LONGEST_BOOT:g} s after the drill reset it (a forced reboot)",
+                f"the host {shell.host} is not back {_LONGEST_BOOT:g} s after the drill reset it (a forced reboot)",
                 hint="check the host's console. Its nodes start automatically when it boots",
             )
         with turn:

@@ -275,7 +275,7 @@ class HostShell(Record, frozen=True):
         lines = plain(outcome.err or outcome.out).strip().splitlines()
         last = lines[-1] if lines else "it printed nothing"
         raise TaskError(
-            f"{self.host}: raftfleet's script {script} failed for {self.node.name} with {how}: {last}",
+            f"{self.host}: raftfleet's script {script} failed for the node {self.node.name} with {how}: {last}",
             hint="if that output does not explain it, run the command again with `--debug`",
         )
 

@@ -165,8 +165,8 @@ class ClusterLock:
         refusal = self._take(statuses, dead)
         if refusal is None and self._renew() < self._hosts.majority:
             refusal = LockHeldError(
-                "the cluster lock was lost while it was being taken: "
-                "fewer than a majority of the hosts confirmed it",
+                "cannot acquire the cluster lock: a majority of the hosts granted it, "
+                "but fewer than a majority confirmed it immediately afterwards",
                 hint="check that the hosts are reachable, then try again",
             )
         if refusal is not None:
@@ -209,7 +209,7 @@ class ClusterLock:
         if any(s.refusal == "acting" for s in seen):
             return LockHeldError(
                 "cannot acquire the cluster lock: a command of the previous run is still running on a host",
-                hint="try again when it has ended",
+                hint="try again when that command has ended",
             )
         if any(s.refusal == "rebooted" for s in seen):
             return LockHeldError(
@@ -218,7 +218,7 @@ class ClusterLock:
             )
         return LockHeldError(
             "another controller is taking the cluster lock right now",
-            hint="only one run at a time can change a cluster. Try again when that run has ended",
+            hint="only one raftfleet run at a time can change a cluster. Try again when that run has ended",
         )
 
     def _take_variables(self, seen: LockStatus | None, dead: set[str]) -> Mapping[str, str | float]:
@@ -423,6 +423,6 @@ def lock_held_error(others: Sequence[LockStatus]) -> LockHeldError:
     status = max(others, key=lambda other: tokens.count(other.token))
     return LockHeldError(
         f"another controller holds the cluster lock: {status.describe()}",
-        hint=f"wait until that run has finished. If it is dead, its lock expires within {status.left:.0f} s. "
+        hint=f"wait until that raftfleet run has finished. If it has crashed, its lock expires within {status.left:.0f} s. "
         "In that case, undo its faults with: raftfleet heal -i INVENTORY",
     )

@@ -304,7 +304,10 @@ class NodeLogs:
         source = self._shell.node.home / file.path
         kept = _below(file.path)
         if kept is None:
-            self._missing(file.path, "its name would leave the run directory")
+            self._missing(
+                file.path,
+                "it was not copied, because its path would lead outside the run directory",
+            )
             return
         try:
             content = self._content(source, start)
@@ -489,7 +492,10 @@ def parse_unreadable_log(line: str) -> tuple[str, str, str]:
 
 
 def _unreadable(supervisor: ExternalSupervisor) -> TaskError:
-    return TaskError(f"the output of {supervisor} cannot be read", hint=supervisor.no_output)
+    return TaskError(
+        f"the output of {supervisor} cannot be read, so the node's log is not available",
+        hint=supervisor.no_output,
+    )
 
 
 def _below(path: str) -> PurePosixPath | None:

@@ -146,7 +146,7 @@ class MemberChanges:
         leaders = self._recorder.cluster_state.leaders()
         leader = leaders.get(self._system.groups[0]) or next(iter(leaders.values()), None)
         if leader is None:
-            return Refused("no group has a leader")
+            return Refused("no Raft group has a leader")
         at, node = self._accesses[leader], self._accesses[name].node
         request = {
             MemberState.ABSENT: part.remove,

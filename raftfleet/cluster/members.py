@@ -60,7 +60,7 @@ class Members:
             return ""
         marks = watermarks(self._recorder.cluster_state)
         lagging = behind(self._recorder.cluster_state, marks, [name])
-        return lagging.get(name, "" if marks else "no group has a leader")
+        return lagging.get(name, "" if marks else "no Raft group has a leader")
 
     def rejoin(self, name: str) -> None:
         """Add a removed node back to the cluster as a voter.
@@ -74,7 +74,7 @@ class Members:
             cluster.await_fresh_status()
             if waits.leaders():
                 raise NodeError(
-                    f"{name} cannot be added back to its cluster, which has no leader",
+                    f"{name} was removed by a drill and cannot be added back to its cluster, which has no leader",
                     hint="start the other nodes, then: raftfleet heal -i INVENTORY",
                 )
             if cluster.system.rejoins_with_data:

@@ -286,7 +286,7 @@ class NodeProcess:
     def _ask_to_start(self, *, begins: bool) -> Reply:
         if begins and "begin" not in getattr(self.supervisor, "root_commands", ()):
             raise NodeError(
-                f"{self.name} has to bootstrap the cluster, which raftfleet supports only for systemd units",
+                f"{self.name} has to bootstrap the cluster, but raftfleet can do that only for a node that runs as a systemd unit",
                 hint="bootstrap it manually on its host, then start the other nodes with `raftfleet up`",
             )
         if isinstance(self.supervisor, ExternalSupervisor):
@@ -344,8 +344,8 @@ class NodeProcess:
         wanted = self.deployed.get(program.path) if program else None
         if program and wanted is not None and program.digest != wanted:
             raise NodeError(
-                f"{self.name} does not run what was deployed: {program} has the digest "
-                f"{program.digest[:12]}, but the digest last deployed was {wanted[:12]}",
+                f"{self.name} does not run what was deployed: its binary {program} has the checksum "
+                f"{program.digest[:12]}, but the binary last deployed had {wanted[:12]}",
                 hint=f"stop the node with `raftfleet down --limit {self.name}`, then deploy and start it with `raftfleet up`",
             )
 
@@ -484,7 +484,7 @@ class NodeProcess:
         if self.supervisor.externally_managed:
             raise NodeError(
                 f"{self.name} was not wiped: it is externally managed ({self.supervisor})",
-                hint="raftfleet removes only data of nodes that it deployed itself",
+                hint="raftfleet removes only data of nodes that it deployed itself. Run this on a cluster that `raftfleet up` deployed",
             )
         deploy = needed(self._system.deploy, "deploy", self._system)
         paths = [str(path) for path in deploy.data_paths(self.shell.node)]
@@ -495,7 +495,7 @@ class NodeProcess:
                 path = reply.last("unmarked")
                 raise NodeError(
                     f"{self.name}: {path} on its host carries no {MARKER} file, which marks directories that raftfleet created: nothing was wiped",
-                    hint=f"if it belongs to the node, allow raftfleet to wipe it: touch {path}/{MARKER}",
+                    hint=f"if the directory holds only this node's data, allow raftfleet to wipe it by running on that host: touch {path}/{MARKER}",
                 )
             if "refused" in reply:
                 raise NodeError(

@@ -66,7 +66,7 @@ class Operations:
         if not self._waits.until(obstacle, f"a node that can replace {leader}", None):
             raise TaskError(
                 f"{leader} cannot transfer its leadership: {obstacle(self._recorder.cluster_state)}",
-                hint="make another node eligible to become leader, and try again",
+                hint="make another node eligible to become leader (it must be running, caught up and allowed to be elected), and try again",
             )
 
     def switch_over(

@@ -37,8 +37,8 @@ class PodSetup(Record, frozen=True):
             containers[0]
         except (yaml.YAMLError, TypeError, LookupError):
             raise UsageError(
-                f"{source}: the file does not describe a pod",
-                hint="set raft_static_pod to the manifest of the node's own pod",
+                f"{source}: the file does not describe a pod: it is not YAML with a list `spec.containers`",
+                hint="set `raft_static_pod` to the manifest of the node's own pod",
             ) from None
         matching = (
             container
@@ -82,8 +82,8 @@ class PodSetup(Record, frozen=True):
         raise UsageError(
             f"{node}: its pod does not use the host network, "
             "so the node's API is not reachable at the host's address",
-            hint="set api_address to the pod's address, and api_via: ssh if only its host can reach "
-            "that address",
+            hint="in the inventory, set `api_address` to the pod's address. Add `api_via: ssh` if only "
+            "the pod's host can reach that address",
         )
 
 

@@ -94,10 +94,10 @@ def latest_process(shell: HostShell, *, wait: float = 0.0) -> Process | None:
         pid, _, names = plain(reply.last("renamed")).partition(" ")
         group, _, name = names.partition("/")
         raise UsageError(
-            f"{shell.node.name}: a node is already running in {home} (pid {pid}). It was started as "
-            f"host {name} of the inventory group {group}",
+            f"{shell.node.name}: a node is already running in {home} (pid {pid}), but under other "
+            f"inventory names. It was started as host {name} of the inventory group {group}",
             hint="restore these names in the inventory. To rename the group or the host, first stop "
-            "the cluster with `raftfleet down`",
+            "the cluster with `raftfleet down`, using the old names",
         )
     return process_in(reply, alive=reply.last("alive") == "yes")
 

@@ -56,7 +56,7 @@ def check_fault_allowed(cluster_state: ClusterState, nodes: Sequence[str]) -> No
     if reason := no_successor(cluster_state, *nodes):
         raise TaskError(
             f"refusing to take down the leader: {names} would not be replaced: {reason}",
-            hint="fix that first, or set `allow_quorum_loss: true` under `drill:`",
+            hint="first make another node eligible to become leader, or set `allow_quorum_loss: true` under `drill:`",
         )
 
 
@@ -113,13 +113,13 @@ def may_stop(cluster_state: ClusterState, *nodes: str, now: float | None = None)
     for group in cluster_state.fixed_groups:
         sets = cluster_state.voters(group, now)
         if not sets:
-            return f"the voters of {group} are not known"
+            return f"the voters of the Raft group `{group}` are not known"
         behind = _behind(cluster_state, group, now)
         for voters in sets:
             left = sorted(staying.intersection(voters).difference(behind))
             if len(left) < cluster_state.votes.to_go_on(len(voters)):
                 return (
-                    f"{group} would keep {_nodes(left)} of its {_needs(cluster_state.votes, voters)}"
+                    f"the Raft group `{group}` would keep {_nodes(left)} of its {_needs(cluster_state.votes, voters)}"
                     f"{_lags(behind, staying.intersection(voters))}"
                 ) + "".join(f". {n} is not ready, because {why}" for n, why in not_ready.items())
     return _dynamic_obstacle(cluster_state, nodes, staying, now)
@@ -151,7 +151,7 @@ def _dynamic_obstacle(
         ]
         if len(left) < (least := needed_to_write(cluster_state, group)):
             reasons[group] = (
-                f"{group} would keep {_nodes(left)} of its replicas {', '.join(known.replicas)} "
+                f"the Raft group `{group}` would keep {_nodes(left)} of its replicas {', '.join(known.replicas)} "
                 f"running and in sync, and a write needs {least}"
             )
     if not reasons:
@@ -171,15 +171,15 @@ def may_remove(cluster_state: ClusterState, node: str, now: float | None = None)
     for group in cluster_state.fixed_groups:
         sets = cluster_state.voters(group, now)
         if not sets:
-            return f"the voters of {group} are not known"
+            return f"the voters of the Raft group `{group}` are not known"
         if len(sets) > 1:
-            return f"the voters of {group} are being changed already"
+            return f"the voters of the Raft group `{group}` are being changed already"
         remaining = [name for name in sets[0] if name != node]
         behind = _behind(cluster_state, group, now)
         able = sorted(live.intersection(remaining).difference(behind))
         if len(able) < majority(len(remaining)):
             return (
-                f"the Raft group {group} would have only {_nodes(able)} available of its remaining "
+                f"the Raft group `{group}` would have only {_nodes(able)} available of its remaining "
                 f"voters {', '.join(remaining) or 'none'}, and {majority(len(remaining))} make a quorum"
                 f"{_lags(behind, live.intersection(remaining))}"
             )

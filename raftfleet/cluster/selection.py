@@ -191,7 +191,7 @@ def select(view: RaftView, wanted: str | Sequence[str]) -> tuple[str, ...]:
     if word == "down":
         return view.down
     if word == "follower" or word.startswith("follower of "):
-        return (_first(_followers(view, word), word),)
+        return (_first(_followers(view, word), f"running {word}"),)
     if word == "learner":
         return (_first([node for node in view.learners if node in view.up], "running learner"),)
     if word == "any":
@@ -241,7 +241,7 @@ def possible(view: RaftView, wanted: str | Sequence[str]) -> frozenset[str]:
 def _selector(value: object) -> str:
     if value is None:
         raise TaskError(
-            "cannot select a node: a name or selector is expected, but the value is none",
+            "cannot select a node: a name or selector is expected, but the value is none (null)",
             hint="`raft.leader` and `raft.leaders` are none while there is no leader. Instead of "
             "the template, write the selector `leader`, which waits for an election",
         )
@@ -268,11 +268,13 @@ def _group(view: RaftView, word: str) -> str:
     own = [name for name in view.own_partitions if name in known]
     if is_own and own:
         return own[0]
-    listed = f"groups: {some_of((name for name in known if name not in own), _MOST_LISTED)}"
+    listed = (
+        f"known Raft groups: {some_of((name for name in known if name not in own), _MOST_LISTED)}"
+    )
     if is_own:
         raise TaskError(
-            f"`{word}` selects no node, because this drill has created no partition or queue that "
-            "is a Raft group",
+            f"`{word}` selects no node: `first partition` and `first queue` mean a replicated "
+            "partition or queue that the drill's messaging workload created, and there is none",
             hint=f"name another Raft group; {listed}",
         )
     close = nearest(group, known)
@@ -297,7 +299,7 @@ def _leader(view: RaftView, word: str) -> str:
     leader = view.all_leaders[group]
     if leader is None:
         raise TaskError(
-            f"the Raft group {group} has no leader right now, so the task cannot select its leader",
+            f"the Raft group `{group}` has no leader right now, so the task cannot select its leader",
             hint="check the cluster with `raftfleet status`, or put `raft_wait: {for: leader}` before the task",
         )
     return leader

@@ -168,16 +168,16 @@ def _not_a_member(
         for group in cluster_state.fixed_groups:
             status = cluster_state.status(other, group)
             if other == node and stays_learner and not (status and status.leader):
-                return f"it is a learner and reports no leader of {group}", ()
+                return f"it is a learner and reports no leader of the Raft group `{group}`", ()
             unlisted = status and status.voters is None and status.role is Role.LEARNER
             if unlisted and (other != node or stays_learner):
                 continue  # a learner may be unable to list the members
             if status is None or not status.voters:
-                return f"{other} reports no voters of {group}", ()
+                return f"{other} reports no voters of the Raft group `{group}`", ()
             if not (stays_learner or all(node in voters for voters in status.voters)):
-                return f"{other} does not list it as a voter of {group}", ()
+                return f"{other} does not list it as a voter of the Raft group `{group}`", ()
             if other == node and status.role is Role.WAITING:
-                return f"it does not accept writes for {group} yet", ()
+                return f"it does not accept writes for the Raft group `{group}` yet", ()
     return "", live
 
 
@@ -331,6 +331,6 @@ class Starter:
         name, readiness = next(iter(self._pending.items()))
         return NodeError(
             f"{name} is not up after {timeout:g} s: {readiness.unmet}\n{readiness.explain()}",
-            hint=f"check the node on its host, or allow more time (timeout: {2 * timeout:g} in the "
+            hint=f"check the node on its host, or allow more time (`timeout: {2 * timeout:g}` in the "
             "task, or `raft_start_timeout` in the inventory)",
         )

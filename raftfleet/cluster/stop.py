@@ -146,7 +146,7 @@ def stop(
     clocks.learn(shell, reply)
     if "refused" in reply:
         raise TaskError(
-            f"{shell.node.name} was not stopped, its host refused: {plain(reply.last('refused'))}",
+            f"{shell.node.name} was not stopped: {plain(reply.last('refused'))}",
             hint=plain(reply.last("hint", _RIGHTS)),
         )
     dependents = tuple(reply.all("dependent"))

@@ -57,7 +57,9 @@ def unsupervised_commands(transport: Transport, pid: str) -> dict[str, str]:
     if secrets := [
         name for name in (*options, *environment) if name != "PWD" and is_secret_name(name)
     ]:
-        raise TaskError(f"its start command would put `{plain(secrets[0])}` into the inventory")
+        raise TaskError(
+            f"its start command would put the secret `{plain(secrets[0])}` into the inventory"
+        )
     start = _start_command(reply, arguments, environment)
     if _UNSAFE.search(start):
         raise TaskError(
@@ -66,7 +68,7 @@ def unsupervised_commands(transport: Transport, pid: str) -> dict[str, str]:
     pattern = shlex.quote(re.sub(r"[][.^$*+?(){}|\\]", r"\\\g<0>", " ".join(arguments)))
     # The pattern must select only this process, or a drill could kill another instance.
     if transport.run(Command(f"pgrep -xf {pattern}"), timeout=_TIMEOUT).out.split() != [pid]:
-        raise TaskError("`pgrep` cannot identify it by its command line")
+        raise TaskError("`pgrep` cannot identify it uniquely by its command line")
     return {"start": start, "pid": f"pgrep -oxf {pattern}"}
 
 

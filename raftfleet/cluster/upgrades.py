@@ -82,9 +82,9 @@ class Upgrades:
         why = no_way_back(self._cluster.system, versions, new)
         if why and self._wants_way_back:
             raise TaskError(
-                f"a rollback is impossible once every node runs {new}: {why}",
-                hint="to upgrade anyway, pass `-e one_way=true`. To roll back while that is still "
-                "possible, pass `-e back=first`",
+                f"the upgrade was not started, because a rollback is impossible once every node runs {new}: {why}",
+                hint="to upgrade all nodes without a rollback, pass `-e one_way=true`. To upgrade only "
+                "the first node and then roll it back, pass `-e back=first`",
             )
 
     def begin(self, name: str) -> None:

@@ -191,7 +191,7 @@ def _select(clusters: Sequence[NamedCluster], name: str | None) -> Sequence[Name
     if not chosen:
         raise UsageError(
             f"no cluster named {name!r} was found on the hosts",
-            hint=f"the clusters are {', '.join(entry.name for entry in clusters)}",
+            hint=f"pass one of the clusters that were found to `--cluster`: {', '.join(entry.name for entry in clusters)}",
         )
     return chosen
 

@@ -180,7 +180,7 @@ def _only_system(running: Collection[System]) -> System:
         first, *_ = names = sorted(systems)
         raise TaskError(
             f"several systems run on these hosts: {' and '.join(names)}",
-            hint=f"choose one, for example with -e raft_system={first}",
+            hint=f"choose the product to test, for example with -e raft_system={first}",
         )
     return next(iter(systems.values()))
 
@@ -209,9 +209,9 @@ def check_one_cluster(cluster: FoundCluster) -> None:
     if missing:
         hint = "pass their hosts too, because a drill needs access to every member"
         if not voters & known:
-            hint = f"raft_node_id in the inventory ({', '.join(sorted(known))}) must match the member names"
+            hint = f"`raft_node_id` in the inventory ({', '.join(sorted(known))}) must match the member names"
         elif cluster.without:
-            hint = f"no node runs on {', '.join(cluster.without)}: start it, and run `raftfleet init` again"
+            hint = f"no node runs on {', '.join(cluster.without)}: start the missing node, and run `raftfleet init` again"
         raise TaskError(
             f"the cluster has members that run on none of these hosts: {', '.join(missing)}",
             hint=hint,

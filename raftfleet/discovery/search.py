@@ -129,9 +129,9 @@ def _programs(fleet: Fleet, wanted: object) -> dict[str, System]:
             programs = _programs_of(fleet.find_system(name)) | programs
         return programs
     raise UsageError(
-        f"the adapter of {system.name} does not support discovery",
-        hint=f"write the inventory by hand, with raft_system: {system.name}, {' or '.join(EXTERNAL_SUPERVISORS)}, "
-        "and the variables of the adapter",
+        f"the adapter of {system.name} does not support discovery, so `raftfleet init` cannot write an inventory for it",
+        hint=f"write the inventory by hand (docs/attach.md). Set `raft_system: {system.name}`, the adapter's "
+        f"variables, and how the nodes are run: {' or '.join(EXTERNAL_SUPERVISORS)}",
     )
 
 

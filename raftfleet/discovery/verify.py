@@ -92,7 +92,7 @@ def _log_in(control: Control) -> None:
     def log_in(name: str) -> None:
         if not control.transport(name).run(Command("true"), timeout=_TIMEOUT).ok:
             raise UnreachableError(
-                f"{name}: the login works, but the host did not run a command",
+                f"{name}: the SSH login works, but the host did not run a command (`true`)",
                 hint="check that the login user has a shell, and that `ssh HOST true` succeeds",
             )
 
@@ -121,7 +121,7 @@ def _obstacle(control: Control, *, writes: bool) -> RaftfleetError | None:
     views = {name: [*statuses[name].values()] for name in cluster.names}
     if unknown := [name for name, groups in views.items() if not any(g.role for g in groups)]:
         return TaskError(
-            f"the status of {', '.join(unknown)} shows no role in a {system.name} cluster",
+            f"the status of {', '.join(unknown)} shows no role (such as leader or follower) in a cluster of {system.name}",
             hint="check with the product's own client that these nodes have joined their cluster",
         )
     leaders = {
@@ -133,12 +133,12 @@ def _obstacle(control: Control, *, writes: bool) -> RaftfleetError | None:
     if not leaders:
         return TaskError(
             f"no node of {', '.join(cluster.names)} is leader or accepts writes",
-            hint="check the cluster with the product's own client, and run `init` again when it is healthy",
+            hint="check the cluster with the product's own client, and run `raftfleet init` again when it is healthy",
         )
     if reason := next(filter(None, (status.no_failover for status in leaders.values())), None):
         return TaskError(
             f"the cluster would not fail over: {reason}",
-            hint="fix that first, because drills refuse such a cluster",
+            hint="restore automatic failover with the product's own tools, because drills refuse such a cluster",
         )
     return _read_error(control, next(iter(leaders)))
 

@@ -167,7 +167,8 @@ def _variables_if_allowed(given: Any, mark: Mark | None) -> Mapping[str, Mapping
         raise SourceError(
             "`vars_if_allowed` must map values of `--allow` to variables",
             mark_of(given) or mark,
-            hint="for example `vars_if_allowed: {damage-data: {discard_history: true}}`",
+            hint="for example, `vars_if_allowed: {damage-data: {discard_history: true}}` sets the variable "
+            "`discard_history` when the drill runs with `--allow damage-data`",
         )
     for risk in given:
         _check_word(str(risk), OPT_INS, "value of `--allow`", mark_of(risk) or mark)
@@ -214,7 +215,7 @@ def _evidence(value: Mapping[str, Any]) -> dict[str, Any]:
         raise SourceError(
             "`evidence` must be a mapping of counts",
             mark_of(evidence),
-            hint="list the minimum that a conclusive run must record, for example `{acknowledged_writes: 10}`",
+            hint="for example, `evidence: {acknowledged_writes: 10}` makes a run with fewer than 10 acknowledged writes inconclusive",
         )
     for key, count in evidence.items():
         _check_word(str(key), EVIDENCE, "kind of evidence", mark_of(key) or mark_of(evidence))
@@ -222,7 +223,7 @@ def _evidence(value: Mapping[str, Any]) -> dict[str, Any]:
             raise SourceError(
                 f"`{key}` must be a count of at least 1",
                 mark_of(evidence),
-                hint="under `evidence:`, give the minimum that a conclusive run must record",
+                hint="`evidence:` sets the minimum that a run must record to be conclusive. To require no minimum, remove the entry",
             )
     return {str(key): count for key, count in evidence.items()}
 

@@ -130,7 +130,7 @@ def refuse_misspelt(
         if any(re.search(rf"\b{re.escape(name)}\b", text) for text in texts):
             continue
         mark = mark_of(name) or mark_of(given[name])
-        available = f"its variables are {', '.join(sorted(defined))}"
+        available = f"the drill's variables are {', '.join(sorted(defined))}"
         hint = f"did you mean {close}?" if close in known else available
         if mark is not None and mark.file != "-e":
             yield f"{mark}: nothing in this drill reads {name}; {hint}"

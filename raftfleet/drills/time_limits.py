@@ -43,7 +43,7 @@ def limit(value: Any, source: str) -> TimeLimit:
     if _PERCENTILE.fullmatch(str(value).strip()):
         if re.search(r"max.latency", source):
             raise UsageError(
-                f"{source}: the latency limit always applies to the 99th percentile",
+                f"{source}: the latency limit always applies to the 99th percentile, so it cannot name a percentile",
                 hint="give only the duration, for example 200ms",
             )
         raise UsageError(

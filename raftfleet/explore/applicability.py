@@ -61,7 +61,7 @@ def exploration_limits(
     away = nodes if beyond_quorum else spare
     if away < 1:
         raise UsageError(
-            f"a cluster of {nodes} node{'s' * (nodes > 1)} loses its quorum if any node fails",
+            f"a cluster of {nodes} node{'s' * (nodes > 1)} loses its quorum if any node fails, and by default explore injects only faults that keep the quorum",
             hint="pass --allow-quorum-loss to explore it anyway",
         )
     control.cluster.settings.compare()

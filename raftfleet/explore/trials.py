@@ -150,7 +150,7 @@ class Runs:
                 why = self.series.stopped  # the probe could not run, or failed before any fault
                 raise TaskError(
                     f"the exploration stopped: {why}",
-                    hint="check the probes with `raftfleet drill crash --rehearse`, and resume with --continue",
+                    hint="check the health probes with `raftfleet drill crash --rehearse`, and resume with --continue",
                 )
             if not (why := self.series.stopped or _nodes_missing(latest())):
                 break

@@ -97,7 +97,7 @@ class AcrossClusters:
         )
         if not outside:
             raise TaskError(
-                f"{self._description} holds all nodes, so no host is left to partition it from",
+                f"`node: {self._description}` selects the hosts of all nodes, so no host is left to partition them from",
                 hint="select fewer hosts in `node`",
             )
         for cluster, nodes in (*self.nodes.items(), *outside.items()):
@@ -144,7 +144,9 @@ class AcrossClusters:
             except TaskError as error:
                 self._without_quorum[cluster] = error.message
         if self._without_quorum and self._control.guarded:
-            reasons = "; ".join(f"{name}: {why}" for name, why in self._without_quorum.items())
+            reasons = "; ".join(
+                f"cluster {name}: {why}" for name, why in self._without_quorum.items()
+            )
             others.refuse(
                 TaskError(
                     f"not every cluster would survive the loss of {self._description}. {reasons}",

@@ -31,7 +31,7 @@ def _load_variables(path: Path) -> dict[str, Any]:
         raise SourceError(
             f"{path} must be a mapping of variables",
             mark_of(document) or Mark(str(path), 1, 1, read_text(path, str(path))),
-            hint="write `name: value`",
+            hint="write one `name: value` per line, not a list or plain text",
         )
     for key in document:
         if not isinstance(key, str):

@@ -98,6 +98,8 @@ def _numbers(original: str, first: str, last: str, stride: int) -> list[str]:
     if padded and len(first) != len(last):
         raise ValueError(f"both ends of the range {original} must have the same number of digits")
     if int(last) - int(first) > _MOST * stride:
-        raise ValueError(f"the range {original} has more than {_MOST} steps")
+        raise ValueError(
+            f"the range {original} expands to more than {_MOST} hosts, which is the limit"
+        )
     width = len(first) if padded else 0
     return [str(number).zfill(width) for number in range(int(first), int(last) + 1, stride)]

@@ -114,7 +114,7 @@ def _match(inventory: HostsAndGroups, part: str) -> list[Host]:
         return hosts[subscript]
     if not -len(hosts) <= subscript < len(hosts):
         raise UsageError(
-            f"no host matches {part!r}: {name} has {len(hosts)} "
+            f"no host matches {part!r}: the group {name} has {len(hosts)} "
             f"host{'s' * (len(hosts) != 1)}, and indexes start at 0"
         )
     return [hosts[subscript]]

@@ -62,7 +62,9 @@ def parse_envelope(content: bytes) -> Envelope:
         header, *lines = text.split()
     _, version, cipher, label, *_ = (*map(str.strip, header.split(";")), "", "")
     if version not in {"1.1", "1.2"} or cipher != "AES256":
-        raise ValueError("only the formats 1.1 and 1.2 with AES256 are supported")
+        raise ValueError(
+            "its header names an unknown format or cipher; only the formats 1.1 and 1.2 with AES256 are supported"
+        )
     try:
         fields = bytes.fromhex("".join("".join(lines).split())).decode("ascii").split("\n")
         salt, signature, ciphertext = map(bytes.fromhex, fields)

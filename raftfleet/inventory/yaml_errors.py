@@ -93,7 +93,7 @@ def lookalike_space(mark: Mark) -> SourceError | None:
     if match is None:
         return None
     return SourceError(
-        f"{name_character(match[0])}, which YAML does not treat as whitespace",
+        f"this is {name_character(match[0])}, which YAML does not treat as whitespace",
         replace(mark, column=match.start() + 1),
         hint="replace it with an ordinary space (it may have been copied from a web page)",
     )
@@ -253,7 +253,7 @@ def tag_error(tag: str, mark: Mark) -> SourceError:
         )
     shown = tag.replace("tag:yaml.org,2002:", "!!", 1)
     return SourceError(
-        f"the tag {shown!r} is not known",
+        f"the YAML tag {shown!r} is not known",
         mark,
         hint="a string that starts with '!' must be quoted",
         unsupported=shown != tag,

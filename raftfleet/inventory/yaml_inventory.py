@@ -160,6 +160,6 @@ def _text(mapping: MarkedDict, key: object, what: str) -> str:
         raise SourceError(
             f"{what} must be a string, not {key!r}",
             mapping.key_mark(key),
-            hint="quote it",
+            hint="quote it, so that YAML reads it as a string",
         )
     return str(key)

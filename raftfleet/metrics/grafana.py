@@ -113,7 +113,7 @@ def _address(url: str) -> str:
     if "@" in parts.netloc:
         raise UsageError(
             f"--grafana-url must not contain credentials: use a token for {parts.netloc.rpartition('@')[2]}",
-            hint=f"put the token of a service account into {TOKEN}",
+            hint=f"remove the user and password from the URL, and put the token of a service account into the environment variable {TOKEN}",
         )
     return urlunsplit((parts.scheme, parts.netloc, parts.path.rstrip("/"), "", ""))
 

@@ -101,8 +101,8 @@ class Pushgateway:
                 self.push(state.metric_values(), cluster)
             warn(
                 f"metrics: cannot read the existing totals from the Pushgateway: {refusal.message}."
-                " They were overwritten with the local totals from `.raftfleet/metrics`. Allow that"
-                " request, or keep that directory between CI jobs."
+                " They were overwritten with the totals of this machine (`.raftfleet/metrics`), so"
+                " counters may drop. Allow that GET request, or keep that directory between CI jobs."
             )
         else:
             with self._locked(cluster) as pushed, unpushed.taken() as runs:
@@ -149,7 +149,7 @@ class Pushgateway:
                     self._delete(claim)
             if deadline.passed:
                 raise UsageError(
-                    f"the metrics of {cluster} on the Pushgateway {self.url} are still locked by"
+                    f"the metrics of the cluster {cluster} on the Pushgateway {self.url} are still locked by"
                     f" another raftfleet process after {self._lock_timeout:g} s",
                     hint=_RETRY_HINT,
                 )

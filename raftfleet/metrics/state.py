@@ -165,7 +165,8 @@ class MetricsState:
         if kept.cluster != cluster or not set(kept.nodes) & set(nodes):
             raise UsageError(
                 f"{self.path} belongs to another cluster: {kept.cluster} with the nodes"
-                f" {', '.join(kept.nodes)}. This run used {cluster} with {', '.join(nodes)}",
+                f" {', '.join(kept.nodes)}. This run used the cluster {cluster} with the nodes"
+                f" {', '.join(nodes)}, so its metrics were not recorded",
                 hint="give each cluster a unique name by setting `raft_cluster: NAME` in its inventory",
             )
 

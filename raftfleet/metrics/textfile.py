@@ -55,7 +55,7 @@ def write_shared(
     other = before.removeprefix(_COUNTED_IN) if before.startswith(_COUNTED_IN) else ""
     if state and other not in {"", state} and _exists(other):
         raise UsageError(
-            f"{path} belongs to another cluster that is also named {cluster}, whose state file is {other}",
+            f"{path} belongs to another cluster that is also named {cluster}, whose metrics state file is {other}",
             hint="give each cluster a unique name by setting `raft_cluster: NAME` in its inventory;"
             f" if the other cluster no longer exists, remove {path}",
         )

@@ -36,7 +36,8 @@ class UnpushedRuns:
         except OSError as error:
             raise UsageError(
                 f"cannot create the directory {self._directory}, which holds metrics until they are"
-                f" pushed to the Pushgateway: {error.strerror}"
+                f" pushed to the Pushgateway: {error.strerror}",
+                hint="make its parent directory writable, then run `raftfleet export RUN --push-gateway URL`",
             ) from None
         write_file(self._directory / f"{file_name(run.runs[0])}.json", encode(run), mode=0o644)
 

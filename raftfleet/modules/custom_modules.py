@@ -98,7 +98,7 @@ def _from_file(path: Path) -> Iterator[_FoundModule]:
         raise SourceError(
             "this file defines no module: expected a class with a `name` attribute and a `run` method",
             _mark(path, 1),
-            hint="to have a helper file ignored, start its name with an underscore",
+            hint="every Python file in this directory is loaded as a custom module. To have a helper file ignored, start its name with an underscore",
         )
     for module_class in classes:
         yield _instantiate(module_class, _error_factory(module_class, path))

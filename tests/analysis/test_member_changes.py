@@ -83,7 +83,8 @@ def test_a_member_that_was_replaced_is_fine_and_its_phases_are_reported(ask: Ask
 def test_a_member_that_does_not_come_back_is_found(ask: Ask) -> None:
     found = ask("membership-unchanged", told().removed().let(9).end().journal(), Severity.VIOLATION)
     assert [finding.message for finding in found] == [
-        f"data: {name} reports [n1 n2], but the voters were [n1 n2 n3]" for name in ("n1", "n2")
+        f"the voters of the Raft group `data` changed: {name} reports [n1 n2], but the voters were [n1 n2 n3]"
+        for name in ("n1", "n2")
     ]
 
 

@@ -320,7 +320,7 @@ def test_a_name_that_escapes_the_run_directory_is_refused(bench: Bench) -> None:
     (bench.folder / "outside").mkdir()
     logged.write("terminating", path=bench.folder / "outside/evil.log")
     logged.logs.collect()
-    assert any("would leave the run directory" in reason for reason in logged.missing())
+    assert any("would lead outside the run directory" in reason for reason in logged.missing())
     assert not list(bench.folder.glob("run/**/evil.log"))
     assert bench.all(LogLine) == []
 

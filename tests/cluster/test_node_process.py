@@ -84,7 +84,7 @@ def test_a_node_that_runs_another_binary_than_deployed_is_refused(bench: Bench) 
     process.deployed[str(copy)] = "0" * 64
     with pytest.raises(NodeError, match="does not run what was deployed") as caught:
         process.start()
-    assert "deployed was 000000000000" in str(caught.value)
+    assert "deployed had 000000000000" in str(caught.value)
     assert caught.value.hint
     assert bench.only(NodeStarted).executable != "0" * 64
 

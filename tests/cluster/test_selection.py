@@ -48,7 +48,7 @@ def test_an_unknown_selector_gets_a_suggestion(wanted: str, words: str) -> None:
 
 def test_a_missing_leader_is_reported() -> None:
     leaderless = RaftView(VIEW.nodes, VIEW.groups, {"metadata_0": None}, ())
-    with pytest.raises(TaskError, match="metadata_0 has no leader"):
+    with pytest.raises(TaskError, match="`metadata_0` has no leader"):
         select(leaderless, "leader")
 
 
@@ -112,9 +112,9 @@ def test_an_unknown_raft_group_is_rejected_with_the_known_names() -> None:
     with pytest.raises(TaskError, match="no Raft group is called 'payments'") as raised:
         select(BROKER, "leader of payments")
     assert "controller, orders-0. `first partition`" in str(raised.value.hint)
-    with pytest.raises(TaskError, match="has created no partition or queue"):
+    with pytest.raises(TaskError, match="workload created, and there is none"):
         select(replace(BROKER, own_partitions=()), "leader of first queue")
-    with pytest.raises(TaskError, match="there is no follower of rf-1a2b-1"):
+    with pytest.raises(TaskError, match="there is no running follower of rf-1a2b-1"):
         select(BROKER, "follower of rf-1a2b-1")
 
 

@@ -168,7 +168,9 @@ def test_a_node_that_no_view_names_a_voter_is_not_up(bench: Bench, asked: str) -
     system.answers = {name: lambda: whole for name in ("n1", "n2")}
     cluster.start(["n1"])
     system.answers[asked] = lambda: without
-    with pytest.raises(NodeError, match=f"{asked} does not list it as a voter of main"):
+    with pytest.raises(
+        NodeError, match=f"{asked} does not list it as a voter of the Raft group `main`"
+    ):
         cluster.start(["n2"], timeout=4)
     assert [event.node for event in bench.all(NodeReady)] == ["n1"]
 

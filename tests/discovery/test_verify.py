@@ -67,7 +67,7 @@ def test_a_missing_log_file_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> Non
 @pytest.mark.parametrize(
     ("statuses", "host", "message"),
     [
-        ((LEADER, FOLLOWER), {"login": 1}, "n1: the login works, but"),
+        ((LEADER, FOLLOWER), {"login": 1}, "n1: the SSH login works, but"),
         ((LEADER, AccessError("reset")), {}, r"status of n2 \(reset\).*`redis_port`"),
         ((LEADER, GroupStatus()), {}, "n2 shows no role"),
         ((FOLLOWER, FOLLOWER), {}, "no node of n1, n2 is leader"),

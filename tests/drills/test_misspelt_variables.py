@@ -67,14 +67,14 @@ def test_a_misspelt_variable_of_another_drill_is_refused_too(
     code, output = plan(project, drill, "-e", "vitcim=leader")
     assert code == 5, output
     assert "nothing in this drill reads the variable vitcim\n" in output
-    assert "hint: its variables are " in output
+    assert "hint: the drill's variables are " in output
     assert "stop_grace, stop_signal" in output
 
 
 def test_a_variable_of_another_drill_gets_a_warning(project: FleetProject) -> None:
     code, output = plan(project, "d-rolling", "-e", "victim=leader")
     assert code == 0, output
-    assert re.search(r"warning: nothing .*reads victim; its variables", output)
+    assert re.search(r"warning: nothing .*reads victim; the drill's variables", output)
 
 
 def test_drills_that_run_together_need_not_all_read_a_variable(project: FleetProject) -> None:

@@ -103,7 +103,10 @@ def test_a_cluster_is_deployed_and_managed_with_become(admins: Fleet) -> None:
     play = admins.write("play.yml", "- {hosts: raft, become: true, tasks: [{raft_install: {}}]}\n")
     by_play = admins.run("play", play, "-i", admins.inventory)
     assert by_play.code == 2, by_play.text
-    assert "become runs this task as root, but the node n1 belongs to admin" in by_play.text
+    assert (
+        "become runs this task as root, but the node n1 belongs to the Unix user admin"
+        in by_play.text
+    )
     text = admins.inventory.read_text()
     admins.inventory.write_text(
         text.replace("ansible_user: admin", "ansible_user: admin\n    ansible_become: true")

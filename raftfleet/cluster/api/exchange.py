@@ -45,7 +45,7 @@ def request(host: str, method: str, path: str, headers: Mapping[str, str], body:
     lines = [f"{name}: {value}" for name, value in {**defaults, **headers}.items()]
     if invalid := [line for line in lines if _INVALID_IN_HEADER.search(line)]:
         raise HttpExchangeError(
-            f"invalid HTTP request: a header cannot have several lines: {invalid[0].partition(':')[0]}"
+            f"invalid HTTP request: the value of the header `{invalid[0].partition(':')[0]}` contains a line break"
         )
     return "\r\n".join([f"{method} {path} HTTP/1.1", *lines, "", ""]).encode() + body
 
@@ -84,7 +84,9 @@ def exchange(tunnel: Tunnel, sent: bytes, until: float, before: Exchanged | None
                 f"invalid response: it cannot be parsed as HTTP, and begins with {line.decode(errors='replace')!r}"
             ) from None
         if max(response.size, response.length or 0) > _MAX_RESPONSE_SIZE:
-            raise HttpExchangeError(f"invalid response: larger than {_MAX_RESPONSE_SIZE} bytes")
+            raise HttpExchangeError(
+                f"invalid response: it is larger than {_MAX_RESPONSE_SIZE} bytes, the most that raftfleet reads"
+            )
         if response.complete:
             break
         data, whole = tunnel.recv(_READ_SIZE, timeout=left(until)), None

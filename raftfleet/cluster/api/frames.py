@@ -26,7 +26,9 @@ def exchange_frames(tunnel: Tunnel, message: bytes, until: float) -> bytes:
     if prefix.startswith(_TLS_ALERT):
         raise AccessError("the port uses TLS: set `api_scheme: https`")
     if (size := int.from_bytes(prefix, "big")) > _MAX_RESPONSE_SIZE:
-        raise AccessError(f"invalid response: it begins with {prefix!r}, which is not a length")
+        raise AccessError(
+            f"invalid response: it begins with {prefix!r}, which is not a length prefix. Another service may be using this port"
+        )
     return _receive(tunnel, size, until)
 
 

@@ -51,7 +51,9 @@ class HttpStream:
         while b"\n" not in self._body:
             if self._ended or len(self._body) > _LONGEST_LINE:
                 raise AccessError(
-                    "the node's streaming response has ended, or has a line that is too long"
+                    "the node's streaming response has ended"
+                    if self._ended
+                    else f"the node's streaming response has a line that is longer than {_LONGEST_LINE} bytes"
                 )
             try:
                 data = self._tunnel.recv(_READ_SIZE, timeout=max(0.001, until - time.monotonic()))

@@ -38,7 +38,7 @@ class ExternalUnit(ExternalSupervisor):
 
     variable = "raft_service"
     only_root = True
-    no_output = "the login has to be in the group systemd-journal: usermod -aG systemd-journal USER"
+    no_output = "add the login user to the Unix group systemd-journal on the host: usermod -aG systemd-journal USER"
     functions = Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
 
     def __init__(self, system: System, node: Node, cluster: str, root: str = "") -> None:
@@ -106,13 +106,13 @@ def _targets_main_process(system: System, node: Node) -> bool:
     if wanted == first:
         return True
     if wanted in system.processes:
-        text = f"{node.name}: {wanted} does not stay down without {first}, which starts it again"
-        hint = (
-            f"the drill crash-process kills {wanted} alone; {PROCESS}: {first} targets only {first}"
-        )
+        text = f"{node.name}: {PROCESS} cannot be {wanted}, because {wanted} does not stay down without {first} being stopped too: {first} starts it again"
+        hint = f"to kill only {wanted}, run the drill crash-process. To target only {first}, set `{PROCESS}: {first}`"
         raise UsageError(text, hint=hint)
     close = nearest(str(wanted), system.processes)
     raise UsageError(
         f"{node.name}: {PROCESS} names no process of {system.name}: {wanted!r}",
-        hint=f"did you mean {close}?" if close else f"it has {' and '.join(system.processes)}",
+        hint=f"did you mean {close}?"
+        if close
+        else f"the processes of a node are {' and '.join(system.processes)}",
     )

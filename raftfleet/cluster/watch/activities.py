@@ -75,7 +75,7 @@ class ActivityWatcher:
                 why = self._problems.get(node, "its host does not answer")
                 raise TaskError(
                     f"the log of {node} cannot be followed: {why}",
-                    hint="a fault waits for an event in this log, so the log must be readable",
+                    hint="a fault in this drill is triggered by a line in this log. Make the log readable for the login user, and run the drill again",
                 )
 
     def _begin(self) -> None:

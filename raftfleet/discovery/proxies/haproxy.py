@@ -91,7 +91,9 @@ def _configuration(arguments: Sequence[str], read: Files) -> str:
             raise ConfigError(f"its configuration file {path} was not found")
         texts += [text for _, text in files]
     if not texts:
-        raise ConfigError("no configuration was found in the paths of its command line")
+        raise ConfigError(
+            "no configuration was found in the paths that its command line names with `-f`"
+        )
     return "\n".join(texts)
 
 

@@ -140,7 +140,7 @@ class Apt(TaskModule):
             and arguments["package"] is None
         ):
             raise TaskError(
-                "apt needs `package`, `deb`, `upgrade`, `update_cache`, `autoremove` or `clean`"
+                "the task has nothing to do: apt needs `package`, `deb`, `upgrade`, `update_cache`, `autoremove` or `clean`"
             )
         host = OnHost(context)
         updated, updated_at = _update_cache(host, arguments)
@@ -191,7 +191,7 @@ def _deb_files(host: OnHost, deb: str) -> Iterator[list[str]]:
                 if result.status is Status.FAILED:
                     raise TaskError(
                         f"Failure downloading {bare_url(source)}: {result.msg} (status {result.values.get('status_code')})",
-                        hint="check the URL in `deb`, and that the host can reach that server",
+                        hint="check the URL in `deb`, and that the task's host can reach that server",
                     )
         yield sources
     finally:

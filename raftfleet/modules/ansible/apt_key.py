@@ -94,7 +94,7 @@ class AptKey(TaskModule):
         if not host.run("command -v apt-key && command -v gpg").ok:
             raise TaskError(
                 "apt-key or gpg is not installed on the host",
-                hint="download the key to /etc/apt/keyrings with get_url, and add signed-by=FILE to the repository line",
+                hint="install gpg, or do without apt-key: download the key to /etc/apt/keyrings with get_url, and add signed-by=FILE to the repository line",
             )
         data = None if arguments["id"] else _key_data(host, arguments)
         key_id = arguments["id"] or _first_key_id(host, data or b"")

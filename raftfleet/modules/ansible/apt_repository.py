@@ -78,8 +78,8 @@ class AptRepository(TaskModule):
         repository = _plain(arguments["repo"])
         if repository.split(" ")[0] not in _KINDS:
             raise TaskError(
-                f"{arguments['repo']!r} is not a repository",
-                hint="write `deb URL SUITE main`, also for a PPA",
+                f"{arguments['repo']!r} is not a repository line: it does not start with `deb` or `deb-src`",
+                hint="write `repo` as `deb URL SUITE main`. The short form `ppa:NAME` is not supported",
             )
         host, present = OnHost(context), arguments["state"] == "present"
         parts, *lines = host.ask(_FILES, "read the list of repositories").decode().split("\n")

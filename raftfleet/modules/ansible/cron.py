@@ -104,7 +104,7 @@ def _check(arguments: Mapping[str, Any]) -> None:
     if arguments["cron_file"] == "/etc/crontab":
         raise TaskError(
             "Will not manage /etc/crontab",
-            hint="set cron_file to a plain file name to use a file in /etc/cron.d",
+            hint="the system crontab is protected, as in Ansible. Set `cron_file` to a plain file name, which selects a file in /etc/cron.d",
         )
     if arguments["special_time"] and any(arguments[field] != "*" for field in _TIMES):
         raise TaskError(
@@ -113,7 +113,7 @@ def _check(arguments: Mapping[str, Any]) -> None:
     if arguments["env"] and re.search(r"[\s=]", arguments["name"]):
         raise TaskError(
             f"{arguments['name']!r} is not a valid variable name",
-            hint="with env: true, `name` must not contain whitespace or '='",
+            hint="with `env: true`, `name` is an environment variable and must not contain whitespace or '='",
         )
     anchor = arguments["insertafter"] or arguments["insertbefore"]
     if anchor and not arguments["env"]:
@@ -180,7 +180,7 @@ def _with_variable(lines: Sequence[str], arguments: Mapping[str, Any]) -> list[s
         if (anchor_index := next(matches, None)) is None:
             raise TaskError(
                 f"Variable named '{anchor}' not found.",
-                hint="insertafter and insertbefore must name a variable that is already in the "
+                hint="`insertafter` and `insertbefore` must name a variable that is already in the "
                 "crontab",
             )
         index = anchor_index + bool(arguments["insertafter"])

@@ -49,8 +49,8 @@ class Debug(TaskModule):
         # expression.
         if arguments["var"] is not None and not isinstance(arguments["var"], MarkedStr):
             raise TaskError(
-                "`var` must be a variable name or an expression written in a playbook or variables file",
-                hint="text from other sources, such as a command's output, is never evaluated. Use `msg` to print it",
+                "`var` must be a variable name or an expression written in a playbook or variables file, but its value was computed at run time",
+                hint="write `var: NAME` without `{{ }}`, or use `msg` to print a computed value. Text such as a command's output is never evaluated",
             )
         verbosity = arguments["verbosity"]
         if int(context.variables.get("ansible_verbosity", 0)) < verbosity:

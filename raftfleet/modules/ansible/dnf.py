@@ -125,7 +125,8 @@ class Dnf(TaskModule):
         for name in request["name"]:
             if " " in name and not any(sign in name for sign in "@<>="):
                 raise TaskError(
-                    f"{name!r} is not a valid package name", hint="write several names as a list"
+                    f"{name!r} is not a valid package name: it contains a space",
+                    hint="write several names as a list",
                 )
         state = request["state"] or ("absent" if request["autoremove"] else "present")
         request["state"] = {"installed": "present", "removed": "absent"}.get(state, state)
@@ -147,7 +148,10 @@ class Dnf(TaskModule):
                 hint="use the `package` module to select the host's package manager",
             )
         if not outcome.ok:
-            raise TaskError(f"dnf exited without a result: {failure_reason(outcome)}")
+            raise TaskError(
+                f"dnf exited without a result: {failure_reason(outcome)}",
+                hint="check that dnf works on the task's host",
+            )
         values = json.loads(outcome.stdout)
         success_status = Status.CHANGED if values.pop("changed", False) else Status.OK
         status = Status.FAILED if values.pop("failed", False) else success_status

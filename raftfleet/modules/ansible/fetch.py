@@ -99,7 +99,7 @@ def _local_path(arguments: Mapping[str, Any], source: str, context: ModuleContex
     if ".." in parts or "/" in name or name in {".", ""}:
         raise TaskError(
             f"{name}: {source} would be saved outside of {dest}",
-            hint="give a src without '..', or set flat: true",
+            hint="fetch saves to DEST/HOST/SRC. Remove '..' from `src`, or set `flat: true`",
         )
     target = dest.joinpath(*parts)
     if not target.parent.resolve().is_relative_to(dest.resolve()):

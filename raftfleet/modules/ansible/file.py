@@ -131,7 +131,7 @@ def _create_path(
     if current is not None and current.is_directory:
         raise TaskError(
             f"{path} is a directory, but the task expects a file",
-            hint="use state: directory, or correct `path`",
+            hint="use `state: directory`, or correct `path`",
         )
     return False, current
 
@@ -143,7 +143,7 @@ def _directory(
         if not current.is_directory:
             raise TaskError(
                 f"{path} exists and is not a directory",
-                hint="remove it first with state: absent, or choose another path",
+                hint="remove it first with `state: absent`, or choose another path",
             )
         return False, current
     if host.context.check_mode:
@@ -246,7 +246,7 @@ def _target_path(
     if current is not None and current.is_link and state in {"file", "directory"}:
         if not arguments["follow"]:
             raise TaskError(
-                f"{path} already exists as a link",
+                f"{path} already exists as a link, and the task sets `follow: false`",
                 hint="set `follow: true` to apply the task to the path that the link points to",
             )
         path = _resolve_links(host, path)

@@ -120,7 +120,7 @@ def _download(host: OnHost, arguments: Mapping[str, Any]) -> Result:
     existing = stat_path(host, dest, follow=True, checksum=algorithm or "sha1")
     if dest.endswith("/") and existing is None:
         raise TaskError(
-            f"{dest} is not a directory",
+            f"{dest} is not a directory: `dest` ends with a slash, but does not exist on the host",
             hint=f"create it first: file: {{path: {dest}, state: directory}}",
         )
     old = existing if existing is not None and existing.is_file else None

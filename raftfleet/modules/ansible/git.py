@@ -328,7 +328,7 @@ class _Repository(Record, frozen=True):
         if extension is None:
             raise TaskError(
                 f"{path} has no supported archive extension",
-                hint=f"use one of {', '.join(_FORMATS)}",
+                hint=f"end the task's `archive` with one of {', '.join(_FORMATS)}",
             )
         if self.host.context.check_mode:
             return self._result(values, changed=True)

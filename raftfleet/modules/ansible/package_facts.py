@@ -82,6 +82,6 @@ class PackageFacts(TaskModule):
         if not packages:
             raise TaskError(
                 f"Could not detect a supported package manager: {', '.join(sources)}",
-                hint="none of them lists any package on the host. Check `manager`, or set it to `auto`",
+                hint="the package managers that were tried are not installed on the host, or list no packages. Check `manager`, or set it to `auto`",
             )
         return Result(gathered={"packages": packages})

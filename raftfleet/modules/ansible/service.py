@@ -112,7 +112,7 @@ def _by_script(host: OnHost, name: str, arguments: Mapping[str, Any]) -> Result:
     if getattr(outcome, "status", None) == _NO_SCRIPT:
         raise TaskError(
             f"Could not find the requested service {name}: host",
-            hint=f"{host.transport.host} does not run systemd, and has no /etc/init.d/{name}",
+            hint=f"check `name`: the host {host.transport.host} does not run systemd, and has no /etc/init.d/{name}",
         )
     lines = outcome.out.split()
     if not outcome.ok or len(lines) < 3:

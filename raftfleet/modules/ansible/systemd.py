@@ -339,7 +339,7 @@ def _require(unit: Unit, manager: Manager) -> None:
     if not unit.exists:
         raise TaskError(
             f"Could not find the requested service {unit.name}: host",
-            hint="check `name`. If the unit file is new, set daemon_reload: true",
+            hint="systemd on this host has no such unit. Check `name`. If the unit file is new, set `daemon_reload: true`",
         )
     if unit.status.get("LoadState") == "error":
         host = manager.host.transport.host

@@ -196,7 +196,9 @@ def _header(text: str, source: Path) -> tuple[str, dict[str, str | bool]]:
                     hint=f"supported options: {', '.join((*_SWITCHES, *_DELIMITERS))}",
                 )
         except WrongKindError as error:
-            raise TaskError(f"{source}: {name} must be {error.wanted}, not {value!r}") from None
+            raise TaskError(
+                f"{source}: the #jinja2 option {name} must be {error.wanted}, not {value!r}"
+            ) from None
     return rest, syntax
 
 

@@ -164,7 +164,7 @@ def _destination(host: OnHost, dest: str) -> RemoteFile | None:
         return None
     if existing is None or not existing.is_directory:
         raise TaskError(
-            f"{dest} is not a directory",
+            f"{dest} is not a directory, and `dest` must be an existing directory on the host",
             hint=f"create it first, for example with the task `file: {{path: {dest}, state: directory}}`",
         )
     return existing
@@ -287,7 +287,7 @@ def _stripped_folders(options: list[str]) -> int | None:
         if name in _REFUSED or (name in _STRIP_WORDS and not number.isdecimal()):
             raise TaskError(
                 f"the option {option!r} is not supported",
-                hint=f"check `extra_opts`. To drop leading directories, use {_STRIP}N",
+                hint=f"remove it from `extra_opts`. To drop leading directories, use {_STRIP}N with a number as N",
             )
         if name not in _STRIP_WORDS:
             return None

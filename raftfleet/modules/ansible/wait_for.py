@@ -160,7 +160,7 @@ def _check(arguments: Mapping[str, Any]) -> None:
     if port is not None and arguments["search_regex"] is not None and state not in _PRESENT:
         raise TaskError(
             "`search_regex` with `port` needs `state: started`",
-            hint="a pattern can only be read from an open port",
+            hint="a pattern can only be read from an open port. Set `state: started`, or remove `search_regex`",
         )
     if port is not None and not 0 < port < 65536:
         raise TaskError(

@@ -125,7 +125,7 @@ class _Process:
         command = ansible_playbook()
         if command is None:
             raise TaskError(
-                "this filter, test or lookup needs Ansible, but Ansible is not installed",
+                "raftfleet does not implement this filter, test or lookup itself and needs Ansible for it, but Ansible is not installed",
                 hint=INSTALL,
             )
         self._plugins = environment

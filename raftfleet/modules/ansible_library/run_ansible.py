@@ -152,7 +152,7 @@ class AnsibleRun:
         command = ansible_playbook()
         if command is None:
             raise TaskError(
-                "this task's module runs through Ansible, but Ansible is not installed",
+                "raftfleet does not implement this task's module itself and runs it through Ansible, but Ansible is not installed",
                 hint=INSTALL,
             )
         # Ansible enforces the time limit of an async job itself.

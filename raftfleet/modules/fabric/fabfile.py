@@ -131,7 +131,7 @@ def find_fabfile(name: str | None, find: Callable[[str, str], Path]) -> Path:
                 return (directory / candidate).resolve()
     raise TaskError(
         f"there is no {name or 'fabfile.py'} next to the playbook, in the current directory or "
-        "above it",
+        "in its parent directories",
         hint="set `fabfile` to the path of the Python file or package that has the tasks",
     )
 

@@ -54,10 +54,10 @@ class RaftModule(TaskModule):
         for node, user in owners.items():
             more = "" if wanted == "root" else f", ansible_become_user: {wanted}"
             raise TaskError(
-                f"{self.name}: become runs this task as {wanted}, but the node {node} belongs to {user}",
-                hint="a node must always be managed as the same Unix user. Remove `become` from "
-                f"the task or play. If the node should run as {wanted} instead, set this in the "
-                f"inventory: ansible_become: true{more}",
+                f"{self.name}: become runs this task as {wanted}, but the node {node} belongs to the Unix user {user}",
+                hint="remove `become` from the task or play, because a node must always be managed as "
+                f"the same Unix user. Only to move the node itself to {wanted} for all commands, set in "
+                f"the inventory: ansible_become: true{more}",
             )
         return control
 

@@ -96,7 +96,7 @@ class RaftGather(RaftModule):
             raise TaskError(
                 f"{victim} is still alive {grace:g} s after SIG{signal}. raft_gather was "
                 "restarting it, so that one node becomes leader of every Raft group",
-                hint="give raft_gather a longer `grace`, or set signal: KILL",
+                hint="give raft_gather a longer `grace`, or set `signal: KILL`",
             )
         missing = control.waits.failover(victim, None)
         control.start([victim], timeout=None)

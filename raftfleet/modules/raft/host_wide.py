@@ -94,7 +94,7 @@ class HostWideModule(FaultModule):
         if not (self.control.undoes_faults or context.check_mode):
             raise TaskError(
                 f"{self.name}: `node` can select a host, a zone or another cluster only in a drill that undoes its faults",
-                hint="add `drill:` to the play. Do not set `leaves: down` in it, which leaves nodes stopped after the drill",
+                hint="add `drill:` to the play. If it has one, remove `leaves: down`, which keeps nodes stopped after the drill",
             )
         if self.control.limit is not None:
             nodes = ", ".join(dict.fromkeys(placement.node for placement in placements))

@@ -102,21 +102,21 @@ def _check_addition(control: Control, node: str, to: MemberState, *, allow_lag: 
     elif to is MemberState.VOTER:
         if state is MemberState.ABSENT:
             raise TaskError(
-                f"{node} cannot be promoted because it is not a learner",
-                hint="add it first with state: learner",
+                f"{node} cannot be promoted because it is not a learner: it is not a member of the cluster",
+                hint="add it first with `state: learner`",
             )
         if not allow_lag and (lag := control.members.lags(node)):
             raise TaskError(
                 f"{node} has not caught up, so promoting it could break the quorum: {lag}",
-                hint=f"run raft_wait: {{for: caught_up, node: {node}}} first, or set allow_lag: true",
+                hint=f"run `raft_wait: {{for: caught_up, node: {node}}}` first, or set `allow_lag: true`",
             )
     elif state is MemberState.VOTER:
         raise TaskError(
             f"{node} is a voter, and a voter cannot become a learner",
-            hint="remove it first with state: absent",
+            hint="remove it first with `state: absent`",
         )
     elif control.members.has_old_data(node):
         raise TaskError(
-            f"{node} still has its data from before it was removed",
+            f"{node} still has its data from before it was removed, so it cannot join as a new learner",
             hint=f"wipe it first with raft_wipe: {{node: {node}}}",
         )

@@ -48,7 +48,7 @@ class RaftStopStore(RaftModule):
             )
         if control.limit is not None:
             raise TaskError(
-                f"{self.name}: this task stops members of the DCS (Patroni's configuration store), which `--limit` excludes",
+                f"{self.name}: this task stops members of the DCS (Patroni's configuration store), so it cannot be restricted with `--limit`",
                 hint="omit `--limit`",
             )
         if context.check_mode:

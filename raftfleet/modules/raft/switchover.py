@@ -80,7 +80,7 @@ def _candidate(command: Switchover, view: RaftView, wanted: str | None) -> str:
         return eligible[0] if command.needs_candidate else ""
     if not command.takes_candidate:
         raise TaskError(
-            f"{command.command} cannot be told which node should become leader",
+            f"the switchover command `{command.command}` cannot be told which node should become leader",
             hint="leave out `to`, so that the product chooses the new leader",
         )
     candidates = select(view, wanted)

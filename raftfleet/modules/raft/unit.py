@@ -78,7 +78,7 @@ def _check(host: OnHost, path: PurePosixPath) -> None:
     if not host.run("test -d /run/systemd/system").ok:
         raise TaskError(
             f"{name} does not run systemd",
-            hint="the inventory requests a systemd unit: remove raft_service_manager for this host",
+            hint="the inventory sets `raft_service_manager: systemd`. Remove it for this host, so that the node runs without a service manager",
         )
     quoted_path = word(str(path))
     if host.run(f"test -e {quoted_path} && ! grep -q '^# raftfleet: ' {quoted_path}").ok:

@@ -102,7 +102,7 @@ def _check_procedures(control: Control, procedures: Sequence[str], *, back: bool
         tasks = load_yaml(path)
         if not isinstance(tasks, list) or any("hosts" in task for task in tasks):
             raise TaskError(
-                f"{path} is a playbook, but a list of tasks for one node is required",
+                f"{path} is a playbook, but a list of tasks for one node is required as the upgrade or rollback procedure",
                 hint="move the tasks into a separate file, or pass the command that runs the playbook: "
                 f"""-e 'upgrade="ansible-playbook {path} -l {{{{ inventory_hostname }}}}"'""",
             )

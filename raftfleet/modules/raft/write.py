@@ -72,9 +72,9 @@ class RaftWrite(RaftModule):
                 raise TaskError(
                     f"{count} writes while {', '.join(view.down)} is down would exceed `write_budget`, "
                     f"which allows only {room} more",
-                    hint="`write_budget` is the number of Raft log entries that a node can miss "
-                    "without needing a snapshot. To continue, start the node first, or set "
-                    "`exceed_budget: true` to allow log compaction",
+                    hint="`write_budget` is the number of Raft log entries that a stopped node can miss "
+                    "without needing a snapshot. Start the node first, or set `exceed_budget: true` "
+                    "on this task to accept that it may need a snapshot",
                 )
         context.progress(f"writing {count} times through {', '.join(wanted)}")
         kind = arguments["kind"] or (min(writes.kinds) if writes else "create")

@@ -333,7 +333,7 @@ def test_an_endless_response_is_aborted(
         time.sleep(TIMEOUT)
 
     _, access = serve(talk)
-    with pytest.raises(AccessError, match="invalid response: larger than 10 bytes"):
+    with pytest.raises(AccessError, match="invalid response: it is larger than 10 bytes"):
         get(access)
 
 
@@ -399,7 +399,7 @@ def test_a_port_can_be_reached_at_another_address(serve: Serve) -> None:
     ("path", "token", "reason"),
     [
         ("/x y", "t", "a path cannot have spaces"),
-        ("/x", "t\r\nX-Other: 1", "several lines: X-Token"),
+        ("/x", "t\r\nX-Other: 1", "header `X-Token` contains a line break"),
     ],
 )
 def test_user_input_cannot_inject_a_second_request(

@@ -134,7 +134,9 @@ class TestLinks:
             is Status.CHANGED
         )
         (there / "d").mkdir()
-        assert "not replaced" in bench.failure("file", src="t", path=f"{there}/d", state="link")
+        assert "the link was not created" in bench.failure(
+            "file", src="t", path=f"{there}/d", state="link"
+        )
         (there / "d/full").touch()
         forced = {"src": "t", "path": f"{there}/d", "state": "link", "force": True}
         assert "not empty" in bench.failure("file", **forced)

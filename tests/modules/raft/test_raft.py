@@ -444,7 +444,9 @@ def test_gather_gives_up_when_no_node_leads_all_groups() -> None:
 @pytest.mark.parametrize("name", sorted(raft_modules(lambda: cast("Control", Scene()))))
 def test_become_with_another_user_than_that_of_the_nodes_is_refused(name: str, check: bool) -> None:
     scene = Electing("n3", "n1")
-    with pytest.raises(TaskError, match=f"{name}: become .*as db, .*n2 belongs to root") as e:
+    with pytest.raises(
+        TaskError, match=f"{name}: become .*as db, .*n2 belongs to the Unix user root"
+    ) as e:
         run(scene, name, check, become="db", node="n1", count=1, **AGREEMENT)
     assert "ansible_become: true, ansible_become_user: db" in str(e.value)
     assert scene.did == []

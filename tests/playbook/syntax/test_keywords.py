@@ -242,7 +242,7 @@ def test_an_import_cycle_in_a_role_is_rejected(stage: Stage) -> None:
         ("import_tasks: mor.yml", "3:21", "the file mor.yml does not exist", "did you mean more.yml? looked in"),
         ("import_role: {name: rr}", "3:27", "the role 'rr' was not found", "did you mean r?"),
         ("say: !vault x", "3:12", "must start with `$ANSIBLE_VAULT;`", "encrypt_string"),
-        ("say: !!set {a, b}", "3:12", "the tag '!!set' is not known", "must be quoted"),
+        ("say: !!set {a, b}", "3:12", "the YAML tag '!!set' is not known", "must be quoted"),
         ("say: x\nsay: y", "4:7", "the key say appears twice in one mapping; first at 3:7", "remove one"),
         ("say: {{ x }}", "3:12", "this value starts with an unquoted template", 'must be quoted: "{{ ... }}"'),
         ('say: "x', "3:12", "this quote is never closed", ""),
@@ -288,7 +288,7 @@ def test_values_that_were_merged_keep_their_places(stage: Stage) -> None:
         ("- {hosts: e1, tasks: [{import_role: {name: r, tasks_from: '{{ x }}'}}]}", "tasks_from: the name cannot"),
         ("- import_playbook: a.b.c.d", "playbooks of collections are not supported: a.b.c.d"),
         ("- {hosts: e1, tasks: [{say: 1, loop: [1], loop_control: {loop_var: '{{ x }}'}}]}", "`loop_var` needs a literal"),
-        ("- {hosts: e1, vars: {a: !!binary aGk=}}", "the tag '!!binary' is not known"),
+        ("- {hosts: e1, vars: {a: !!binary aGk=}}", "the YAML tag '!!binary' is not known"),
     ],
 )  # fmt: skip
 def test_unsupported_input_is_distinguished_from_invalid_input(

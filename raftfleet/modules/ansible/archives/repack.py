@@ -103,9 +103,8 @@ def _of_zip(source: Path) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
             elif stat.S_ISLNK(mode):
                 if entry.file_size > _LINK_LIMIT:
                     raise TaskError(
-                        f"the link {entry.filename!r} in the archive is too long",
-                        hint="the symlink's target is longer than a path can be. Check whether "
-                        "the zip file is damaged",
+                        f"the link {entry.filename!r} in the archive is too long: its target is longer than any valid path",
+                        hint="check whether the zip file is damaged",
                     )
                 info.type, info.linkname = tarfile.SYMTYPE, opened.read(entry).decode()
                 yield info, None

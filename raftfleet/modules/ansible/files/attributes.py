@@ -61,7 +61,8 @@ def resolve_mode(wanted: str | int, current: int, *, directory: bool = False) ->
         match = _CLAUSE.fullmatch(clause.strip())
         if match is None:
             raise TaskError(
-                f"{wanted!r} is not a file mode", hint='write "0644" in quotes, or u=rw,go=r'
+                f"{wanted!r} is not a file mode",
+                hint='write `mode` in octal digits and in quotes ("0644"), or in symbolic form (u=rw,go=r)',
             )
         for change in _CHANGE.finditer(match["changes"]):
             mode = _change(mode, match["who"], change["how"], change["what"], directory=directory)

@@ -73,7 +73,7 @@ def make_hard_link(
 def _require_force(path: str, current: RemoteFile, *, force: bool) -> None:
     if current.is_directory and not force:
         hint = "choose another `path`, or set `force: true` to replace the directory if it is empty"
-        raise TaskError(f"{path} is a directory and is not replaced by a link", hint=hint)
+        raise TaskError(f"{path} is a directory, so the link was not created", hint=hint)
     if not force:
         raise TaskError(f"{path} exists and is not a link", hint=_FORCE)
 

@@ -48,7 +48,7 @@ def reject_recursive_context(host: OnHost, arguments: Mapping[str, Any]) -> None
     """
     if (wanted := _given(arguments)) and host.run(_ENABLED).ok:
         raise TaskError(
-            f"cannot apply `{'` and `'.join(wanted)}` to several files: this module can set the SELinux context of a single file only",
+            f"cannot apply `{'` and `'.join(wanted)}` to several files: in raftfleet, this module can set the SELinux context of a single file only",
             hint="remove the SELinux arguments, and set the context in a later task: "
             "file: {path: ..., recurse: true, setype: ...}",
         )

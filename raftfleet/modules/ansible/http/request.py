@@ -187,8 +187,8 @@ def _translate_errors() -> Iterator[None]:
         yield
     except ForwardingError as error:
         raise TaskError(
-            f"{error.message}: HTTP requests are tunnelled through the SSH connection to the host",
-            hint="set AllowTcpForwarding yes in the host's sshd_config, or use command: curl -fsS URL",
+            f"{error.message}. The task needs it, because raftfleet tunnels HTTP requests through its SSH connection",
+            hint="set `AllowTcpForwarding yes` in that host's sshd_config, or replace the task with `command: curl -fsS URL`",
         ) from error
     except CertificateError as error:
         raise NoResponseError(error.message) from error
@@ -212,7 +212,7 @@ def content_of(response: HttpResponse, *, decompress: bool, max_bytes: int) -> b
             raise TaskError(
                 f"the HTTP response is larger than {max_bytes} bytes, which is the limit "
                 "for a response that is kept in memory",
-                hint="save it to a file instead: use get_url, or uri with dest",
+                hint="save it to a file instead: use `get_url`, or `uri` with `dest`",
             )
         chunks.append(chunk)
     content = b"".join(chunks)
