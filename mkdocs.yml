@@ -1,50 +1,92 @@
+# The manual as a site. `make docs` builds it into site/.
 site_name: raftfleet
+site_description: Failover drills for replicated systems
+strict: true
+use_directory_urls: false    # so that the site also opens from a file system
+hooks: [docs/site_hooks.py]
+exclude_docs: |
+  /site_hooks.py
+  __pycache__/
+
+validation:
+  omitted_files: warn
+  absolute_links: warn
+  unrecognized_links: warn
+  anchors: warn
+
+theme:
+  name: material
+  font: false                # the default fonts are loaded from another host
+  features: [content.code.copy, navigation.footer, navigation.tabs, navigation.sections, search.highlight]
+  palette:
+    - media: "(prefers-color-scheme: light)"
+      scheme: default
+    - media: "(prefers-color-scheme: dark)"
+      scheme: slate
+extra:
+  generator: false
+extra_css: [site.css]
+
+markdown_extensions:
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc: {permalink: true, toc_depth: 3}
 
 nav:
-  - index.md
+  - Home: index.md
+  - Tutorial: tutorial.md
   - Concepts:
       - concepts/drills.md
-      - concepts/members.md
+      - concepts/verdicts.md
+      - concepts/timing.md
       - concepts/safety.md
       - concepts/security.md
-      - concepts/timing.md
-      - concepts/verdicts.md
+      - concepts/members.md
+      - concepts/glossary.md
   - Guides:
-      - guides/attach.md
-      - guides/clusters.md
-      - guides/containers.md
-      - guides/endpoints.md
-      - guides/explore.md
-      - guides/hosts.md
-      - guides/install.md
-      - guides/kubernetes.md
-      - guides/limits.md
-      - guides/load.md
-      - guides/messaging.md
-      - guides/planned-operations.md
-      - guides/privileges.md
-      - guides/probes.md
-      - guides/prometheus.md
-      - guides/recommendations.md
-      - guides/repeat.md
-      - guides/run-drills.md
-      - guides/robustmq.md
-      - guides/clean-up.md
-      - guides/sandbox.md
-      - guides/secrets.md
-      - guides/serve.md
-      - guides/supervisors.md
-      - guides/troubleshooting.md
-      - guides/upgrade.md
-      - guides/validate.md
-      - guides/write-a-description.md
-      - guides/write-a-drill.md
-      - guides/write-a-workload.md
-      - guides/write-an-adapter.md
+      - Set up:
+          - guides/install.md
+          - guides/sandbox.md
+          - guides/attach.md
+          - guides/containers.md
+          - guides/kubernetes.md
+          - guides/robustmq.md
+          - guides/hosts.md
+          - guides/privileges.md
+          - guides/secrets.md
+      - Run drills:
+          - guides/run-drills.md
+          - guides/limits.md
+          - guides/repeat.md
+          - guides/endpoints.md
+          - guides/messaging.md
+          - guides/load.md
+          - guides/clusters.md
+          - guides/planned-operations.md
+          - guides/upgrade.md
+          - guides/explore.md
+          - guides/recommendations.md
+      - Stay safe:
+          - guides/production.md
+          - guides/probes.md
+          - guides/supervisors.md
+          - guides/clean-up.md
+          - guides/troubleshooting.md
+      - Automate:
+          - guides/validate.md
+          - guides/ci.md
+          - guides/prometheus.md
+          - guides/serve.md
+      - Extend:
+          - guides/write-a-drill.md
+          - guides/write-a-workload.md
+          - guides/write-a-description.md
+          - guides/write-an-adapter.md
   - Products:
+      - products.md
       - products/etcd.md
-      - products/galera.md
       - products/kafka.md
+      - products/galera.md
       - products/nats.md
       - products/patroni.md
       - products/rabbitmq.md
@@ -52,6 +94,7 @@ nav:
       - products/robustmq.md
       - products/vault.md
       - products/zookeeper.md
+      - published-defects.md
   - Reference:
       - reference/commands.md
       - reference/exit-codes.md
@@ -61,12 +104,10 @@ nav:
       - reference/inventory-variables.md
       - reference/description-keys.md
       - reference/metrics.md
-      - reference/ansible.md
-      - reference/clients.md
+      - reference/settings.md
       - reference/output.md
+      - reference/clients.md
+      - reference/ansible.md
       - reference/python.md
-  - Project:
-      - contributing.md
       - measurements.md
-      - products.md
-      - published-defects.md
+  - Contributing: contributing.md
