@@ -34,7 +34,6 @@ markdown_extensions:
 
 nav:
   - Home: index.md
-  - Tutorial: tutorial.md
   - Concepts:
       - concepts/drills.md
       - concepts/verdicts.md

@@ -1,5 +1,9 @@
 """MkDocs hooks that make the manual's links work on the site as they do in the repository."""
 
+# ruff: noqa: ANN001, ANN003, ANN201, ANN202, INP001 - MkDocs loads this file by its path
+
+from __future__ import annotations
+
 import re
 from pathlib import Path
 

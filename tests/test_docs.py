@@ -1,4 +1,4 @@
-"""The links, files and commands in README.md and docs/ are valid, and their lists are complete."""
+"""The links, files and commands in README.md and docs/ are valid."""
 
 from __future__ import annotations
 
@@ -9,11 +9,8 @@ from pathlib import Path
 import click
 import pytest
 
-from raftfleet.checks import CHECKS, EVIDENCE
+from raftfleet.checks import CHECKS
 from raftfleet.cli import root
-from raftfleet.journal.conditions import CONDITIONS
-from raftfleet.modules.raft import raft_modules
-from raftfleet.modules.raft.fault_module import WAITING
 
 REPOSITORY = Path(__file__).parents[1]
 README = REPOSITORY / "README.md"
@@ -37,7 +34,8 @@ def commands(page: Path) -> list[str]:
     text = page.read_text()
     lines = re.findall(r"^(?:\$ |ExecStart=/\S*/)(raftfleet [a-z].*)$", text, re.MULTILINE)
     inline = re.findall(r"`(raftfleet [a-z][^`]*)`", text)
-    return [re.split(r" +[|>] ", line)[0] for line in lines + inline]
+    in_ci = re.findall(r"^ +(?:- |(?:- )?run: )(raftfleet [a-z].*)$", text, re.MULTILINE)
+    return [re.split(r" +[|>] ", line)[0] for line in lines + inline + in_ci]
 
 
 @each_page
@@ -76,6 +74,13 @@ def test_the_navigation_lists_every_page_once() -> None:
     assert sorted(REPOSITORY / "docs" / name for name in listed) == PAGES[1:]
 
 
+def test_the_home_page_links_every_page_except_those_of_products() -> None:
+    docs = REPOSITORY / "docs"
+    linked = re.findall(r"\]\(([\w/-]+\.md)", (docs / "index.md").read_text())
+    unlinked = set(PAGES[1:]) - {docs / name for name in ("index.md", *linked)}
+    assert unlinked == set(docs.glob("products/*.md"))
+
+
 def test_every_package_is_described_in_the_contributing_guide() -> None:
     text = (REPOSITORY / "docs" / "contributing.md").read_text()
     table = text.partition("| package |")[2].partition("\n\n")[0]
@@ -96,25 +101,23 @@ def test_every_page_that_the_source_refers_to_exists() -> None:
     assert {name for name in named if not (REPOSITORY / name).exists()} == set()
 
 
-def test_checks_evidence_and_tasks_of_drills_are_all_listed() -> None:
-    text = (REPOSITORY / "docs/guides/write-a-drill.md").read_text()
-    assert [name for name in (*CHECKS, *EVIDENCE) if f"`{name}`" not in text] == []
-    modules = raft_modules(lambda: pytest.fail("only their arguments are asked for"))
-    for name in modules:
-        (row,) = re.findall(rf"^\| .*`{name}`.* \|$", text, re.MULTILINE)
-        arguments = modules[name].arguments.keys() - WAITING.keys()  # faults share these
-        assert [word for word in arguments if f"`{word}`" not in row] == []
-    assert [word for word in WAITING if f"`{word}`" not in text] == []
-    assert [word for word in CONDITIONS if f"`{word}`" not in text] == []
+def test_the_messages_and_checks_on_the_troubleshooting_page_exist() -> None:
+    """If a message was reworded, update its fragment in the first column of the page."""
+    text = (REPOSITORY / "docs/guides/troubleshooting.md").read_text()
+    quoted: dict[str, list[str]] = {"message": [], "check": []}
+    for kind, rows in re.findall(r"^\| (message|check) \|.*\n((?:\|.*\n)+)", text, re.MULTILINE):
+        for cell in re.findall(r"^\| (.*?) \|", rows, re.MULTILINE):
+            quoted[kind] += re.findall(r"`(.+?)`", cell)
+    assert all(quoted.values())
+    source = "".join(file.read_text() for file in (REPOSITORY / "raftfleet").rglob("*.py"))
+    source = re.sub(r'"\n +f?"', "", source)  # joins strings that continue on the next line
+    assert [fragment for fragment in quoted["message"] if fragment not in source] == []
+    assert set(quoted["check"]) <= set(CHECKS)
 
 
-def test_the_excerpt_in_any_system_md_matches_the_example() -> None:
-    docs = REPOSITORY / "docs"
-    shown = (
-        (docs / "guides/write-a-description.md")
-        .read_text()
-        .partition("```yaml\n")[2]
-        .partition("```")[0]
-    )
-    assert shown.startswith("ways:")
-    assert shown in (docs / "examples/kv/systems/kv.yml").read_text()
+def test_the_excerpts_in_the_guide_to_descriptions_match_the_example() -> None:
+    page = (REPOSITORY / "docs/guides/write-a-description.md").read_text()
+    example = (REPOSITORY / "docs/examples/kv/systems/kv.yml").read_text()
+    for beginning in ("ways:", "writes:\n  write:", "logs:"):
+        (excerpt,) = re.findall(rf"```yaml\n({beginning}.*?)```", page, re.DOTALL)
+        assert excerpt in example

@@ -157,6 +157,10 @@ def test_an_example_can_be_copied(example: Example, tmp_path: Path) -> None:
     elif isinstance(shown, dict) and all(name.startswith(VARIABLES) for name in shown):
         written = example.text.replace("{{ inventory_hostname }}", "n1")
         variables_work(yaml.safe_load(written))
+    elif example.text.startswith(("# .github/", "# .gitlab-ci")):
+        assert "raftfleet validate" in yaml.safe_dump(
+            shown
+        )  # tests/test_docs.py checks the options
     elif isinstance(shown, dict) and shown.keys() == {"drill"}:
         assert parse_declaration(shown["drill"], None).id == shown["drill"]["id"]
     elif isinstance(shown, dict) and shown.keys() == {"recommendations"}:

@@ -1,4 +1,4 @@
-# Recommended changes of etcd's options. docs/guides/recommendations.md documents the keys.
+# Recommended changes of etcd's options. docs/reference/description-keys.md documents the keys.
 #
 # The variables are `version`, `election_timeout` (milliseconds), `pre_vote` and `unsafe_no_fsync`. The last two hold the
 # option's value in lower case, and are empty if it is not set. A variable is undefined if the member's value is unknown.

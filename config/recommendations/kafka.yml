@@ -1,4 +1,4 @@
-# Recommended changes of Kafka's broker settings. docs/guides/recommendations.md documents the keys.
+# Recommended changes of Kafka's broker settings. docs/reference/description-keys.md documents the keys.
 #
 # The variables are `brokers` (their number), `kafka_replication_factor`, `kafka_min_insync_replicas` and
 # `kafka_unclean_election`. A variable is undefined if the broker did not report its value. A drill's topic has settings of

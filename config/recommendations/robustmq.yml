@@ -1,4 +1,4 @@
-# Recommended changes of RobustMQ's settings. docs/guides/recommendations.md documents the keys.
+# Recommended changes of RobustMQ's settings. docs/reference/description-keys.md documents the keys.
 #
 # The variables are `version` and `topic_replicas`. The election timeouts cannot be configured.
 recommendations:

@@ -1,4 +1,4 @@
-# MariaDB Galera. Every node accepts writes, so there is no leader. The keys are documented in docs/guides/write-a-description.md.
+# MariaDB Galera. Every node accepts writes, so there is no leader. The keys are documented in docs/reference/description-keys.md.
 about: MariaDB Galera
 driver: mysql
 
@@ -185,7 +185,7 @@ lacks:
   membership: nodes join and leave automatically
   switchover: Galera has no leader
 
-# Recommended changes of settings. docs/guides/recommendations.md documents the keys.
+# Recommended changes of settings. docs/reference/description-keys.md documents the keys.
 recommendations:
   suspect-timeout:
     setting: evs.suspect_timeout

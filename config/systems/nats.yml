@@ -256,7 +256,7 @@ stop: {signal: INT, within: nats_lame_duck_grace_period + nats_connections + 5, 
 # timeout.
 failover: {from: 2, to: 9, again: 9, hands_over: true}
 
-# Recommended changes of settings. docs/guides/recommendations.md documents the keys.
+# Recommended changes of settings. docs/reference/description-keys.md documents the keys.
 recommendations:
   sync-interval:
     setting: sync_interval

@@ -321,7 +321,7 @@ logs:
     - Loop time exceeded                                  # a busy host
     - Watchdog not supported
 
-# Recommended changes of settings. docs/guides/recommendations.md documents the keys.
+# Recommended changes of settings. docs/reference/description-keys.md documents the keys.
 recommendations:
   failsafe-mode:
     setting: failsafe_mode

@@ -241,7 +241,7 @@ failover:
   again: 1 + rabbitmq_poll_interval / 1000
   hands_over: true
 
-# Recommended changes of settings. docs/guides/recommendations.md documents the keys.
+# Recommended changes of settings. docs/reference/description-keys.md documents the keys.
 recommendations:
   poll-interval:
     setting: raft.adaptive_failure_detector.poll_interval

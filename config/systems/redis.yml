@@ -1,5 +1,5 @@
 # Redis or Valkey with Sentinels, which run on the servers' hosts or on separate hosts. The keys are documented in
-# docs/guides/write-a-description.md.
+# docs/reference/description-keys.md.
 about: Redis or Valkey with Sentinel
 driver: redis
 
@@ -266,7 +266,7 @@ failover:
   again: 2 * redis_failover_timeout + 1
   shares_terms: redis_masters > 1
 
-# Recommended changes of settings. docs/guides/recommendations.md documents the keys.
+# Recommended changes of settings. docs/reference/description-keys.md documents the keys.
 recommendations:
   down-after:
     setting: down-after-milliseconds

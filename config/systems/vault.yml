@@ -193,7 +193,7 @@ failover:
   stall: vault_client_timeout + 3
   hands_over: true
 
-# Recommended changes of settings. docs/guides/recommendations.md documents the keys.
+# Recommended changes of settings. docs/reference/description-keys.md documents the keys.
 recommendations:
   performance-multiplier:
     setting: performance_multiplier

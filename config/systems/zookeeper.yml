@@ -132,7 +132,7 @@ lacks:
   switchover: ZooKeeper has no command that transfers leadership
   maintenance: ZooKeeper takes and purges its snapshots automatically
 
-# Recommended changes of settings. docs/guides/recommendations.md documents the keys.
+# Recommended changes of settings. docs/reference/description-keys.md documents the keys.
 recommendations:
   sync-limit:
     setting: syncLimit

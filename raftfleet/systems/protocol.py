@@ -1073,7 +1073,7 @@ class Logs(Protocol):
     ``markers`` maps event names to substrings of the log messages that indicate those events. The
     events ``shutdown_requested`` and ``terminating`` are required: an exit counts as graceful only
     if both are logged, in either order. Add ``forced`` if the product kills itself when its
-    shutdown takes too long. docs/guides/write-a-description.md lists the other events.
+    shutdown takes too long. docs/reference/description-keys.md lists the other events.
     """
 
     markers: Mapping[str, str]

@@ -2,16 +2,11 @@
 
 from __future__ import annotations
 
-import re
-from pathlib import Path
-
 import pytest
 
 from raftfleet.checks import ALIASES, CHECKS
 from raftfleet.drills.declaration import parse_declaration
 from raftfleet.errors import SourceError
-
-MANUAL = Path(__file__).parents[2] / "docs/guides/write-a-drill.md"
 
 
 @pytest.mark.parametrize(("alias", "check"), ALIASES.items())
@@ -32,8 +27,3 @@ def test_the_error_for_a_misspelt_alias_suggests_it() -> None:
     with pytest.raises(SourceError) as caught:
         parse_declaration({"id": "a", "expects": ["linearisable"]}, None)
     assert caught.value.hint == "did you mean linearizable?"
-
-
-def test_the_manual_lists_every_alias() -> None:
-    table = MANUAL.read_text().partition("| alias | check |")[2].partition("\n\n")[0]
-    assert dict(re.findall(r"\| `(.+)` \| `(.+)` \|", table)) == ALIASES

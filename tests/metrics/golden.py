@@ -40,7 +40,7 @@ def _shortened(text: str) -> str:
     for line in text.splitlines():
         name, _, value = line.rpartition(" ")
         if "evidence" in name and 'kind="stops"' not in name and line[0] != "#":
-            continue  # what else is counted is told by docs/guides/write-a-drill.md and grows
+            continue  # what else is counted is told by docs/reference/checks.md and grows
         if "_bucket{" not in name or value != before or 'le="+Inf"' in name:
             kept.append(line)
         before = value if "_bucket{" in name and 'le="+Inf"' not in name else "0.0"

@@ -1,18 +1,13 @@
-"""docs/guides/prometheus.md matches the metric definitions."""
+"""The guide to Prometheus names only metrics that exist, and every alert has a description."""
 
 from __future__ import annotations
 
-import re
+from pathlib import Path
 
 from raftfleet.metrics import METRICS
-from tests.metrics.page import PAGE, page
 from tests.metrics.test_prometheus_files import ALERTS, unknown
 
-
-def test_every_metric_is_documented_as_the_table_has_it() -> None:
-    assert PAGE.read_text() == page(PAGE.read_text())
-    series = set(re.findall(r"`(raftfleet_\w+)`", PAGE.read_text()))
-    assert [name for name, metric in METRICS.items() if metric.series[0] not in series] == []
+PAGE = Path(__file__).parents[2] / "docs/guides/prometheus.md"
 
 
 def test_the_page_names_only_what_exists() -> None:

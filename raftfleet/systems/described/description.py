@@ -518,7 +518,7 @@ class MaintenanceSection(Record, frozen=True):
 
 
 class Description(Record, frozen=True):
-    """A validated YAML system description. docs/guides/write-a-description.md documents its keys.
+    """A validated YAML system description. docs/reference/description-keys.md documents its keys.
 
     Attributes:
         variables: The product's inventory variables, with their defaults.

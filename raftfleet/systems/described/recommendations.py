@@ -1,7 +1,7 @@
 """Reads and evaluates the rules that recommend better values for a product's settings.
 
 The rules are under `recommendations` in a YAML system description. An adapter that is written in
-Python has them in `config/recommendations/NAME.yml`. docs/guides/recommendations.md documents the keys.
+Python has them in `config/recommendations/NAME.yml`. docs/reference/description-keys.md documents the keys.
 """
 
 from __future__ import annotations
