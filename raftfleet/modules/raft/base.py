@@ -89,6 +89,23 @@ class RaftModule(TaskModule):
             f"the adapter of {self.control.system.name} does not implement `{part}`"
         )
 
+    def skip_without_writes(self) -> Result:
+        """Return a "skipped" result for a task that needs key-value writes or running producers.
+
+        Outside a drill, on a product that has only messaging, this raises `TaskError` instead.
+        """
+        system = self.control.system
+        if not system.messaging:
+            return self.skip_unsupported("writes")
+        problem = (
+            f"{system.name} has no key-value writes, so this task uses a drill's message "
+            "producers, but none is running"
+        )
+        hint = "put the task into a play with `drill:`, and run that drill with `--messaging`"
+        if not self.control.in_drill:
+            raise TaskError(f"{self.name}: {problem}", hint=hint)
+        return self.skipped(f"{problem}. Run the drill with `--messaging`")
+
     def skipped(self, reason: str) -> Result:
         """Return a "skipped" task result with ``reason`` as its message.
 

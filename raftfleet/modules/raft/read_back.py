@@ -40,7 +40,7 @@ class RaftReadBack(RaftModule):
         """Count the acknowledged writes that are missing from each node's local data."""
         control = self.checked_control(context)
         if control.system.writes is None and not control.writes.only_messages:
-            return self.skip_unsupported("writes")
+            return self.skip_without_writes()
         if context.check_mode:
             return Result(values={"lacks": {}, "at_rest": True})
         alone = control.writes.without_quorum()

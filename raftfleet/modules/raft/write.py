@@ -51,7 +51,7 @@ class RaftWrite(RaftModule):
         control, count = self.checked_control(context), arguments["count"]
         writes = control.system.writes
         if writes is None and not control.writes.only_messages:
-            return self.skip_unsupported("writes")
+            return self.skip_without_writes()
         if count < 1:
             raise TaskError(
                 f"`count`, the number of writes to send, must be at least 1, not {count}"
