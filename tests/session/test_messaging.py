@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from raftfleet import redaction
-from raftfleet.errors import UsageError
+from raftfleet.errors import SourceError, UsageError
 from raftfleet.plan.dry_run import dry_run
 from raftfleet.session import RunOptions, Session
 from raftfleet.session.shipped_drills import Step
@@ -21,6 +21,9 @@ if TYPE_CHECKING:
 
 FAKE = "tests.workload.messaging.fake_broker"
 CRASH = Step(shipped("playbooks", "crash.yml"))
+ONLY_MESSAGES = STORE.partition("writes:")[0] + (
+    f"messaging: {{own: {{port: 9, client: '{FAKE}:FakeClient', default: true}}}}"
+)
 
 
 @pytest.fixture(autouse=True)
@@ -128,9 +131,33 @@ def test_a_product_with_only_messages_skips_no_task_that_writes(tmp_path: Path) 
         f"- {{hosts: raft, gather_facts: false, drill: {{id: d, expects: [progress]}}, tasks: {tasks}}}"
     )
     (tmp_path / "systems").mkdir()
-    messaging = f"messaging: {{own: {{port: 9, client: '{FAKE}:FakeClient', default: true}}}}"
-    (tmp_path / "systems/store.yml").write_text(STORE.partition("writes:")[0] + messaging)
+    (tmp_path / "systems/store.yml").write_text(ONLY_MESSAGES)
     with session_with(tmp_path, raft_system="store") as session:
         (plan,) = dry_run(session, [Step(drill)])
     assert (plan.skipped, plan.failures) == ({}, [])
     assert any("produce and consume messages with own" in str(step) for step in plan.actions)
+
+
+def test_without_its_producers_a_product_with_only_messages_explains_raft_write(
+    tmp_path: Path,
+) -> None:
+    (tmp_path / "systems").mkdir()
+    (tmp_path / "systems/store.yml").write_text(ONLY_MESSAGES)
+    play = "- {hosts: raft, gather_facts: false, tasks: [raft_write: {count: 3}]%s}"
+    (tmp_path / "play.yml").write_text(play % "")
+    (tmp_path / "drill.yml").write_text(play % ", drill: {id: d, expects: [starts]}")
+    with session_with(tmp_path, raft_system="store") as session:
+        outside, inside = dry_run(session, [Step(tmp_path / f"{n}.yml") for n in ("play", "drill")])
+    problem = "store has no key-value writes, so this task uses a drill's message producers"
+    assert problem in str(outside.failures)
+    assert problem in str(inside.skipped)
+    assert not inside.failures
+
+
+@pytest.mark.parametrize("name", ["raft_messaging", "raft_endpoints", "raft_probes"])
+def test_a_cluster_setting_in_a_plays_vars_is_refused(tmp_path: Path, name: str) -> None:
+    play = "- hosts: raft\n  drill: {id: d, expects: [starts]}\n  vars:\n    %s: {}\n  tasks: []"
+    (drill := tmp_path / "drill.yml").write_text(play % name)
+    with session_with(tmp_path) as session, pytest.raises(SourceError) as raised:
+        session.prepare([Step(drill)])
+    assert f"drill.yml:4:5: `{name}` has no effect in a play's `vars:`" in str(raised.value)
