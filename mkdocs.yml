@@ -2,7 +2,7 @@
 site_name: raftfleet
 site_description: Failover drills for replicated systems
 strict: true
-use_directory_urls: false    # so that the site also opens from a file system
+use_directory_urls: false    # so that the pages also open from a file system
 hooks: [docs/site_hooks.py]
 exclude_docs: |
   /site_hooks.py

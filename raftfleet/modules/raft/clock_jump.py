@@ -26,11 +26,14 @@ _MIN_OFFSET, _MAX_OFFSET = 5, 10**9
 class RaftClockJump(FaultModule):
     """Shift the wall clock of nodes forward or back, and restore it later.
 
-    Only the node's processes see the shift. The host's clock and monotonic timers are not affected.
+    Only the node's processes see the shift. The host's clock and the monotonic clock do not change.
     In a drill, the task fails if the fault would break the quorum. If raftfleet is killed, the
     hosts undo the fault automatically.
 
-    Restarting a node also ends the fault.
+    Restarting a node also ends the fault. Relative timeouts are unaffected, but a wait until an
+    absolute time ends too late or too early. The jump is confirmed from the Date header of the
+    node's status responses. That is not possible for a system that is described in YAML, or whose
+    status is not read over HTTP, so a drill is inconclusive there.
 
     Arguments:
         node: The target nodes (required).
