@@ -296,7 +296,7 @@ class DryRunCluster:
     def transport(self, name: str) -> Transport:
         """Raise `UnreachableError`, because a dry run does not connect to hosts."""
         raise UnreachableError(
-            f"{name}: this task needs a connection to the host, but a dry run does not connect to hosts",
+            f"this task needs a connection to {name}, but a dry run does not connect to hosts",
             hint="`--plan` cannot predict this task. It runs normally in a real drill",
         )
 
@@ -569,8 +569,9 @@ class DryRunCluster:
         """Raise `TaskError` if removing this member would break the quorum."""
         left = self._voters - {name}
         if len(left.intersection(self.view.up)) < majority(len(left)):
+            down = ", ".join(sorted(left.difference(self.view.up))) or "none"
             raise TaskError(
-                f"removing {name} would cost the quorum: too few of the remaining voters are up",
+                f"removing {name} would cost the quorum: too few of the remaining voters would be up (down at that point: {down})",
                 hint="start the voters that are down before removing a member",
             )
 

@@ -43,8 +43,12 @@ def load(name: str = "raftfleet") -> Sandbox:
     sandbox = state.read(name)
     remedy = f"recreate it: raftfleet sandbox down --name {name}, then raftfleet sandbox up --name {name}"
     if sandbox is None or sandbox.phase is not Phase.UP:
-        phase = sandbox.phase.value if sandbox else "unreadable"
-        raise SandboxError(f"sandbox {name} is not up (state: {phase})", hint=remedy)
+        phases = {
+            Phase.MAKING: "its creation has not finished",
+            Phase.GOING: "its removal has not finished",
+        }
+        reason = phases[sandbox.phase] if sandbox else "its state file is unreadable"
+        raise SandboxError(f"sandbox {name} is not up: {reason}", hint=remedy)
     if dead := [host.name for host in sandbox.hosts if not _is_alive(name, host)]:
         raise SandboxError(
             f"sandbox {name} has hosts that are no longer running: {', '.join(dead)}", hint=remedy
@@ -79,8 +83,8 @@ def join(variables: Iterable[Mapping[str, object]]) -> None:
     check_name(names[0])
     if not owner.ROOTLESS:
         raise SandboxError(
-            f"sandbox {names[0]} of this inventory belongs to an unprivileged user",
-            hint="run the command as that user, or create a sandbox as root: "
+            f"this inventory's sandbox {names[0]} belongs to an unprivileged user, and cannot be used as root",
+            hint="run the command as that user (without sudo), or create a separate sandbox as root: "
             f"raftfleet sandbox up --name {names[0]}",
         )
     rootless.join(names[0])

@@ -88,7 +88,7 @@ class SandboxHost(msgspec.Struct, frozen=True):
         """
         if self.init is None:
             raise SandboxError(
-                f"sandbox host {self.name} was never started, so it has no init process",
+                f"sandbox host {self.name} was never started",
                 hint="recreate the sandbox: `raftfleet sandbox down`, then `raftfleet sandbox up`",
             )
         return self.init.pid

@@ -90,7 +90,7 @@ def end(processes: Iterable[Process]) -> list[Process]:
             waiter.register(descriptor, select.POLLIN)
             if not waiter.poll(_TIMEOUT * 1000):
                 raise SandboxError(
-                    f"process {process.pid} is still running {_TIMEOUT:g} s after SIGKILL",
+                    f"the sandbox's process {process.pid} is still running {_TIMEOUT:g} s after SIGKILL",
                     hint=f"it may be frozen or blocked on a device: see /proc/{process.pid}/stack",
                 )
     finally:
@@ -155,7 +155,7 @@ def kill_tagged(sandbox: str) -> set[str]:
         left = find_tagged(sandbox)
         end(left)
         hosts.update(left.values())
-        return f"{len(left)} processes" if left else None
+        return f"{len(left)} processes still running" if left else None
 
     until(check, seconds=_TIMEOUT, what=f"the exit of all processes of sandbox {sandbox}")
     return hosts

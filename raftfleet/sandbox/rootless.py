@@ -60,7 +60,7 @@ def user_lock(*, seconds: float = 30.0) -> Iterator[int]:
         return None
 
     try:
-        until(check, seconds=seconds, what="the sandbox lock of this user")
+        until(check, seconds=seconds, what="the lock on your sandboxes")
         yield descriptor
     finally:
         os.close(descriptor)
@@ -116,7 +116,7 @@ def stop(name: str) -> set[str]:
         # The parent unshare(1) process has an unreadable environment, so its tag cannot be found.
         waiting = [identify(parent(keeper.pid)) for keeper in keepers if _is_init(keeper)]
         end([*keepers, *filter(None, waiting), *left])
-        return f"{len(keepers) + len(left)} processes" if keepers or left else None
+        return f"{len(keepers) + len(left)} processes still running" if keepers or left else None
 
     until(check, seconds=_TIMEOUT, what=f"the exit of all processes of sandbox {name}")
     return hosts
@@ -185,7 +185,7 @@ def join(name: str) -> None:
                 reason = os.strerror(ctypes.get_errno())
                 raise SandboxError(
                     f"cannot join the {kind} namespace of sandbox {name}: {reason}",
-                    hint="only a single-threaded process can join, so call join() before starting threads",
+                    hint="Linux lets only a single-threaded process join. In Python, open the `Session` or call `raftfleet.sandbox.join` before starting any thread",
                 )
         finally:
             os.close(descriptor)

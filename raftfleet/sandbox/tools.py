@@ -61,7 +61,7 @@ def require_systemd() -> None:
     """Raise SandboxError if sandbox hosts cannot run systemd as PID 1 on this machine."""
     if owner.ROOTLESS or owner.INSIDE:
         raise SandboxError(
-            "hosts with systemd need root: rootless hosts cannot have cgroups",
+            "sandbox hosts with systemd need root, because an unprivileged user cannot create their cgroups",
             hint="run the same command as root (sudo), or omit --init systemd",
         )
     problems = [] if Path(_SYSTEMD).exists() else [(f"{_SYSTEMD} is missing", _SYSTEMD_APT)]
@@ -108,7 +108,7 @@ def _kernel_problems() -> Iterator[tuple[str, str]]:
         yield "the kernel does not support overlayfs", "use a kernel with CONFIG_OVERLAY_FS"
     if os.path.ismount("/usr"):
         yield (
-            "/usr is a separate file system, but hosts can see only the root file system",
+            "/usr is a separate file system, but sandbox hosts can see only the root file system",
             "use a machine with /usr on the root file system",
         )
 
@@ -160,7 +160,7 @@ def _running(argv: Sequence[str], lock_fd: int) -> Iterator[subprocess.Popen[str
         process = _start(argv, lock_fd)
     except FileNotFoundError:
         raise SandboxError(
-            f"cannot set up or remove a sandbox, because of missing binaries: {argv[0]}",
+            f"cannot set up or remove a sandbox: the binary {argv[0]} is not installed on this machine",
             hint=APT_LINE,
         ) from None
     with process:

@@ -85,8 +85,8 @@ def require_protection(address: Address, web: WebConfig) -> None:
     missing = "credentials" if web.tls else "TLS and credentials"
     raise UsageError(
         f"--listen {address} is reachable from other machines and requires {missing}",
-        hint="pass a --web-config file with tls_server_config and basic_auth_users (or "
-        "RequireAndVerifyClientCert), or listen on 127.0.0.1 behind a proxy or a tunnel",
+        hint="pass a `--web-config` file that sets `tls_server_config`, and either `basic_auth_users` or "
+        "`client_auth_type: RequireAndVerifyClientCert`. Or listen on 127.0.0.1 behind a proxy or a tunnel",
     )
 
 

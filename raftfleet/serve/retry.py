@@ -83,8 +83,8 @@ class RetryingTransport(WrappedTransport):
     def _connected(self, timeout: float) -> Iterator[None]:
         if not self._lock.acquire(timeout=timeout):
             raise UnreachableError(
-                f"{self.host}: a connection attempt is still in progress after {timeout:g} s",
-                hint="check that the host is reachable over SSH",
+                f"{self.host}: the attempt to connect over SSH is still in progress after {timeout:g} s",
+                hint="check that the host is up and sshd is running",
             )
         try:
             if self.error is not None and self._clock.monotonic() < self._next_attempt:

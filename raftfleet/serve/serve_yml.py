@@ -89,7 +89,7 @@ def read_settings(path: Path) -> Settings:
         schedule = _scheduled(item, zone, mark)
         if any(schedule.name == other.name for other in schedules):
             raise SourceError(
-                f"there are two schedules named {schedule.name}",
+                f"there are two schedules named `{schedule.name}`",
                 schedule.mark,
                 hint="give each schedule a unique `name:`, which is its label in metrics",
             )
@@ -197,7 +197,9 @@ class _Reader:
             return Every(self.duration("every", _SHORTEST_EVERY, _SHORTEST_EVERY))
         given = self.given["cron"]
         if not isinstance(given, str):
-            raise self.wrong("cron", "a string of five fields", "cron: '15 3 * * 1-5'")
+            raise self.wrong(
+                "cron", "a string of five fields", "for example `cron: '15 3 * * 1-5'`"
+            )
         try:
             return Cron(str(given), zone)
         except ValueError as error:
@@ -219,7 +221,7 @@ class _Reader:
             hint = (
                 f"did you mean {suggestion}?"
                 if suggestion
-                else "a name such as Europe/Berlin or UTC"
+                else "use a name such as Europe/Berlin or UTC"
             )
             raise self.wrong("time_zone", "a time zone", hint) from None
 
@@ -229,7 +231,9 @@ class _Reader:
         seconds = seconds_in(given)
         if seconds is None or not minimum <= seconds < math.inf:
             more = f" of at least {minimum:g} s" if minimum else ""
-            raise self.wrong(key, f"a duration{more}", "30s, 15m, 6h, 1d, or a number of seconds")
+            raise self.wrong(
+                key, f"a duration{more}", "write it like 30s, 15m, 6h, 1d, or a number of seconds"
+            )
         return seconds
 
     def count(self, key: str) -> int | None:

@@ -94,7 +94,7 @@ def serve(options: ServeOptions) -> ExitCode:
 def _address(options: ServeOptions) -> Address:
     if options.run.limit:
         raise UsageError(
-            "serve monitors the whole cluster, so --limit cannot be used with it",
+            "`raftfleet serve` monitors the whole cluster, so --limit cannot be used with it",
             hint="leave out --limit. To select one of several clusters, use --cluster NAME",
         )
     return Address.of(options.listen)
@@ -150,7 +150,7 @@ def _read_web_config(options: ServeOptions) -> WebConfig:
 
 def _read_settings(path: Path | None) -> Settings:
     if path is not None and not path.is_file():
-        hint = f"`--config` expects a settings file in the format of {_DEFAULT_CONFIG}"
+        hint = f"check the path in `--config`, or omit the option to use {_DEFAULT_CONFIG}"
         raise UsageError(f"the settings file {path} does not exist", hint=hint)
     if path is None and not _DEFAULT_CONFIG.is_file():
         return Settings()
@@ -340,8 +340,8 @@ class _Server:
         watched = [node.identity for node in self._files.session.fleet.nodes]
         if [node.identity for node in session.fleet.nodes] != watched:
             raise UsageError(
-                "the nodes in the inventory have changed since serve loaded it",
-                hint="send SIGHUP (systemctl reload) to make serve reload the inventory",
+                "the nodes in the inventory have changed since `raftfleet serve` loaded it, so the scheduled drill did not run",
+                hint="send SIGHUP (systemctl reload) to make it reload the inventory",
             )
         steps = [
             replace(step, extra_vars={**step.extra_vars, **schedule.variables})

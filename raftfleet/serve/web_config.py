@@ -190,7 +190,7 @@ def _chain(context: ssl.SSLContext, given: MarkedDict, directory: Path) -> None:
     def no_password() -> str:
         raise UsageError(
             f"the TLS `key_file` {key} is encrypted",
-            hint="use an unencrypted key, because serve cannot prompt for a passphrase",
+            hint="use an unencrypted key, because `raftfleet serve` cannot prompt for a passphrase",
         )
 
     context.load_cert_chain(certificate, key, password=no_password)
@@ -206,7 +206,7 @@ def _load(given: MarkedDict, key: str, load: Any) -> None:
     except (OSError, ssl.SSLError) as error:
         reason = getattr(error, "reason", None) or error.strerror or str(error)
         raise SourceError(
-            f"{key} cannot be used: {reason}",
+            f"cannot load `{key}` for TLS: {reason}",
             given.value_mark(key),
             hint="use PEM files: the certificate with its chain, and the matching private key",
         ) from None
@@ -239,7 +239,7 @@ def _users(config: MarkedDict) -> dict[str, bytes]:
         mark = given.value_mark(name)
         if not isinstance(hashed, str) or not _BCRYPT.fullmatch(hashed):
             raise SourceError(
-                f"the password of {name} is not a bcrypt hash",
+                f"the password of the user {name} in `basic_auth_users` is not a bcrypt hash",
                 None if mark is None else type(mark)(mark.file, mark.line, mark.column),
                 hint="generate one with htpasswd -nBC 10 '' (Debian package: apache2-utils)",
             )

@@ -34,7 +34,7 @@ def cluster_variable(fleet: Fleet, name: str) -> tuple[object, Mark | None]:
     for other, other_value in others:
         if other_value != value:
             raise UsageError(
-                f"`{name}` differs between the nodes {first} and {other}",
-                hint=f"set it once, in the variables of the inventory group {fleet.group}",
+                f"`{name}` differs between the nodes {first} and {other}, but must be the same for the whole cluster",
+                hint=f"set it once, in the variables of the inventory group `{fleet.group}`",
             )
     return value, mark_of(fleet.hosts[first].variables.get(name))

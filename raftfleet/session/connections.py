@@ -87,7 +87,7 @@ class Connections:
         before = attempts.count
         if not attempts.lock.acquire(timeout=min(deadline.left, threading.TIMEOUT_MAX)):
             raise UnreachableError(
-                f"{host.name}: timed out while waiting for the connection to this host to open",
+                f"{host.name}: timed out while waiting for the SSH connection to open",
                 hint="check with `raftfleet ping` that the host is reachable over SSH",
             )
         try:

@@ -43,7 +43,7 @@ def check_default_system(fleet: Fleet, transports: Mapping[str, Transport]) -> N
     if hosts and DEFAULT not in hosts:
         found = "; ".join(f"{name} on {', '.join(sorted(hosts[name]))}" for name in sorted(hosts))
         raise UsageError(
-            f"the inventory does not set `raft_system`, and its hosts do not run {DEFAULT}. Found: {found}",
-            hint="run `raftfleet init -i INVENTORY`, and pass the file that it writes as a second `-i`. "
-            f"To deploy {DEFAULT} on these hosts, set `raft_system: {DEFAULT}`",
+            f"the inventory does not set `raft_system`, and its hosts do not run {DEFAULT}, the default product. Found: {found}",
+            hint="to test what is running, run `raftfleet init -i INVENTORY`, and pass the file that it writes as a second `-i`. "
+            f"To deploy {DEFAULT} on these hosts instead, set `raft_system: {DEFAULT}`",
         )

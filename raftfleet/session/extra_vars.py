@@ -69,7 +69,8 @@ def _pairs(text: str) -> dict[str, str]:
         name, equals, value = word[1].partition("=")
         if not equals or not name.isidentifier():
             raise UsageError(
-                f"-e {word[1]}: must be name=value", hint="or JSON: -e '{\"name\": true}'"
+                f"-e {word[1]}: must be name=value",
+                hint="put a value with spaces in quotes, or use JSON: -e '{\"name\": true}'",
             )
         if re.fullmatch(_QUOTED, value, re.DOTALL):
             value = value[1:-1]

@@ -60,7 +60,7 @@ def no_nodes(group: str, known: Iterable[str] = ()) -> UsageError:
         f"the inventory has no hosts in group {group!r}, so there is no cluster",
         hint=f"did you mean -e raft_group={close}?"
         if close
-        else "add the hosts to an inventory group named raft, or select their group with -e raft_group=NAME",
+        else "add the hosts to an inventory group named `raft`, or select their group with -e raft_group=NAME",
     )
 
 
@@ -230,7 +230,7 @@ class Fleet:
         if self._is_mixed():
             systems = " and ".join(sorted(self._finder.systems_in(self.group)))
             return UsageError(
-                f"the inventory group {self.group!r} is not one cluster: its hosts run {systems}",
+                f"the inventory group {self.group!r} is not one cluster: its hosts run different products, {systems}",
                 hint=several_clusters(self.clusters).hint,
             )
         return no_nodes(self.group, self.inventory.groups)
@@ -347,7 +347,7 @@ class Fleet:
             warn(
                 f"the inventory groups {', '.join(cluster.name for cluster in self.clusters)} run the "
                 "same product, so they are treated as one cluster. If they are separate clusters, "
-                "select one with `--cluster NAME`. To silence this warning, set `raft_cluster` on the groups"
+                "select one with `--cluster NAME`. To silence this warning, set `raft_cluster` on each group: the same name joins them, and different names separate them"
             )
         if self.assumes_system:
             warn(

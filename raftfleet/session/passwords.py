@@ -137,7 +137,7 @@ def _login_password(
     option = "--connection-password-file" if kind == "SSH" else "--become-password-file"
     if ask and file:
         raise UsageError(
-            f"the {kind} password is to be read both from a prompt and from a file",
+            f"the options ask for the {kind} password both at a prompt and from a file",
             hint=f"use either `{'-k' if kind == 'SSH' else '-K'}` or `{option}`",
         )
     if ask:

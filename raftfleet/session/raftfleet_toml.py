@@ -122,7 +122,7 @@ def _refuse_unknown(table: Mapping[str, Any], known: Sequence[str], path: Path, 
     for word in table:
         if word not in known:
             close = nearest(word, known)
-            hint = f"did you mean {close}?" if close else f"settings: {', '.join(known)}"
+            hint = f"did you mean {close}?" if close else f"known settings: {', '.join(known)}"
             raise SourceError(f"unknown setting {word!r}", _mark(path, text, word), hint=hint)
 
 
@@ -160,7 +160,7 @@ def _refuse_writable_by_others(path: Path) -> None:
         writable = status.st_mode & stat.S_IWOTH and not status.st_mode & stat.S_ISVTX
         if writable or status.st_uid not in {0, os.geteuid()}:
             raise UsageError(
-                f"{path} is not used: {checked} is world-writable or belongs to another user",
+                f"refusing to read {path}, because {checked} is world-writable or belongs to another user",
                 hint=f"another user could make raftfleet run their code through this file. Check the owner, and run `chmod o-w {checked}`",
             )
 
@@ -197,7 +197,7 @@ def _limit(name: str, value: object, path: Path, text: str) -> TimeLimit:
         return named_limit(name, value, f"{name} = {value} in {SETTINGS}")
     except UsageError as error:
         raise SourceError(
-            f"{name} must be a duration above 0", _mark(path, text, name), hint=error.hint
+            f"`{name}` must be a duration above 0", _mark(path, text, name), hint=error.hint
         ) from None
 
 
@@ -205,7 +205,7 @@ def _inventory(value: object, folder: Path, path: Path, text: str) -> tuple[Path
     named = [value] if isinstance(value, str) else value
     if not isinstance(named, list) or not all(isinstance(item, str) and item for item in named):
         raise SourceError(
-            "inventory must be a file or a list of files",
+            "`inventory` must be a file or a list of files",
             _mark(path, text, "inventory"),
             hint='write it like this: inventory = "hosts.yml"',
         )
@@ -217,7 +217,7 @@ def _runs(value: object, folder: Path, path: Path, text: str) -> Path | None:
         return None
     if not isinstance(value, str) or not value:
         raise SourceError(
-            "runs must be a directory",
+            "`runs` must be the path of a directory",
             _mark(path, text, "runs"),
             hint='give the path under which runs are stored, like this: runs = "runs"',
         )
@@ -227,7 +227,7 @@ def _runs(value: object, folder: Path, path: Path, text: str) -> Path | None:
 def _folders(value: object, folder: Path, path: Path, text: str) -> tuple[Path, ...]:
     if not isinstance(value, list) or not all(isinstance(part, str) for part in value):
         raise SourceError(
-            "modules must be a list of directories",
+            "`modules` must be a list of directories",
             _mark(path, text, "modules"),
             hint='write it like this: modules = ["modules/"]',
         )

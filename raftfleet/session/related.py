@@ -79,7 +79,7 @@ class RelatedClusters:
         group = self._store_group
         if group not in self._selected.inventory.groups:
             raise UsageError(
-                f"the inventory has no group {group!r}, so the DCS of {self._selected.group} is unknown",
+                f"the inventory has no group {group!r}, so the DCS hosts of the cluster `{self._selected.group}` are unknown",
                 hint="add the hosts of the DCS (the configuration store) to an inventory group named `store`, or set `store_group` to their group",
             )
         return self.control(group)
@@ -127,7 +127,7 @@ class RelatedClusters:
                 first, first_zone = zones.setdefault(machine, (name, zone))
                 if first_zone != zone:
                     raise UsageError(
-                        f"{first} and {name} are the same host ({machine}), but their `raft_zone` is {first_zone} and {zone}",
+                        f"{first} and {name} are the same host ({machine}), but they have different values of `raft_zone`: {first_zone} and {zone}",
                         hint="give them the same `raft_zone`, or set it on only one of them",
                     )
         placements = tuple(

@@ -104,7 +104,7 @@ def continue_series(runs: Path, request: Request, begin: str = "--repeat 50") ->
             if was != now:
                 option = f"with {name} {was}" if was else f"without {name}"
                 raise UsageError(
-                    f"cannot continue the series {folder.name} with different options: "
+                    f"cannot continue the series of repeated runs {folder.name} with different options: "
                     f"it was started {option}",
                     hint="use the same options, or omit `--continue` to start a new series",
                 )
@@ -112,7 +112,7 @@ def continue_series(runs: Path, request: Request, begin: str = "--repeat 50") ->
         write_file(folder / SERIES, msgspec.json.encode(again))
         return folder
     raise UsageError(
-        f"there is no series of {request.drills} in {runs} to continue",
+        f"there is no series of repeated `{request.drills}` runs to continue in the directory {runs}",
         hint=f"start one with {begin}",
     )
 

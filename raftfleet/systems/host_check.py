@@ -144,12 +144,12 @@ def _program(needs: Needs, facts: _HostFacts, program: Artifact) -> Iterator[Pro
     name, machine = needs.node, facts.first("machine")
     if program.architecture not in (None, machine):
         yield Problem(
-            f"{name}: the binary is built for {program.architecture}, but its host is {machine}",
+            f"{name}: the binary to deploy is built for {program.architecture}, but the host's architecture is {machine}",
             f"set {needs.program_setting} for {name} to a build for {machine}",
         )
     if program.interpreted and "python3" not in facts.all("tool"):
         yield Problem(
-            f"{name}: the executable is a Python script, but its host has no python3",
+            f"{name}: the executable to deploy is a Python script, but the host has no python3",
             "install Python on the host, for example with `apt-get install python3-minimal`",
         )
 
@@ -158,8 +158,8 @@ def _directories(needs: Needs, facts: _HostFacts) -> Iterator[Problem]:
     name = needs.node
     for path in facts.all("foreign"):
         yield Problem(
-            f"{name}: {path} exists, is not empty and was not created by raftfleet (no {MARKER} in it)",
-            f"choose another directory, or allow raftfleet to use it: touch {path}/{MARKER}",
+            f"{name}: the node's directory {path} is not empty and was not created by raftfleet (no {MARKER} in it)",
+            f"choose another directory, or allow raftfleet to use and erase it: touch {path}/{MARKER}",
         )
     for path in facts.all("file"):
         yield Problem(
@@ -168,7 +168,7 @@ def _directories(needs: Needs, facts: _HostFacts) -> Iterator[Problem]:
         )
     for path in facts.all("readonly"):
         yield Problem(
-            f"{name}: no permission to write to {path}, where {needs.home} would be created",
+            f"{name}: no permission to write to {path}, where the node's directory {needs.home} would be created",
             "log in as another user, or set ansible_become: true",
         )
 

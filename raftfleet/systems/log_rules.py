@@ -78,12 +78,12 @@ def _rule(entry: Any) -> LogRule:
     try:
         rule = msgspec.convert(plain, LogRule)
     except msgspec.ValidationError as error:
-        raise SourceError(f"rule {entry['name']}: {error}", mark) from None
+        raise SourceError(f"the log rule {entry['name']} is invalid: {error}", mark) from None
     if not (rule.levels or rule.target or rule.message):
         raise SourceError(
-            f"rule {rule.name} would match every line",
+            f"the log rule {rule.name} would match every line",
             mark,
-            hint="restrict the log rule with message, target or levels",
+            hint="restrict the log rule with `message`, `target` or `levels`",
         )
     return rule
 
@@ -93,10 +93,10 @@ def _value(key: str, value: Any, mark: Mark | None) -> Any:
     if key in _LISTS:
         words = value if isinstance(value, list) else [value]
         for word in words:
-            _check_choice(word, _LISTS[key], f"valid value for {key}", mark_of(word) or at)
+            _check_choice(word, _LISTS[key], f"valid value for `{key}`", mark_of(word) or at)
         return [str(word) for word in words]
     if key == "judge":
-        _check_choice(value, LogVerdict, "valid value for judge", at)
+        _check_choice(value, LogVerdict, "valid value for `judge`", at)
     if key == "message":
         _check_regex(value, at)
     return value

@@ -198,7 +198,7 @@ class CommandTransport(abc.ABC):
                 hint=_sudo_hint(reason, self._sudo_password),
             )
         return UnreachableError(
-            f"{self._host}: the login shell did not run the command"
+            f"{self._host}: the SSH login succeeded, but the login shell did not run raftfleet's command"
             + (f". Its output was: {output}" if output else ""),
             hint="check that the login user (`ansible_user`) has a normal shell, not "
             "`nologin`, and that its SSH key is not restricted to a forced command",
@@ -246,8 +246,7 @@ class CommandTransport(abc.ABC):
             return
         if not in_time:
             raise UnreachableError(
-                f"{self._host}: a command was sent to the host, but did not start before "
-                "the timeout",
+                f"{self._host}: a command was sent over SSH, but did not start before the timeout",
                 hint="check the load on the host, and whether its login shell or sudo hangs",
             )
         outcome = running.outcome()

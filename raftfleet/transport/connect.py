@@ -90,7 +90,7 @@ def _connect_with_retries(
                 reason = f"no answer within {deadline.seconds:.3g} s" if timed_out else None
                 if timed_out and options.jump is not None and isinstance(error, TimeoutError):
                     reason = f"{reason}: {error}"
-                raise _unreachable(host, options, error, reason) from error
+                raise _unreachable(host, options, error, reason, is_jump=bool(jumps)) from error
             time.sleep(pause)
         else:
             _log.debug("%s: connected after %.3f s", host, time.monotonic() - began)
@@ -122,7 +122,7 @@ def _throttle(host: str, options: SshOptions, deadline: Deadline) -> Iterator[No
             f"{host}: timed out waiting for {MAX_CONCURRENT_ATTEMPTS} other connection attempts to "
             f"{options.address}:{options.port} to finish. raftfleet opens at most "
             f"{MAX_CONCURRENT_ATTEMPTS} SSH connections to one address at a time",
-            hint="check that sshd on the host responds, or use fewer forks",
+            hint="check that sshd at that address responds, or use fewer forks (`-f`)",
         )
     try:
         yield
@@ -169,12 +169,17 @@ def _policy(host: str, options: SshOptions) -> HostKeyPolicy:
 
 
 def _unreachable(
-    host: str, options: SshOptions, error: Exception, reason: str | None
+    host: str, options: SshOptions, error: Exception, reason: str | None, *, is_jump: bool
 ) -> UnreachableError:
-    hint = "check that the host is up, sshd is running, and ansible_host and ansible_port are right"
+    hint = f"check that {host} is up, sshd is running, and ansible_host and ansible_port are right"
+    if is_jump:
+        hint = f"check that the jump host {host} is up, sshd is running, and ProxyJump or -J has its correct address and port"
+    elif options.jump is not None:
+        hint = f"check first that you can log in to the jump host {options.jump.name} with ssh, then that {host} is reachable from there"
     if isinstance(error, socket.gaierror):
         reason = f"cannot resolve the host name {options.address}"
-        hint = f"set ansible_host to an IP address, or HostName under `Host {options.address}` in ssh_config"
+        setting = "ProxyJump or -J" if is_jump else "ansible_host"
+        hint = f"set {setting} to an IP address, or HostName under `Host {options.address}` in ssh_config"
     elif isinstance(error, OSError) and error.strerror:
         reason = error.strerror.lower()
     if options.proxy_command is not None:

@@ -221,7 +221,7 @@ def get(
 def _failed(host: str, action: str, outcome: Outcome, timeout: float) -> RaftfleetError:
     if isinstance(outcome, Lost):
         return UnreachableError(
-            f"{host}: connection lost, cannot {action}: {outcome.reason}", hint=CONNECTION_HINT
+            f"{host}: cannot {action}: connection lost: {outcome.reason}", hint=CONNECTION_HINT
         )
     if isinstance(outcome, TimedOut):
         if outcome.ended_remote:
@@ -231,7 +231,8 @@ def _failed(host: str, action: str, outcome: Outcome, timeout: float) -> Raftfle
                 "give the task a longer `timeout:`",
             )
         return UnreachableError(
-            f"{host} did not answer within {timeout:g} s, cannot {action}", hint=CONNECTION_HINT
+            f"{host} did not answer within {timeout:g} s, so raftfleet cannot {action}",
+            hint=CONNECTION_HINT,
         )
     output = outcome.err.strip().splitlines()
     if output:

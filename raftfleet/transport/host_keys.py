@@ -233,9 +233,9 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
         """Return the error for a host that offers none of the accepted host key algorithms."""
         types = self._transport.host_key_types_offered if self._transport else ()
         return HostKeyError(
-            f"{self._host} has no host key of an accepted type. It offers {', '.join(types)}",
-            hint="see HostKeyAlgorithms in the output of ssh -G. ssh-rsa (SHA-1) is not supported: "
-            "run ssh-keygen -A on the host to generate current key types",
+            f"{self._host} has no SSH host key of a type that this machine accepts. It offers {', '.join(types)}",
+            hint="`ssh -G HOST` lists the accepted types as HostKeyAlgorithms; ssh-rsa (SHA-1) is never accepted. "
+            f"Run ssh-keygen -A on {self._host} to generate current key types",
         )
 
     def _look_up(self) -> list[KnownHostsEntry]:
@@ -259,9 +259,9 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
         """
         if isinstance(key, paramiko.RSAKey) and key.get_bits() < self._rules.min_rsa_bits:
             raise HostKeyError(
-                f"{self._host} presented an RSA host key of {key.get_bits()} bits, but RequiredRSASize is "
+                f"{self._host} presented an RSA host key of {key.get_bits()} bits, but the minimum (RequiredRSASize in ssh_config) is "
                 f"{self._rules.min_rsa_bits}",
-                hint="generate a longer host key on the host with ssh-keygen -A",
+                hint=f"remove the short key from sshd's host keys on {self._host}, and generate a new one with ssh-keygen -A",
             )
         known, portless = self._look_up(), self._without_port()
         try:

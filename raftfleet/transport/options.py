@@ -264,7 +264,7 @@ class _Variables(Record, frozen=True):
                 continue
             if isinstance(value, bool) or not isinstance(value, str | int | Path):
                 raise UsageError(
-                    f"{self.host_name}: {name}: expected text, found {type(value).__name__}",
+                    f"{self.host_name}: {name}: expected a string, but found a list, a mapping or a boolean",
                     hint=f"set the inventory variable `{name}` to a single value, in quotes",
                 )
             return str(value)
@@ -338,7 +338,7 @@ class _Variables(Record, frozen=True):
                 continue
             suggestion = nearest(name, known)
             raise UsageError(
-                f"{self.host_name}: {name} is not supported",
+                f"{self.host_name}: the variable {name} is not supported",
                 hint=f"did you mean `{suggestion}`?"
                 if suggestion
                 else "remove this variable from the inventory",

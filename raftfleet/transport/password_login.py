@@ -61,7 +61,7 @@ def log_in_with_password(
                 attempt.accepted = False
                 if questions:
                     raise PasswordLoginError(
-                        f"the server asked {questions[0]!r}, and raftfleet can only send a password"
+                        f"the server asked {questions[0]!r}, but raftfleet can only send a password"
                     ) from None
                 raise PasswordLoginError("the password was rejected") from None
             attempt.accepted = True

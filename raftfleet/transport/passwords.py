@@ -65,7 +65,7 @@ def password_from(host: str, variables: Mapping[str, object], names: tuple[str, 
             continue
         if isinstance(value, bool) or not isinstance(value, str | int):
             raise UsageError(
-                f"{host}: {name}: expected text, found {type(value).__name__}",
+                f"{host}: {name}: expected a string, but YAML reads the value as another type",
                 hint="put the password in quotes",
             )
         # A number such as 0123 keeps its spelling, and `encrypt_string` often adds a newline.

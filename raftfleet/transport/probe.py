@@ -123,7 +123,7 @@ def _run(transport: Transport, line: str) -> Outcome:
         return outcome
     raise UnreachableError(
         f"{transport.host} accepts the login, but a command did not finish within {_TIMEOUT:g} s",
-        hint="log in with ssh and check the login shell's startup files",
+        hint="log in with ssh, and check whether the login shell's startup files hang or wait for input",
     )
 
 
@@ -200,7 +200,7 @@ def concerns(health: Health) -> Iterator[str]:
     if not health.tmp_runs:
         yield "cannot run programs from /tmp (noexec or full), so `script` tasks need an `executable`"
     if health.one_session:
-        yield "MaxSessions is 1: commands run one at a time and cannot be killed on timeout"
+        yield "sshd's MaxSessions is 1: commands run one at a time and cannot be killed on timeout"
     if health.clock and (
         health.clock[0] > _MAX_CLOCK_OFFSET or health.clock[1] < -_MAX_CLOCK_OFFSET
     ):

@@ -78,7 +78,9 @@ def _through(
     except BaseException as error:
         hop.release()
         if isinstance(error, ConnectionLostError):
-            raise ConnectionError(f"the connection to {name} was lost: {error}") from error
+            raise ConnectionError(
+                f"the connection to the jump host {name} was lost: {error}"
+            ) from error
         if isinstance(error, TimeoutError):
             raise TimeoutError(
                 f"the jump host {name} timed out connecting to its destination "
@@ -87,10 +89,10 @@ def _through(
         if isinstance(error, Refused):
             prohibited = "prohibited" in str(error).lower()
             raise UnreachableError(
-                f"{host} ({options}) cannot be reached from {name}: {str(error).lower()}",
+                f"{host} ({options}) cannot be reached from the jump host {name}: {str(error).lower()}",
                 hint=f"check AllowTcpForwarding and PermitOpen in the sshd_config of {name}"
                 if prohibited
-                else "check that the host is up and sshd is running. The address must be "
+                else f"check that {host} is up and sshd is running. Its address must be "
                 f"resolvable and reachable from {name}",
             ) from error
         raise
@@ -135,8 +137,7 @@ class _JumpConnection:
                     deadline.left,
                 ):
                     raise TimeoutError(
-                        f"timed out waiting for the connection to {self._options.name} "
-                        "(a jump host)"
+                        f"timed out waiting for the connection to the jump host {self._options.name}"
                     )
                 if self._error is not None:
                     raise self._error
@@ -226,7 +227,9 @@ class _TunnelWire(Wire):
             while data := self._channel.recv(_BLOCK):
                 self._relay_socket.sendall(data)
         if not self._link.alive:
-            self.abort(f"the connection to {self._name} was lost: {self._link.reason}")
+            self.abort(
+                f"the connection to the jump host {self._name} was lost: {self._link.reason}"
+            )
         with contextlib.suppress(OSError):
             self._relay_socket.shutdown(socket.SHUT_RDWR)
 

@@ -179,7 +179,7 @@ def login_line(command: Command, token: str) -> bytes:
 def _too_long(line: str) -> UsageError:
     return UsageError(
         f"a command of {len(line.encode('utf-8', 'surrogateescape'))} bytes is too long for one argument of /bin/sh",
-        hint="put the command in a file and run it with the script module",
+        hint="put the command in a file and run it with the `script` module",
     )
 
 

@@ -91,7 +91,7 @@ class SshTransport(CommandTransport):
     def _connected(self, deadline: Deadline) -> SshConnection:
         if not self._lock.acquire(timeout=deadline.left):
             raise UnreachableError(
-                f"{self._host}: timed out waiting for the connection to open",
+                f"{self._host}: timed out waiting for the SSH connection to open",
                 hint="check that the host is up and sshd is running",
             )
         try:
@@ -103,8 +103,8 @@ class SshTransport(CommandTransport):
             if close_count != self._close_count:
                 link.close("closed while connecting")
                 raise UnreachableError(
-                    f"{self._host}: raftfleet closed its connection to this host while it was still being opened, "
-                    "so the SSH connection attempt was cancelled"
+                    f"{self._host}: the SSH connection attempt was cancelled, because raftfleet closed "
+                    "the connection in the meantime (for example, at the end of the run)"
                 )
             self._link = link
             return link
@@ -197,7 +197,7 @@ class SshTransport(CommandTransport):
         except Prohibited as error:
             raise ForwardingError(
                 f"the sshd of {self._host} does not forward connections to {host}:{port}: {error}",
-                hint="allow forwarding in the host's sshd_config (AllowTcpForwarding, PermitOpen, "
+                hint=f"allow forwarding in the sshd_config of {self._host} (AllowTcpForwarding, PermitOpen, "
                 "DisableForwarding), or set `api_via: direct` to connect without SSH",
             ) from error
         except Refused as error:

@@ -123,7 +123,8 @@ def _check(keyword: str, where: str, value: str) -> None:
         raise UsageError(f"{where}: {value!r} is not a port", hint="use a number from 1 to 65535")
     if keyword == "ConnectTimeout" and not (value.isascii() and value.isdigit() and int(value)):
         raise UsageError(
-            f"{where}: {value!r} is not a number of seconds", hint="use a positive whole number"
+            f"{where}: {value!r} is not a number of seconds",
+            hint="use a positive whole number without a unit",
         )
     # In OpenSSH, `no` and `off` also accept a changed key with a warning. raftfleet never does.
     accepted = {"yes", "true", "no", "false", "off", "accept-new"}

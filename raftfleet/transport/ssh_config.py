@@ -60,7 +60,7 @@ def resolve(host: str, options: SshOptions, deadline: Deadline) -> SshOptions:
         for value in settings.get(keyword, ()):
             if value.lower() not in harmless:
                 raise UsageError(
-                    f"{host}: ssh_config sets {keyword} {value}, which is not supported",
+                    f"{host}: ssh_config sets `{keyword} {value}`, which raftfleet does not support",
                     hint="remove that setting for this host. To see the effective settings, run: "
                     f"{' '.join(command(options.query))}",
                 )
@@ -286,7 +286,7 @@ class _Tokens:
             if match[2] in os.environ:
                 return os.environ[match[2]]
             raise UsageError(
-                f"{self._host}: ssh_config: ${{{match[2]}}} is not set in the environment",
+                f"{self._host}: ssh_config uses ${{{match[2]}}}, which is not set in the environment",
                 hint=f"export {match[2]}, or remove the reference to it from ssh_config",
             )
         if match[1] in self._values:
@@ -338,7 +338,7 @@ def _ask_once(host: str, query: SshConfigQuery, deadline: Deadline) -> Settings:
         query_lock = _query_locks.setdefault(query, threading.Lock())
     if not query_lock.acquire(timeout=deadline.left):
         raise UnreachableError(
-            f"{host}: ssh -G did not answer in time while reading ssh_config",
+            f"{host}: timed out reading ssh_config with `ssh -G`",
             hint="check ssh_config for a slow Match exec command or CanonicalizeHostname lookup",
         )
     try:
@@ -360,12 +360,12 @@ def _ask(host: str, query: SshConfigQuery, deadline: Deadline) -> Settings:
         )
     except FileNotFoundError:
         raise UsageError(
-            f"{host}: ssh is not installed, but it is needed to read ssh_config",
+            f"{host}: ssh is not installed on the controller, but it is needed to read ssh_config",
             hint="on Debian: apt-get install openssh-client",
         ) from None
     except subprocess.TimeoutExpired:
         raise UnreachableError(
-            f"{host}: ssh -G {query.host} did not answer in time",
+            f"{host}: timed out reading ssh_config with `ssh -G {query.host}`",
             hint="check ssh_config for a slow Match exec command or CanonicalizeHostname lookup",
         ) from None
     if result.returncode != 0:

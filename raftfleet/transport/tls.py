@@ -49,7 +49,7 @@ class TlsTunnel:
             inner.close()
             expired = "expired" in error.verify_message
             raise CertificateError(
-                f"{what}: its certificate is not trusted: {error.verify_message}",
+                f"{what}: the node's TLS certificate is not trusted: {error.verify_message}",
                 hint="renew the certificate on the host, or check the controller's clock"
                 if expired
                 else "set `api_ca_file` to the issuing CA, and `api_server_name` to a name in the certificate",
@@ -82,7 +82,7 @@ class TlsTunnel:
         """Return the error for a server that rejected our client certificate or requires one."""
         alert = error.reason.partition("ALERT_")[2].replace("_", " ").lower()
         return CertificateError(
-            f"{self._what}: the node requires a valid client certificate: {alert}",
+            f"{self._what}: the node requires a valid client certificate (TLS alert: {alert})",
             hint="set `api_cert_file` and `api_key_file` to a client certificate that the node trusts",
         )
 

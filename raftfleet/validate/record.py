@@ -151,7 +151,7 @@ def locked(folder: Path) -> Iterator[None]:
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 raise UsageError(
-                    f"cannot continue {folder.name}: another raftfleet process is still running it",
+                    f"cannot continue the validation {folder.name}: another raftfleet process is still running it",
                     hint="wait until that process has ended, or interrupt it",
                 ) from None
         yield
@@ -172,14 +172,15 @@ def resume_validation(runs: Path, options: Mapping[str, str]) -> tuple[Path, Val
     folder = latest_validation(runs)
     if folder is None:
         raise UsageError(
-            f"there is no validation in {runs} to continue", hint="leave out `--continue`"
+            f"there is no validation to continue in the directory {runs}",
+            hint="leave out `--continue`",
         )
     with locked(folder):
         validation = read_validation(folder)
     for name in sorted(validation.options.keys() | options.keys()):
         if (was := validation.options.get(name, "")) != options.get(name, ""):
             raise UsageError(
-                f"cannot continue {folder.name}: it was started "
+                f"cannot continue the validation {folder.name}: it was started "
                 + (f"with `{name} {was}`" if was else f"without `{name}`"),
                 hint="use the same options, or leave out `--continue` to start a new validation",
             )

@@ -136,7 +136,7 @@ class Runner:
         }
         if missing := unfinished.keys() - {cluster.name for cluster in clusters}:
             raise UsageError(
-                f"cannot continue {folder.name}: the inventory no longer has the cluster {min(missing)}",
+                f"cannot continue the validation {folder.name}: the inventory no longer has the cluster {min(missing)}",
                 hint="leave out `--continue` to start a new validation",
             )
         for name, plan in unfinished.items():  # one at a time, because they may share hosts
@@ -146,7 +146,7 @@ class Runner:
             stored = unfinished[fresh.name]
             if fresh.limits != stored.limits and any(drill.attempts for drill in stored.drills):
                 raise UsageError(
-                    f"cannot continue {folder.name}: the objectives of the cluster {fresh.name} have changed",
+                    f"cannot continue the validation {folder.name}: the objectives (such as `max_failover`) of the cluster {fresh.name} have changed since it started",
                     hint="restore them, or leave out `--continue` to start a new validation",
                 )
             attempted = {drill.name: drill for drill in stored.drills if drill.attempts}
@@ -318,10 +318,15 @@ class _Run:
         """
         del self.running[activity.cluster.name]
         if trouble:
-            problem = f"the cluster did not recover after {activity.drill.name}: {trouble}"
+            problem = (
+                f"the cluster did not recover after the drill {activity.drill.name}: {trouble}"
+            )
             self._give_up(activity.cluster, problem)
         elif self._queues[activity.cluster.name] and (why := self._probe_problem(activity)):
-            self._give_up(activity.cluster, f"no drill ran after {activity.drill.name}: {why}")
+            self._give_up(
+                activity.cluster,
+                f"the remaining drills were not run after the drill {activity.drill.name}: {why}",
+            )
         return activity.cluster.problem
 
     def _probe_problem(self, activity: _Activity) -> str:

@@ -102,7 +102,7 @@ def select_drills(
     if only and needs_opt_in:
         name, missing = next(iter(needs_opt_in.items()))
         raise UsageError(
-            f"the drill {name} runs only with an explicit opt-in, because it {' and '.join(OPT_INS[word] for word in missing)}",
+            f"the drill `{name}` runs only with an explicit opt-in, because it {' and '.join(OPT_INS[word] for word in missing)}",
             hint=f"add `--allow {','.join(missing)}`",
         )
     chosen = [drill for drill in candidates if drill.name not in needs_opt_in]
@@ -129,6 +129,6 @@ def _refuse_equal_names(selected: Sequence[SuiteDrill]) -> None:
     for drill in selected:
         if (other := paths.setdefault(drill.name, drill.path)) != drill.path:
             raise UsageError(
-                f"{other} and {drill.path} would both be reported as the drill {drill.name}",
+                f"{other} and {drill.path} would both be reported under the drill name `{drill.name}`",
                 hint="rename one of the files",
             )

@@ -180,7 +180,7 @@ def _selected_clusters(options: RunOptions) -> tuple[InventoryCluster, ...]:
     for name, table in project_settings(Path()).clusters.items():
         if name not in names:
             warn(
-                f"{table.mark}: the objectives of {name!r} are not used, because the inventory "
+                f"{table.mark}: the settings in [clusters.{name}] are not used, because the inventory "
                 f"has no cluster with that name. Its clusters are {', '.join(names)}"
             )
     if options.cluster is None and "raft_group" not in options.extra_vars and fleet.clusters:

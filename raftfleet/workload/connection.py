@@ -123,7 +123,7 @@ class _ClientThread:
     def __init__(self, connector: Connector, target: Target) -> None:
         if not connector.capacity.acquire(blocking=False):
             raise ClientError(
-                f"no new connection was opened, because {_MOST_CONNECTIONS} earlier calls of the client have not returned"
+                f"no new connection was opened, because {_MOST_CONNECTIONS} earlier calls of the client are still blocked. Check that the client applies its timeout"
             )
         self._calls: SimpleQueue[tuple[Callable[[Any], Any], Future[Any]] | None] = SimpleQueue()
         self.abandoned: Future[Any] = Future()
@@ -253,7 +253,9 @@ class BaseConnection:
         if not future.done():
             self.close()
             if thread.abandoned.done():
-                raise ClientError(f"the client's `{method}` had not returned when it was stopped")
+                raise ClientError(
+                    f"the client's `{method}` call was still blocked when raftfleet stopped the client"
+                )
             raise ClientError(f"the client's `{method}` did not return within {limit:g} s")
         if (error := future.exception()) is None:
             return future.result()

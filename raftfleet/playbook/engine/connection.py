@@ -58,7 +58,7 @@ def acting_host(host: Host, inherited: Inherited, scope: Scope, variables: Varia
         return host
     if not isinstance(target, str) or not target:
         raise TaskError(
-            f"delegate_to: must be the name of a host, not {target!r}",
+            f"`delegate_to` must be the name of a host, not {target!r}",
             hint="check the value of `delegate_to`, and the variables that it uses",
         )
     return host if target == host.name else variables.live_inventory.host(target)
@@ -99,7 +99,7 @@ def become_user(inherited: Inherited, scope: Scope) -> str | None:
     )
     if isinstance(method, str) and short_name(method) not in _AS_SUDO:
         raise TaskError(
-            f"become_method: {method} is not supported",
+            f"`become_method: {method}` is not supported",
             hint="set `become_method: sudo` (or `ansible_become_method: sudo`), or log in as root",
         )
     return str(
@@ -124,7 +124,7 @@ def environment(inherited: Inherited, scope: Scope) -> dict[str, str]:
             continue
         if not isinstance(value, dict | MarkedDict):
             raise TaskError(
-                f"environment: must be a mapping, not {value!r}",
+                f"`environment` must be a mapping, not {value!r}",
                 hint="write `environment: {NAME: value}`, or use a variable that holds such a mapping",
             )
         merged |= {str(key): str(item) for key, item in value.items() if not isinstance(item, Omit)}

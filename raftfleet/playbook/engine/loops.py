@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.inventory.yaml_loader import MarkedList
 from raftfleet.playbook.templating import TemplatingError, first_false, holds, run_lookup
+from raftfleet.playbook.templating.values import kind_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -42,11 +43,11 @@ def _items(loop: Loop, scope: Scope, action: str) -> list[Any]:
     value = scope.template(loop.items)
     if not isinstance(value, list):
         hint = (
-            'to loop over a mapping, write loop: "{{ x | dict2items }}"'
+            'to loop over a mapping, write `loop: "{{ x | dict2items }}"`'
             if isinstance(value, Mapping)
             else "check the variable that `loop` uses. Put a single value in brackets: [value]"
         )
-        raise TemplatingError(f"loop: must be a list, not {_kind(value)}", loop.mark, hint=hint)
+        raise TemplatingError(f"loop: must be a list, not {kind_of(value)}", loop.mark, hint=hint)
     return value
 
 
@@ -66,10 +67,6 @@ def _terms(loop: Loop, scope: Scope) -> list[Any]:
             if not error.undefined:
                 raise
     return terms
-
-
-def _kind(value: Any) -> str:
-    return "null" if value is None else f"a value of type {type(value).__name__}"
 
 
 def iterations(loop: Loop, items: Sequence[Any]) -> Iterator[tuple[Any, dict[str, Any]]]:

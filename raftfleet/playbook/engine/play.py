@@ -228,10 +228,9 @@ def pattern_of(play: Play, header: Scope) -> str:
     parts = value if isinstance(value, list) else [value]
     if not parts or not all(isinstance(part, str) and part.strip() for part in parts):
         raise SourceError(
-            f"hosts: must be a pattern, not {value!r}",
+            f"`hosts` must be a pattern of host or group names, not {value!r}",
             play.mark,
-            hint="set the play's `hosts` to host or group names such as `all`, and check "
-            "the variables that it uses",
+            hint="check the variables that the play's `hosts` uses, or write a name such as `all`",
         )
     if len(parts) == 1:
         return str(parts[0])

@@ -115,9 +115,9 @@ def _with(play: Play, answers: dict[str, Any]) -> Play:
 def _answer(prompt: Prompt, scope: Scope, ask: Ask) -> Any:
     if prompt.hashed:
         raise SourceError(
-            f"vars_prompt: hashing the answer for {prompt.name} (`encrypt`) is not supported",
+            f"vars_prompt: `encrypt`, which hashes the answer for `{prompt.name}`, is not supported",
             prompt.mark,
-            hint=f"hash it beforehand, and pass the hash: -e {prompt.name}=...",
+            hint=f"hash the value yourself, and pass the hash with `-e {prompt.name}=HASH`",
         )
     default = scope.template(prompt.default)
     question = str(scope.template(prompt.question))
@@ -126,7 +126,7 @@ def _answer(prompt: Prompt, scope: Scope, ask: Ask) -> Any:
     typed = _typed(question, prompt, ask)
     if typed is None and default is None:
         raise SourceError(
-            f"vars_prompt: {prompt.name} is not defined, and there is no terminal to prompt for it",
+            f"vars_prompt: the variable `{prompt.name}` is not defined, and there is no terminal to prompt for it",
             prompt.mark,
             hint=f"pass it with -e {prompt.name}=..., or give the prompt a `default`",
         )

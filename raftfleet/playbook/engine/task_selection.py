@@ -170,7 +170,11 @@ def index_of_start_playbook(playbooks: Sequence[Playbook], title: str | None) ->
             return number
     plays = (play for playbook in playbooks for play in playbook.plays)
     close = nearest(title, [name for play in plays for _, name in _titles(play)])
-    hint = f"did you mean {close!r}?" if close else "tasks in included files cannot be used here"
+    hint = (
+        f"did you mean {close!r}?"
+        if close
+        else "give the `name` of a task. A run cannot start inside `include_tasks` or `include_role`"
+    )
     raise UsageError(f"--start-at-task: there is no task {title!r}", hint=hint)
 
 

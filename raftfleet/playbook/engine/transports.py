@@ -26,8 +26,8 @@ class NoTransport:
 
     def _refuse(self, *_args: object, **_options: object) -> NoReturn:
         raise TaskError(
-            f"the module is declared to need no connection to {self.host}, but uses one",
-            hint="this is a bug in the module: it must not set `local = True`",
+            f"the task's module tried to connect to {self.host}, but it sets `local = True`, so it has no connection",
+            hint="this is a bug in the module: remove `local = True` from its class",
         )
 
     def close(self) -> None:

@@ -147,7 +147,9 @@ class ActionReader:
             mark = find_mark(defaults, task.mark)
             given = template(defaults) if is_text_template(defaults) else defaults
             if not isinstance(given, dict):
-                message = f"module_defaults: {module.name} must be a mapping of arguments"
+                message = (
+                    f"module_defaults: the value of `{module.name}` must be a mapping of arguments"
+                )
                 raise SourceError(message, mark)
             given = given if isinstance(given, MarkedDict) else MarkedDict(given, mark)
             module, weaker = self._with_arguments(module, given, MarkedDict(), mark)
@@ -206,7 +208,7 @@ class ActionReader:
             return fallback
         if background and is_text_template(background.poll):
             return module  # `poll` could still evaluate to a non-zero value
-        message = f"{module.name} {NOT_IN_BACKGROUND}"
+        message = f"the module {module.name} {NOT_IN_BACKGROUND}"
         hint = f"{WAIT_INSTEAD}, or install Ansible, which supports it" if on_host else WAIT_INSTEAD
         raise SourceError(message, mark, hint=hint, unsupported=True)
 

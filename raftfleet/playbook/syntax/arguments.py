@@ -84,7 +84,9 @@ def _pairs(module: ArgumentSpec, words: list[Word], mark: Mark | None) -> Marked
             raise ArgumentsError(f"{module.name}: {word.value!r} is not KEY=VALUE", at, hint=hint)
         if key in arguments:
             raise SourceError(
-                f"{module.name}: {key} appears twice", at, hint="give each argument only once"
+                f"{module.name}: the argument `{key}` appears twice",
+                at,
+                hint="give each argument only once",
             )
         arguments[key] = word.value
         if at:
@@ -179,7 +181,7 @@ def _named(module: ArgumentSpec, given: MarkedDict) -> MarkedDict:
             raise _unknown(module, str(key), given.key_mark(key))
         if name in named:
             raise SourceError(
-                f"{module.name}: `{key}` and `{name}` are names for the same argument, so give only one of them",
+                f"{module.name}: the argument `{name}` is given twice, under different names. Remove `{key}` or its alias",
                 given.key_mark(key),
             )
         named[name] = value
@@ -192,12 +194,12 @@ def _named(module: ArgumentSpec, given: MarkedDict) -> MarkedDict:
 
 def _unknown(module: ArgumentSpec, key: str, mark: Mark | None) -> SourceError:
     if alternatives := getattr(module, "refused", {}).get(key):
-        message = f"{module.name}: {key} is not supported"
+        message = f"{module.name}: the argument `{key}` is not supported"
         return SourceError(message, mark, hint=alternatives, unsupported=True)
     known = _names_of(module)
     close = nearest(key, known)
     if key in TASK:
-        hint = f"{key} is a task keyword: indent it like {module.name}:, not below it"
+        hint = f"`{key}` is a task keyword: move it out of the module's arguments, to the same indentation as `{module.name}:`"
         return ArgumentsError(f"{module.name} has no argument {key!r}", mark, hint=hint)
     hint = f"did you mean {close}?" if close else f"known: {', '.join(sorted(known)) or 'none'}"
     return ArgumentsError(f"{module.name} has no argument {key!r}", mark, hint=hint)

@@ -27,7 +27,9 @@ __all__ = ["HandlerReader", "check_notifications", "unknown_handler", "walk"]
 
 
 _ROLES: Final = ("include_role", "import_role")
-_NO_ROLE: Final = "notify one of the role's handlers, or use include_tasks"
+_NO_ROLE: Final = (
+    "notify one of the role's handlers instead, or use `include_tasks` in this handler"
+)
 # The `meta` actions that are not allowed as handlers.
 _NOT_HERE: Final = ("flush_handlers", "end_role")
 
@@ -75,7 +77,7 @@ class HandlerReader:
         unknown += [(reader, part) for part in PARTS[1:] if part in reader]
         for inside, word in unknown:
             raise SourceError(
-                f"{word}: is not allowed in a block of handlers, because each handler runs separately",
+                f"`{word}` is not allowed in a block of handlers, because each handler runs separately",
                 inside.key_at(word),
                 hint="to notify several handlers together, give them the same `listen` topic",
             )
@@ -89,7 +91,7 @@ def _handler(node: object, reader: Reader) -> Handler:
     action = node.arguments["action"] if node.action == "meta" else None
     if action in _NOT_HERE:
         raise SourceError(
-            f"meta: {action} cannot be a handler", find_mark(action), hint="remove this handler"
+            f"`meta: {action}` cannot be a handler", find_mark(action), hint="remove this handler"
         )
     return Handler(node, reader.texts("listen"))
 
@@ -163,7 +165,9 @@ def unknown_handler(name: str, known: Iterable[str], mark: Mark | None) -> Sourc
     """Return the error for a name in `notify` that matches no handler."""
     close = nearest(name, known)
     hint = (
-        f"did you mean {close!r}?" if close else f"handlers: {', '.join(sorted(known)) or 'none'}"
+        f"did you mean {close!r}?"
+        if close
+        else f"the play's handlers: {', '.join(sorted(known)) or 'none'}"
     )
     return SourceError(f"there is no handler {str(name)!r}", find_mark(name, mark), hint=hint)
 

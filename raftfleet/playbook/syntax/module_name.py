@@ -29,7 +29,7 @@ class TemplatedName(MarkedStr):
     """A module name in `action` that is a template, and is evaluated for each host."""
 
 
-_NO_MODULE: Final = "use command or shell, or add a module of your own"
+_NO_MODULE: Final = "use the `command` or `shell` module instead, or add a module of your own"
 
 
 class ModuleNames:
@@ -95,8 +95,8 @@ class ModuleNames:
         if word not in declared and not any(word in a.aliases for a in declared.values()):
             return None
         if isinstance(reader.data[key], str):
-            return f"{word} is an argument of {key}: write it below args:"
-        return f"{word} is an argument of {key}: indent it, so that it is below {key}:"
+            return f"`{word}` is an argument of the module `{key}`: write it below `args:`"
+        return f"`{word}` is an argument of the module `{key}`: indent it, so that it is below `{key}:`"
 
     def no_module(
         self, word: str, mark: Mark | None, keywords: frozenset[str] = frozenset()
@@ -113,7 +113,7 @@ class ModuleNames:
 
 def _two_modules(first: str, second: str, reader: Reader) -> SourceError:
     return SourceError(
-        f"a task can only have one module, but this one has {first} and {second}",
+        f"a task can only have one module, but this one has `{first}` and `{second}`",
         reader.key_at(second),
         hint="split it into two tasks, each starting with '- '",
     )

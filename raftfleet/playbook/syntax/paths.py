@@ -143,6 +143,6 @@ def static_name(
     if location is not None:
         name = location.resolved(name)
     if is_text_template(name):
-        message = f"{what}: the name cannot be a template"
+        message = f"{what}: the name cannot be a template, because it is resolved before variables are defined"
         raise SourceError(message, mark, hint=alternative, unsupported=True)
     return str(name)

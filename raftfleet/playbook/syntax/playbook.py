@@ -141,7 +141,7 @@ def _imported(
     entry.reject_unknown_keys(IMPORT_PLAYBOOK, also=[key])
     name = entry.text(key) or ""
     mark = entry.at(key)
-    hint = "import each playbook by its literal name, and select one with `when`"
+    hint = "write one `import_playbook` with a literal name for each playbook, and select one with `when`"
     name = static_name(name, "import_playbook", mark, hint, Location(path.parent, path.parent))
     if _OF_A_COLLECTION.fullmatch(name) and not (path.parent / name).exists():
         message = f"playbooks of collections are not supported: {name}"

@@ -153,7 +153,7 @@ def _vars_files(reader: Reader) -> tuple[Any, ...]:
 
 
 def _prompt(item: Any, mark: Mark | None) -> Prompt:
-    reader = Reader(item, "an entry of vars_prompt", mark)
+    reader = Reader(item, "an entry of `vars_prompt`", mark)
     reader.reject_unknown_keys(PROMPT)
     name = reader.word("name")
     if not name:

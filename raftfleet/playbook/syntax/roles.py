@@ -99,7 +99,12 @@ def _require_unless_main(folder: Path, name: str, mark: Mark | None) -> None:
     """Report a missing role file as a `SourceError`, unless it is the optional `main.yml`."""
     if is_text_template(name):
         message = f"{folder.name}_from: the name cannot be a template"
-        raise SourceError(message, find_mark(name, mark), hint="use include_role", unsupported=True)
+        raise SourceError(
+            message,
+            find_mark(name, mark),
+            hint="use `include_role`, which accepts a template",
+            unsupported=True,
+        )
     if name != "main":
         raise SourceError(
             f"the role has no file {folder.name}/{name}.yml",
@@ -141,7 +146,9 @@ class RoleReader:
         name = reader.text(key)
         if not name:
             raise SourceError(
-                "a role entry needs role: NAME", reader.mark, hint="for example `- role: common`"
+                "this entry does not name a role: it needs the key `role`",
+                reader.mark,
+                hint="for example `- role: common`",
             )
         check_keywords(reader.data)
         parameters = {}
@@ -187,7 +194,9 @@ class RoleReader:
 
     def role(self, name: str, files: RoleFiles, location: Location, mark: Mark | None) -> Role:
         """Load a role by name or path. Raises `SourceError`."""
-        name = static_name(name, "a role", mark, "use include_role", location)
+        name = static_name(
+            name, "a role", mark, "use `include_role`, which accepts a template", location
+        )
         path = self.path_of(name, location)
         if path is None:
             raise _no_role(name, role_folders(location, self._role_paths), mark)
@@ -250,7 +259,7 @@ class RoleReader:
         file = _file_named(path / "meta", "main")
         value = self._document(file) if file else None
         mark = start_of_file(file) if file else None
-        meta = Reader(value if value is not None else MarkedDict(), "the meta of a role", mark)
+        meta = Reader(value if value is not None else MarkedDict(), "a role's meta file", mark)
         meta.reject_unknown_keys(META)
         return meta
 
@@ -261,7 +270,9 @@ class RoleReader:
         file = _file_named(path / "meta", "argument_specs")
         if file:
             mark = start_of_file(file)
-            meta = Reader(self._document(file) or MarkedDict(), "the specification of a role", mark)
+            meta = Reader(
+                self._document(file) or MarkedDict(), "a role's argument specification", mark
+            )
         spec = meta.mapping("argument_specs").get(Path(entry).stem)
         if not isinstance(spec, dict) or _VALIDATION not in self._available.all:
             return ()

@@ -61,7 +61,7 @@ def _read_loop(reader: Reader) -> Loop | None:
     form, mark = forms[0], reader.at(forms[0])
     if form == "loop" and not isinstance(reader.data["loop"], list | str):
         raise reader.wrong(
-            "loop", "a list", hint='to loop over a mapping, write loop: "{{ x | dict2items }}"'
+            "loop", "a list", hint='to loop over a mapping, write `loop: "{{ x | dict2items }}"`'
         )
     return _controlled(reader, form, mark)
 
@@ -177,7 +177,7 @@ class TaskReader:
         settings = read_settings(reader)
         for word, reason in WITHOUT_EFFECT.items():
             if word in reader:
-                warning = f"{word}: is accepted but has no effect: {reason}"
+                warning = f"`{word}` is accepted but has no effect: {reason}"
                 self._warnings.add(warning, reader.key_at(word))
         self.actions.note_defaults(settings)
         return settings
@@ -284,9 +284,9 @@ def check_block_keywords(reader: Reader) -> None:
     for word in reader.data:
         if word in HANDLER and word not in BLOCK:
             raise SourceError(
-                f"{word}: is not allowed on a block",
+                f"`{word}` is not allowed on a block",
                 reader.key_at(word),
-                hint="put it on the tasks in the block; to loop over several tasks, loop over include_tasks",
+                hint="put it on the tasks in the block. To repeat several tasks together, put `loop` on an `include_tasks` task",
             )
     reader.reject_unknown_keys(BLOCK)
     check_keywords(reader.data, but=PARTS)

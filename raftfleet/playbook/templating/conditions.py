@@ -8,7 +8,7 @@ from raftfleet.inventory import mark_of
 from raftfleet.inventory.yaml_loader import MarkedStr
 
 from .errors import TemplatingError
-from .values import is_text_template
+from .values import is_text_template, kind_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -42,9 +42,9 @@ def expression(text: str, scope: Scope) -> Any:
     """Evaluate a Jinja expression without braces, as used by `debug: var=` and `until`."""
     if not isinstance(text, MarkedStr):
         raise TemplatingError(
-            f"{text!r} does not come from a playbook or variables file, so it is not evaluated",
+            f"the expression {text!r} is not evaluated, because it was computed or received from a host",
             None,
-            hint="write the expression in the playbook: text from a host is never run as code",
+            hint="write the expression literally in the playbook or a variables file. For safety, other text is never run as code",
         )
     return scope.evaluate(MarkedStr("{{ " + text + " }}", text.mark), condition=True)
 
@@ -56,7 +56,7 @@ def _holds(condition: Any, scope: Scope) -> bool:
         outcome = _evaluated(condition, scope) if whole else expression(condition, scope)
     if not isinstance(outcome, bool):
         raise TemplatingError(
-            f"the condition {condition!s} evaluates to {_kind(outcome)}, not true or false",
+            f"the condition `{condition!s}` evaluates to {kind_of(outcome)}, not true or false",
             mark_of(condition),
             hint=_hint(outcome),
         )
@@ -81,21 +81,13 @@ def _whole_template(condition: str) -> bool:
     return starts and is_text_template(condition)
 
 
-def _kind(value: Any) -> str:
-    if value is None:
-        return "null"
-    if isinstance(value, str):
-        return "a string"
-    if isinstance(value, list | dict):
-        return "a list" if isinstance(value, list) else "a mapping"
-    return f"a value of type {type(value).__name__}"
-
-
 def _hint(value: Any) -> str:
     if isinstance(value, str):
-        return "write x | bool for a string like 'yes', or x | length > 0 for a non-empty string"
+        return (
+            "write `x | bool` for a string like 'yes', or `x | length > 0` for a non-empty string"
+        )
     if isinstance(value, list | dict):
-        return "write x | length > 0"
+        return "to test that it is not empty, write `x | length > 0`"
     if isinstance(value, int | float):
-        return "write x > 0"
-    return "use a comparison or a test, such as: x is not none"
+        return "use a comparison, such as `x > 0`"
+    return "use a comparison or a test, such as `x is not none`"

@@ -33,6 +33,7 @@ from .filters.numbers import to_bool
 from .other_functions import ansible_may_have, call_ansible_plugin
 from .template_file import TemplateFile, with_line_ends
 from .undefined import deferred
+from .values import kind_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -79,11 +80,11 @@ def _numbers(settings: dict[str, Any]) -> list[str]:
     unknown = sorted(settings.keys() - set(_KEYS))
     if unknown:
         raise TemplatingError(
-            f"the lookup sequence has no option {unknown[0]!r}; known: {', '.join(_KEYS)}", None
+            f"the `sequence` lookup has no option {unknown[0]!r}; known: {', '.join(_KEYS)}", None
         )
     if ("count" in settings) == ("end" in settings):
         raise TemplatingError(
-            "the lookup sequence needs either count or end",
+            "the `sequence` lookup needs either `count` or `end`",
             None,
             hint="give exactly one of them, for example `start=1 end=5`",
         )
@@ -113,7 +114,7 @@ def _whole(value: Any) -> int:
         return int(str(value), 0)
     except ValueError:
         raise TemplatingError(
-            f"the lookup sequence needs whole numbers, not {value!r}",
+            f"the `sequence` lookup needs whole numbers, not {value!r}",
             None,
             hint="check `start`, `end`, `count` and `stride`",
         ) from None
@@ -135,7 +136,7 @@ def password(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]
     for term in terms:
         name, settings = _split_options("password", term, options, _KNOWN)
         if settings["encrypt"]:
-            hint = "hash the password where it is used, or store the hash in a file"
+            hint = "remove `encrypt`. If you need a hash, compute it beforehand and read it from a file"
             raise TemplatingError(
                 "the `password` lookup does not support the option `encrypt`", None, hint=hint
             )
@@ -259,7 +260,9 @@ def csvfile(scope: TemplateVariables, terms: list[Any], options: dict[str, Any])
         text = _data_text(scope, settings["file"], settings["encoding"])
         if text.strip() and delimiter not in text:
             message = f"csvfile: {settings['file']}: no line contains the delimiter {delimiter!r}"
-            raise TemplatingError(message, None, hint="set the delimiter: delimiter=';'")
+            raise TemplatingError(
+                message, None, hint="pass the delimiter that the file uses, such as `delimiter=','`"
+            )
         try:
             rows = csv.reader(io.StringIO(text, newline=""), delimiter=delimiter)
             row = next((row for row in rows if row and row[int(settings["keycol"])] == key), None)
@@ -267,7 +270,9 @@ def csvfile(scope: TemplateVariables, terms: list[Any], options: dict[str, Any])
             values += [] if value is None else [value]
         except (csv.Error, TypeError, ValueError, IndexError) as error:
             raise TemplatingError(
-                f"the `csvfile` lookup cannot read a value from {settings['file']}: {error}", None
+                f"the `csvfile` lookup cannot read a value from {settings['file']}: {error}",
+                None,
+                hint="check `delimiter`, and that the columns `col` and `keycol` exist. Columns are numbered from 0",
             ) from error
     return values
 
@@ -291,7 +296,9 @@ def _split_options(
     if unknown:
         close = nearest(unknown[0], known)
         hint = f"did you mean {close}?" if close else f"known: {', '.join(known)}"
-        raise TemplatingError(f"the lookup {lookup} has no option {unknown[0]!r}", None, hint=hint)
+        raise TemplatingError(
+            f"the `{lookup}` lookup has no option {unknown[0]!r}", None, hint=hint
+        )
     settings: dict[str, Any] = {**known, **options, **inside}
     for name, default in known.items():
         if isinstance(default, bool) and isinstance(settings[name], str):
@@ -328,7 +335,7 @@ def _env(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) ->
 
 def _word(term: Any, lookup: str) -> str:
     if not isinstance(term, str):
-        raise TemplatingError(f"the lookup {lookup} needs strings, not {type(term).__name__}", None)
+        raise TemplatingError(f"the `{lookup}` lookup needs strings, not {kind_of(term)}", None)
     return str(term)
 
 
@@ -461,7 +468,7 @@ def _dict(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -
     for term in terms:
         if not isinstance(term, Mapping):
             raise TemplatingError(
-                f"the lookup dict needs a mapping, not {type(term).__name__}",
+                f"the `dict` lookup needs a mapping, not {kind_of(term)}",
                 None,
                 hint="pass a mapping to `with_dict` or `lookup('dict', ...)`. To loop over a "
                 "list, use `loop`",

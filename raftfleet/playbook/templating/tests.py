@@ -16,6 +16,7 @@ from .address_tests import ADDRESS_TESTS
 from .filters.numbers import to_bool
 from .filters.text import flags
 from .filters.versions import compare_versions
+from .values import kind_of
 
 __all__ = ["TESTS"]
 
@@ -24,7 +25,7 @@ def _result(value: Any, test: str) -> Mapping[str, Any]:
     if not isinstance(value, Mapping):
         raise TypeError(
             f"the test {test!r} needs a registered result, not "
-            f"{type(value).__name__}. Apply it to a variable that a task set with "
+            f"{kind_of(value)}. Apply it to a variable that a task set with "
             "`register`"
         )
     return value

@@ -23,6 +23,7 @@ __all__ = [
     "TemplateVariables",
     "has_template",
     "is_text_template",
+    "kind_of",
     "trust_as_template",
 ]
 
@@ -35,6 +36,21 @@ class Omit:
 
 
 OMIT = Omit()
+
+
+def kind_of(value: object) -> str:
+    """Name the type of a template's value for an error message, such as "a list" or "null"."""
+    kinds = (
+        (type(None), "null"),
+        (bool, "a boolean"),
+        (int | float, "a number"),
+        (str, "a string"),
+        (list | tuple, "a list"),
+        (Mapping, "a mapping"),
+        (Omit, "`omit`"),
+    )
+    other = f"a value of type {type(value).__name__}"
+    return next((name for kind, name in kinds if isinstance(value, kind)), other)
 
 
 def is_text_template(value: object) -> bool:

@@ -97,7 +97,9 @@ class DescribedAfterStart:
                 if result.holds(self._part.done):
                     return
             response = " ".join(self._masked(result.text("{{ answer }}"), at.node).split())
-        raise AccessError(f"the node responded with {response[:_SHOWN] or 'an empty response'}")
+        raise AccessError(
+            f"the node did not report success: it responded with {response[:_SHOWN] or 'an empty response'}"
+        )
 
     def _expressions(self, node: Node) -> Expressions:
         return Expressions((settings_of(self._description, node),))

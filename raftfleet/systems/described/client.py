@@ -53,7 +53,7 @@ class UnexpectedResponseError(AccessError):
     """
 
     def __init__(self, why: TemplatingError) -> None:
-        place = f" ({why.mark.file}:{why.mark.line})" if why.mark else ""
+        place = f" (see the expression at {why.mark.file}:{why.mark.line})" if why.mark else ""
         super().__init__(f"unexpected response: {why.message}{place}")
         self.why = why
 

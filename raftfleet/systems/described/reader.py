@@ -233,7 +233,7 @@ class _Reader:
         for name in variables:
             if not re.fullmatch(rf"{re.escape(prefix)}\w+", str(name)):
                 raise SourceError(
-                    f"variables: the name {name!r} does not begin with {prefix}",
+                    f"the variable name {name!r} must begin with `{prefix}`, the system's prefix",
                     variables.key_mark(name),
                     hint=f"rename it to {prefix}{name}; the prefix lets raftfleet detect misspelt variables",
                 )
@@ -254,11 +254,11 @@ class _Reader:
         section = ways.section(name, _WAY_KEYS)
         kinds = [kind for kind in ("program", "http", "tcp") if kind in section]
         if len(kinds) != 1:
-            problem = " and ".join(kinds) or "no program, http or tcp"
+            problem = " and ".join(f"`{kind}`" for kind in kinds) or "no `program`, `http` or `tcp`"
             raise ways.error(
                 name,
                 f"has {problem}",
-                "a connection method must have exactly one of program, http and tcp",
+                "a connection method must have exactly one of these keys: `program`, `http`, `tcp`",
             )
         kind = kinds[0]
         unsupported = {
@@ -270,7 +270,7 @@ class _Reader:
             if key in section:
                 raise section.error(
                     key,
-                    f"cannot be used with {kind}",
+                    f"cannot be used together with `{kind}`",
                     f"remove `{key}` from this connection method",
                 )
         quotes, denied = section.word("quotes", QUOTES), self._denied(section)
@@ -283,7 +283,7 @@ class _Reader:
             if login and not until:
                 raise section.error(
                     "login",
-                    "needs until, to detect the end of the login's response",
+                    "needs `until`, to detect the end of the login's response",
                     "set `until` to a regular expression that matches the end of a response",
                 )
             greeting = _FLAGS.sub(r"(?\1:\2)", section.pattern("greeting"))
@@ -349,7 +349,7 @@ class _Reader:
             )
         if way.kind != "http" and not way.quotes and _uses(ask.text, values):
             raise SourceError(
-                f"this query contains values, but its connection method `ways.{name}` does not specify how to quote values",
+                f"raftfleet inserts keys or values into this query, but its connection method `ways.{name}` does not specify how to quote them",
                 query.at(name),
                 hint=f"set `ways.{name}.quotes` to one of {', '.join(QUOTES)}",
             )
@@ -401,7 +401,7 @@ class _Reader:
             if key in section:
                 raise section.error(
                     key,
-                    "cannot be used with takes_writes, because there is no leader",
+                    "cannot be used together with `takes_writes`",
                     "`takes_writes` is for products without a leader: remove one of the two keys",
                 )
         also, given = self._also(section), section.names("values")
@@ -456,7 +456,8 @@ class _Reader:
         ask = self._ask(section)
         if ask.way.kind != "program":
             raise section.error(
-                "ask", "must use a connection method of kind program, because the node is stopped"
+                "ask",
+                "must use a connection method with the key `program`, because the query runs while the node is stopped",
             )
         position = section.expression("position", (*self._known, *ANSWER))
         return FirstStartSection(

@@ -42,7 +42,9 @@ class Section:
             if key not in self.known:
                 close = nearest(str(key), self.known)
                 hint = f"did you mean {close}?" if close else f"valid keys: {', '.join(self.known)}"
-                raise SourceError(f"{self} has no key {key!r}", self.given.key_mark(key), hint=hint)
+                raise SourceError(
+                    f"{key!r} is not a valid key of {self}", self.given.key_mark(key), hint=hint
+                )
 
     def __str__(self) -> str:
         return self.where or "the description"
@@ -69,7 +71,7 @@ class Section:
         """Raise `SourceError` if any of the given keys is missing."""
         for key in keys:
             if key not in self:
-                raise SourceError(f"{self} is missing {key}", self.mark)
+                raise SourceError(f"{self} is missing the key `{key}`", self.mark)
 
     def section(self, key: str, known: Iterable[str]) -> Section:
         """Return the nested mapping under a key, or an empty section if the key is absent."""
@@ -138,7 +140,7 @@ class Section:
         for group in groups:
             if group not in re.compile(text).groupindex:
                 raise self.error(
-                    key, f"is missing the capture group {group}", f"write (?P<{group}>...)"
+                    key, f"is missing the named capture group `{group}`", f"write (?P<{group}>...)"
                 )
         return text
 

@@ -167,7 +167,7 @@ class StatusView:
     def _ids(self, key: str, value: object) -> tuple[str, ...]:
         if not isinstance(value, list):
             raise AccessError(
-                f"status.{key} evaluates to {value!r}, not a list of nodes: "
+                f"`status.{key}` evaluates to {value!r}, not a list of nodes: "
                 "correct that expression in the YAML system description"
             )
         return tuple(sorted(set(self._find_all(value))))

@@ -105,7 +105,7 @@ class DescribedWrites:
             return Ack()
         leader = self._leader_for("")
         if leader not in {"", at.node.identity.id}:
-            return Refused("clean_up must run on the leader", leader)
+            return Refused("`writes.clean_up` must run on the leader", leader)
         with self._preparing:
             self._prepared = self._part.prepare is None
             return self._change(at, part, {}, timeout)
@@ -165,7 +165,7 @@ class DescribedWrites:
         """
         leader = self._leader_for("")
         if leader not in {"", at.node.identity.id}:
-            return Refused("prepare must first run on the leader", leader)
+            return Refused("`writes.prepare` must first run on the leader", leader)
         with self._preparing:
             if not self._prepared and self._part.prepare:
                 try:

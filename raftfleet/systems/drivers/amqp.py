@@ -50,14 +50,14 @@ class AmqpClient(MessagingClient):
         self._switches = {name: settings.flag(name, default=True) for name in _SWITCHES}
         self._queue_type = settings.text("queue_type", "quorum")
         if self._queue_type not in _QUEUE_TYPES:
-            problem = f"the option `queue_type` is {self._queue_type!r}"
+            problem = f"the option `queue_type` cannot be {self._queue_type!r}"
             raise invalid(target, problem, "use quorum or classic")
         self._queues = settings.number("partitions", 3)
         if not self._queues:
-            raise invalid(target, "the option `partitions` is 0", "use 1 or more")
+            raise invalid(target, "the option `partitions` cannot be 0", "use 1 or more")
         self._prefetch = settings.number("prefetch", 10)
         if self._prefetch > _MAX_PREFETCH:
-            problem = f"the option `prefetch` is {self._prefetch}"
+            problem = f"the option `prefetch` cannot be {self._prefetch}"
             raise invalid(target, problem, f"use at most {_MAX_PREFETCH}, or 0 for no limit")
         self._replicas = settings.number("replicas", 0)
         self._delivery_limit = settings.number("delivery_limit", 0)

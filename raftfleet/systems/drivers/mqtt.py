@@ -54,14 +54,16 @@ class MqttClient(MessagingClient):
         self._durable = settings.flag("durable", default=True)
         self._version = settings.text("version", "5")
         if self._version not in _VERSIONS:
-            raise invalid(target, f"the option `version` is {self._version!r}", "use 5 or 3.1.1")
+            raise invalid(
+                target, f"the option `version` cannot be {self._version!r}", "use 5 or 3.1.1"
+            )
         self._connection: _Connection | None = None
 
     def _in_range(self, name: str, *, default: int, least: int, most: int) -> int:
         value = self._settings.number(name, default)
         if not least <= value <= most:
             hint = f"use a number from {least} to {most}"
-            raise invalid(self.target, f"the option `{name}` is {value}", hint)
+            raise invalid(self.target, f"the option `{name}` cannot be {value}", hint)
         return value
 
     def guarantees(self) -> Guarantees:

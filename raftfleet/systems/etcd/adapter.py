@@ -321,7 +321,7 @@ def _needs(node: Node) -> host_check.Needs:
     settings = settings_of(node)
     missing = Problem(
         f"{node.name}: etcd is not installed on its host",
-        f"apt-get install etcd-server, or set {PREFIX}binary to an etcd binary on the controller",
+        f"run `apt-get install etcd-server` there, or set {PREFIX}binary to an etcd binary on the controller, which raftfleet then uploads",
     )
     return host_check.Needs(
         node.name,

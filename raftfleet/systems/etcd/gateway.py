@@ -66,7 +66,7 @@ def call(at: Access, path: str, body: Mapping[str, object], kind: type[T], *, ti
     except (msgspec.MsgspecError, ValueError, RecursionError):
         shown = response.body[:80].decode("utf-8", "replace")
         raise AccessError(
-            f"etcd's {path} returned HTTP status {response.status} with {repr(shown) if shown else 'an empty body'}"
+            f"etcd's API request {path} returned HTTP status {response.status} with {repr(shown) if shown else 'an empty body'}"
         ) from None
     if message == _NO_USER and not at.node.variables.get(USER):
         raise AuthenticationError(
@@ -75,7 +75,7 @@ def call(at: Access, path: str, body: Mapping[str, object], kind: type[T], *, ti
         )
     if message == _NOT_ALLOWED:
         raise AuthenticationError(
-            f"{at.node.name}: etcd denied {_PUT if path == 'kv/txn' else path} to user "
+            f"{at.node.name}: etcd denied the request {_PUT if path == 'kv/txn' else path} to user "
             f"{at.node.variables.get(USER)!r}",
             hint="grant the user `readwrite` on the key prefix `raftfleet-` (`etcdctl role grant-permission`). Membership changes need the root role",
         )

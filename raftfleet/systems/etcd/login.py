@@ -62,7 +62,7 @@ class _Session:
         """
         if not self._lock.acquire(timeout=_left(until)):
             raise AccessError(
-                "timed out waiting for an authentication token: another thread is still logging in"
+                "timed out waiting for an authentication token: raftfleet's login request to this node has not been answered yet"
             )
         try:
             if self.token is None or self.token == refused:
@@ -78,7 +78,7 @@ class _Session:
         # A learner accepts a token only after it has replicated the login, which can take a while.
         if time.monotonic() < self._next_for_learner:
             raise AccessError(
-                "cannot authenticate: the node is a learner and has not replicated the authentication data yet"
+                "cannot authenticate: the node is a learner and has not replicated raftfleet's login yet. raftfleet will try again"
             )
         self._next_for_learner = time.monotonic() + _LEARNER_LOGIN_INTERVAL
         for peer in _logged_in_peers(at):

@@ -111,7 +111,7 @@ class _Snapshot(MaintenanceOperation):
         if response.status != HTTPStatus.OK or not messages:
             ending = response.body[-200:].decode("utf-8", "replace").strip()
             raise AccessError(
-                f"the snapshot ended with HTTP status {response.status}: {repr(ending) if ending else 'etcd sent no data'}"
+                f"the snapshot download did not deliver a valid snapshot (HTTP status {response.status}): {repr(ending) if ending else 'etcd sent no data'}"
             )
         *chunks, checksum = (message.result.blob for message in messages)
         if hashlib.sha256(b"".join(chunks)).digest() != checksum:

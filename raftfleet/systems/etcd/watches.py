@@ -134,7 +134,9 @@ def _result(line: bytes) -> _Result:
     except (msgspec.MsgspecError, RecursionError):
         result = None
     if result is None:
-        raise AccessError(f"etcd ended the watch with {line[:200].decode('utf-8', 'replace')}")
+        raise AccessError(
+            f"etcd ended the watch with this response: {line[:200].decode('utf-8', 'replace')}"
+        )
     if result.compact_revision:
         raise CompactedError(
             f"the watch cannot resume, because etcd has compacted the revisions below {result.compact_revision}"

@@ -129,8 +129,8 @@ class Admin:
         page = self._read(f"{_LIST}?{urlencode(query)}", _Page, timeout)
         if len(page.data) != page.total_count:
             raise AccessError(
-                f"only {len(page.data)} of {page.total_count} tenants were listed "
-                "by the admin API, so the list is incomplete"
+                f"RobustMQ's admin API listed only {len(page.data)} of {page.total_count} tenants, "
+                "so the drill's writes (which are stored as tenants) cannot be read back completely"
             )
         return page.data
 
@@ -237,5 +237,5 @@ def _decoded(data: msgspec.Raw, kind: type[T], path: str) -> T:
         return msgspec.json.decode(data, type=kind)
     except (msgspec.MsgspecError, RecursionError) as error:
         raise AccessError(
-            f"cannot parse the response of {path} from RobustMQ's admin API: {error}"
+            f"cannot parse the response of {path} from RobustMQ's admin API: {error}. This RobustMQ version may not be supported"
         ) from None

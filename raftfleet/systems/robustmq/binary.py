@@ -43,8 +43,8 @@ def artifacts_of(variables: Variables) -> tuple[Artifact, ...]:
         )
         raise UsageError(
             f"the inventory sets {named}, but exactly one of them is required",
-            hint="set robustmq_binary to a broker-server, robustmq_release to a release tarball, "
-            f"or robustmq_binary to {SIMULATOR}",
+            hint="set either `robustmq_binary` (the path of a broker-server binary, or "
+            f"`{SIMULATOR}` for raftfleet's simulator) or `robustmq_release` (the path of a release tarball)",
         )
     if variables.binary == SIMULATOR:
         return (_simulator(),)
@@ -79,7 +79,7 @@ def _unpacked(release: Path) -> Path:
         part.unlink(missing_ok=True)
         raise UsageError(
             f"robustmq_release: {release} cannot be unpacked: {error}",
-            hint="it must be a release such as robustmq-0.4.11-linux-amd64.tar.gz",
+            hint="it must be a release tarball such as robustmq-0.4.11-linux-amd64.tar.gz",
         ) from None
     part.rename(cached)
     return cached

@@ -42,7 +42,7 @@ def _needs(settings: Settings, *, installs: bool = True) -> Needs:
     """Return the directories, ports and tools that a RobustMQ node needs on its host."""
     name = settings.node.name
     openssl = Problem(
-        f"{name}: its host has no openssl, which is needed to create a certificate",
+        f"{name}: its host has no openssl, which is needed to create the node's TLS certificate",
         "apt-get install openssl, or set robustmq_tls_cert and robustmq_tls_key",
     )
     return Needs(

@@ -66,8 +66,8 @@ def messages(response: Answer) -> list[bytes]:
     kind = response.headers.get("content-type", "")
     if response.status != 200 or not kind.startswith("application/grpc-web"):
         raise NotGrpcError(
-            f"HTTP status {response.status}, content type {kind or 'missing'!r}, "
-            f"body {_shown(response.body)}, which is not a gRPC-web response"
+            f"expected a gRPC-web response, but received HTTP status {response.status}, "
+            f"content type {kind or 'missing'!r}, body {_shown(response.body)}"
         )
     return list(_messages_in(response.body, has_status="grpc-status" in response.headers))
 
@@ -100,7 +100,7 @@ def _frames(body: bytes) -> Iterator[tuple[int, bytes]]:
         at += _HEAD.size
         if at + size > len(body):
             raise AccessError(
-                f"the gRPC-web response is truncated: {len(body) - at} of {size} bytes of a frame"
+                f"the gRPC-web response is truncated: only {len(body) - at} of {size} bytes of a frame arrived"
             )
         yield flag, body[at : at + size]
         at += size

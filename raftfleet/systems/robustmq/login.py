@@ -94,8 +94,8 @@ class Login:
         if response.status == _UNAUTHORISED:
             raise AuthenticationError(
                 f"{name}: the admin API rejected the password of user {self._user!r}",
-                hint="robustmq_config: {admin: {username: ..., password: ...}} must match the credentials that the "
-                "node was started with",
+                hint="set `admin.username` and `admin.password` under `robustmq_config` in the "
+                "inventory to the credentials that the node was started with",
             )
         try:
             granted = msgspec.json.decode(response.body, type=_Granted).data
@@ -116,7 +116,7 @@ def _held(lock: threading.Lock, timeout: float) -> Iterator[None]:
     """Hold a lock, waiting at most ``timeout`` seconds to acquire it."""
     if not lock.acquire(timeout=max(timeout, 0)):
         raise AccessError(
-            "timed out waiting for an authentication token: another thread is still logging in"
+            "timed out waiting for an authentication token: raftfleet's login request to this node has not been answered yet"
         )
     try:
         yield

@@ -52,5 +52,5 @@ class RobustMqttClient(MqttClient):
             response = json.load(connection.getresponse())
         error = response.get("error") or response.get("message")
         if response["code"] and "does not exist" not in str(error):
-            raise AccessError(f"{path} of the admin API responded: {error}")
+            raise AccessError(f"RobustMQ's admin API rejected the request {path}: {error}")
         return response

@@ -162,7 +162,7 @@ def _list(key: Key, value: object) -> list[str]:
         raise _InvalidValueError(f"a list of {', '.join(key.choices)}")
     if key.kind == "directories" and not (value and all(value)):
         raise _InvalidValueError(
-            "a list of at least one path (otherwise the node exits with status 1)"
+            "a list of at least one path (RobustMQ does not start with an empty list)"
         )
     return [str(v) for v in value]
 

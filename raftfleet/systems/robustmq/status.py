@@ -129,9 +129,7 @@ def _without_cluster_status(
 def _left(until: float) -> float:
     left = until - time.monotonic()
     if left <= 0:
-        raise AccessError(
-            "the node's status request failed, and it timed out before the status could be requested from a fallback endpoint"
-        )
+        raise AccessError("no time was left to send it")
     return left
 
 
@@ -202,7 +200,7 @@ def _status_of_node(groups: dict[str, _RaftMetrics], node_id: str) -> dict[str, 
     other_ids = {str(metrics.id) for metrics in groups.values()} - {node_id}
     if other_ids:
         raise AccessError(
-            f"node {' and '.join(sorted(other_ids))} responded instead of node {node_id}: "
+            f"the node with id {' and '.join(sorted(other_ids))} responded instead of the node with id {node_id}: "
             "check the node's id, address and port in the inventory"
         )
     return {name: _status(metrics) for name, metrics in sorted(groups.items())}

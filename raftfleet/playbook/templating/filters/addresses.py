@@ -7,6 +7,7 @@ import re
 from ipaddress import IPv4Address, IPv6Address
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
+from raftfleet.playbook.templating.values import kind_of
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -122,11 +123,11 @@ def _peer(parsed: ParsedAddress) -> str:
     first, last = parsed.usable
     if parsed.size not in {2, 4}:
         raise ValueError(
-            f"the `peer` query needs a point-to-point network, such as a /30 or /31, not {parsed.cidr}"
+            f"`ipaddr('peer')` needs a point-to-point network, such as a /30 or /31, not {parsed.cidr}"
         )
     if not first <= int(parsed.ip) <= last:
         raise ValueError(
-            f"{parsed.cidr} is a network or broadcast address, so `peer` cannot return the other end of its point-to-point link"
+            f"{parsed.cidr} is a network or broadcast address, so `ipaddr('peer')` cannot return the other end of its point-to-point link"
         )
     return parsed.at(first + last - int(parsed.ip))
 
@@ -256,7 +257,7 @@ def _query(parsed: ParsedAddress, query: str) -> Any:
     wanted = parse_address(query)
     if wanted is None:
         raise ValueError(
-            f"ipaddr has no query {query!r}; known: {', '.join(filter(None, _QUERIES))}"
+            f"the `ipaddr` filter has no query {query!r}; known: {', '.join(filter(None, _QUERIES))}"
         )
     return parsed.original if _contains(wanted.network, parsed.network) else None
 
@@ -292,9 +293,7 @@ def _filter(version: int | None = None, *, keep: bool = False) -> Callable[..., 
                 else [item for item in results if item or (item == 0 and item is not False)]
             )
         if value is None or isinstance(value, dict):
-            raise TypeError(
-                f"ipaddr needs a string or a list, not a value of type {type(value).__name__}"
-            )
+            raise TypeError(f"ipaddr needs a string or a list, not {kind_of(value)}")
         parsed = parse_address(value)
         if parsed is None:
             return value if keep else False
@@ -308,7 +307,7 @@ def _filter(version: int | None = None, *, keep: bool = False) -> Callable[..., 
 def _require_address(value: Any, what: str) -> ParsedAddress:
     parsed = parse_address(value)
     if parsed is None:
-        raise ValueError(f"{what} needs an address or a network, not {value!r}")
+        raise ValueError(f"the `{what}` filter needs an IP address or a network, not {value!r}")
     return parsed
 
 
@@ -332,7 +331,7 @@ def _ipsubnet(value: Any, query: Any = "", index: Any = None) -> Any:
     if prefix < current_prefix:
         if index is None:
             raise ValueError(
-                f"`ipsubnet`: {parsed.network} has no subnets with the prefix {prefix}. A "
+                rf"`ipsubnet`: {parsed.network} has no subnets of size \. A "
                 f"subnet's prefix length must be at least {current_prefix}"
             )
         return str(parsed.network.supernet(new_prefix=prefix)) if int(index) == 0 else False
@@ -447,7 +446,7 @@ def _hwaddr(value: Any, query: str = "") -> Any:
     if digits is None:
         return None
     if query and query not in _MACS:
-        raise ValueError(f"hwaddr has no format {query!r}; known: {', '.join(_MACS)}")
+        raise ValueError(f"the `hwaddr` filter has no format {query!r}; known: {', '.join(_MACS)}")
     return _MACS[query](digits) if query else value
 
 
@@ -455,7 +454,7 @@ def _slaac(value: Any, mac: Any) -> str:
     """Return the IPv6 SLAAC address for a MAC address in a network."""
     parsed, digits = _require_address(value, "slaac"), mac_digits(mac)
     if digits is None:
-        raise ValueError(f"slaac needs a MAC address, not {mac!r}")
+        raise ValueError(f"the `slaac` filter needs a MAC address as its argument, not {mac!r}")
     number = int(digits[:6] + "fffe" + digits[6:], 16) ^ (1 << 57)
     return parsed.at(int(parsed.network[0]) + number)
 
@@ -469,7 +468,7 @@ def _ipv6form(value: Any, query: str = "") -> str:
         "x509": ":".join(f"{int(g, 16):x}" for g in groups),
     }
     if query not in forms:
-        raise ValueError(f"ipv6form has no form {query!r}; known: {', '.join(forms)}")
+        raise ValueError(f"the `ipv6form` filter has no form {query!r}; known: {', '.join(forms)}")
     return forms[query]
 
 

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 from jinja2 import Undefined
 
+from raftfleet.playbook.templating.values import kind_of
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -27,7 +29,7 @@ def _combine(*mappings: Any, recursive: bool = False, list_merge: str = "replace
         return given[0]
     for mapping in given:
         if not isinstance(mapping, Mapping):
-            raise TypeError(f"combine needs mappings, not a value of type {type(mapping).__name__}")
+            raise TypeError(f"combine needs mappings, not {kind_of(mapping)}")
         combined = merge_mappings(combined, mapping, recursive=recursive, lists=list_merge)
     return combined
 
@@ -74,13 +76,13 @@ def _dict2items(
     mapping: Any, key_name: str = "key", value_name: str = "value"
 ) -> list[dict[str, Any]]:
     if not isinstance(mapping, Mapping):
-        raise TypeError(f"dict2items needs a mapping, not a value of type {type(mapping).__name__}")
+        raise TypeError(f"dict2items needs a mapping, not {kind_of(mapping)}")
     return [{key_name: key, value_name: value} for key, value in mapping.items()]
 
 
 def _items2dict(items: Any, key_name: str = "key", value_name: str = "value") -> dict[Any, Any]:
     if not isinstance(items, list | tuple):
-        raise TypeError(f"items2dict needs a list, not a value of type {type(items).__name__}")
+        raise TypeError(f"items2dict needs a list, not {kind_of(items)}")
     return {item[key_name]: item[value_name] for item in items}
 
 
@@ -91,13 +93,11 @@ def _rekey_on_member(items: Any, key: str, duplicates: str = "error") -> dict[An
             f"rekey_on_member: duplicates must be one of error, overwrite, not {duplicates!r}"
         )
     if not isinstance(items, Mapping | list | tuple):
-        raise TypeError(
-            f"rekey_on_member needs a list or a mapping, not a value of type {type(items).__name__}"
-        )
+        raise TypeError(f"rekey_on_member needs a list or a mapping, not {kind_of(items)}")
     rekeyed: dict[Any, Any] = {}
     for item in items.values() if isinstance(items, Mapping) else items:
         if not isinstance(item, Mapping) or key not in item:
-            raise ValueError(f"rekey_on_member: an item has no {key!r}: {item!r}")
+            raise ValueError(f"rekey_on_member: the item {item!r} has no key {key!r}")
         if duplicates == "error" and item[key] in rekeyed:
             raise ValueError(
                 f"rekey_on_member: two items have the same {key!r}: {item[key]!r}. Pass `duplicates='overwrite'` to keep the last one"

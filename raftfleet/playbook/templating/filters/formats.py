@@ -12,7 +12,7 @@ from jinja2.utils import pformat
 
 from raftfleet.inventory import load_yaml
 from raftfleet.inventory.yaml_loader import plain
-from raftfleet.playbook.templating.values import Omit
+from raftfleet.playbook.templating.values import Omit, kind_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -81,7 +81,7 @@ def _to_nice_yaml(value: Any, indent: int = 4, **options: Any) -> str:
 def _from_json(text: Any, profile: str | None = None) -> Any:
     del profile  # only affects Ansible's internal tagging
     if not isinstance(text, str):
-        raise TypeError(f"from_json needs a string, not a value of type {type(text).__name__}")
+        raise TypeError(f"from_json needs a string, not {kind_of(text)}")
     return json.loads(text)
 
 

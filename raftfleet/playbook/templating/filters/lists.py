@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING, Any
 from jinja2 import Undefined, pass_context, pass_environment
 from jinja2.filters import do_max, do_min, do_unique
 
+from raftfleet.playbook.templating.values import kind_of
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
@@ -21,7 +23,7 @@ __all__ = ["FILTERS"]
 
 def _list(value: Any, what: str) -> list[Any]:
     if isinstance(value, Undefined) or not hasattr(value, "__iter__"):
-        raise TypeError(f"{what} needs a list, not a value of type {type(value).__name__}")
+        raise TypeError(f"{what} needs a list, not {kind_of(value)}")
     return list(value)
 
 
@@ -117,15 +119,13 @@ def _extract(environment: Environment, key: Any, container: Any, morekeys: Any =
 
 def _subelements(value: Any, path: Any, skip_missing: bool = False) -> list[tuple[Any, Any]]:  # noqa: FBT001, FBT002
     if not isinstance(value, Mapping | list | tuple):
-        kind = type(value).__name__
-        raise TypeError(f"subelements needs a list or a mapping, not a value of type {kind}")
+        raise TypeError(f"subelements needs a list or a mapping, not {kind_of(value)}")
     elements = list(value.values()) if isinstance(value, Mapping) else list(value)
     steps = path.split(".") if isinstance(path, str) else list(path)
     pairs = []
     for element in elements:
         if not isinstance(element, Mapping):
-            kind = type(element).__name__
-            raise TypeError(f"subelements needs mappings, not a value of type {kind}")
+            raise TypeError(f"subelements needs a mapping as each item, not {kind_of(element)}")
         nested: Any = element
         for step in steps:
             if skip_missing and step not in nested:
@@ -134,7 +134,7 @@ def _subelements(value: Any, path: Any, skip_missing: bool = False) -> list[tupl
             nested = nested[step]
         if not isinstance(nested, list | tuple):
             raise TypeError(
-                f"subelements: {path} must be a list, not a value of type {type(nested).__name__}"
+                f"subelements: the key {path!r} of each item must hold a list, not {kind_of(nested)}"
             )
         pairs += [(element, item) for item in nested]
     return pairs

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, Final
 from jinja2 import nodes, pass_environment
 
 from raftfleet.inventory.yaml_loader import plain
+from raftfleet.playbook.templating.values import kind_of
 
 from .addresses import ipcut
 from .dicts import merge_mappings
@@ -35,7 +36,7 @@ __all__ = ["GENERAL", "UTILS"]
 
 def _list(value: Any, name: str) -> list[Any]:
     if not isinstance(value, list | tuple):
-        raise TypeError(f"{name} needs a list, not a value of type {type(value).__name__}")
+        raise TypeError(f"{name} needs a list, not {kind_of(value)}")
     return list(value)
 
 
@@ -61,7 +62,7 @@ def _finder(targets: Any, how: str) -> Callable[[Any], str | None]:
     """
     if how not in _MATCHES:
         raise ValueError(
-            f"the filter argument matching_parameter must be one of {', '.join(_MATCHES)}, not {how!r}"
+            f"the filter argument `matching_parameter` must be one of {', '.join(_MATCHES)}, not {how!r}"
         )
     known = [
         str(target) for target in (targets if isinstance(targets, list | tuple) else [targets])
@@ -163,7 +164,9 @@ def _from_ini(text: Any) -> dict[str, dict[str, str]]:
 
 def _to_ini(sections: Any) -> str:
     if not isinstance(sections, Mapping) or not sections:
-        raise ValueError("to_ini needs a mapping of sections that is not empty")
+        raise ValueError(
+            "to_ini needs a mapping with at least one section, such as {'main': {'port': 80}}"
+        )
     parser, written = _ini(), io.StringIO()
     parser.read_dict(sections)
     parser.write(written)
@@ -204,7 +207,9 @@ def _to_unit(text: Any, unit: str = "ms", *, year: float = 365, month: float = 3
     for word in str(text).split():
         match = _DURATION.fullmatch(word)
         if match is None or match[2] not in _UNITS:
-            raise ValueError(f"{word!r} is not a duration such as 90min")
+            raise ValueError(
+                f"{word!r} is not a duration that `to_time_unit` and related filters accept: write a number and a unit, such as 90min or 2h"
+            )
         total += int(match[1]) * seconds[_UNITS[match[2]]]
     return round(total / seconds[_UNITS[unit]], 12)
 
@@ -323,7 +328,7 @@ def _index_of(
         if key is not None and key not in item:
             if fail_on_missing:
                 raise ValueError(
-                    f"index_of: the item {index} has no {key!r} key, and `fail_on_missing` is set"
+                    f"index_of: the item at index {index} has no {key!r} key, and `fail_on_missing` is set"
                 )
             continue
         passes = environment.call_test(name, item if key is None else item[key], arguments)
@@ -423,7 +428,7 @@ def _deep_replace_keys(
 def _container(data: Any) -> Any:
     if not isinstance(data, list | Mapping):
         raise TypeError(
-            f"`keep_keys`, `remove_keys` and `replace_keys` need a list or a mapping, not {type(data).__name__}"
+            f"`keep_keys`, `remove_keys` and `replace_keys` need a list or a mapping, not {kind_of(data)}"
         )
     return data
 

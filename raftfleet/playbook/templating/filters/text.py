@@ -10,6 +10,8 @@ import shlex
 from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote_plus, urlsplit
 
+from raftfleet.playbook.templating.values import kind_of
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -28,7 +30,7 @@ def flags(*, ignorecase: bool, multiline: bool) -> re.RegexFlag:
 
 def _text(value: Any, name: str) -> str:
     if not isinstance(value, str):
-        raise TypeError(f"{name} needs a string, not a value of type {type(value).__name__}")
+        raise TypeError(f"{name} needs a string, not {kind_of(value)}")
     return str(value)
 
 
@@ -155,7 +157,7 @@ def _path_join(parts: Any) -> str:
 
 def _commonpath(paths: Any) -> str:
     if not isinstance(paths, list | tuple):
-        raise TypeError(f"commonpath needs a list, not a value of type {type(paths).__name__}")
+        raise TypeError(f"commonpath needs a list, not {kind_of(paths)}")
     return os.path.commonpath(paths)
 
 

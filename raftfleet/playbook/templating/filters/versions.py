@@ -44,7 +44,9 @@ _Parts: TypeAlias = list[Any]
 def _strict(text: str) -> _Parts:
     match = _STRICT.fullmatch(text)
     if match is None:
-        raise ValueError(f"{text!r} is not a strict version, such as 1.2, 1.2.3 or 1.2b1")
+        raise ValueError(
+            f"{text!r} is not valid in a strict version comparison, which needs a form such as 1.2, 1.2.3 or 1.2b1"
+        )
     numbers = [int(match[group] or 0) for group in (1, 2, 3)]
     return [*numbers, (match[4] or "z", int(match[5] or 0))]
 

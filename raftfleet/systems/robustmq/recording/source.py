@@ -156,7 +156,9 @@ def read_recording(folder: Path) -> Recording:
             raise _error(folder / "status.jsonl.gz", number, text)
     recording = Recording(folder, events, statuses, drill)
     if drill.from_t > recording.end:
-        raise _error(folder / "drill.json", 1, "from_t is later than the last event")
+        raise _error(
+            folder / "drill.json", 1, "the drill's start time `from_t` is later than the last event"
+        )
     return recording
 
 

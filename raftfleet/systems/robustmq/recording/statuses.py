@@ -37,9 +37,9 @@ def statuses_of(recording: Recording) -> Iterator[ev.Event]:
             except (AttributeError, KeyError, TypeError) as error:
                 mark = Mark(str(recording.folder / "status.jsonl.gz"), number, 1)
                 raise SourceError(
-                    f"invalid ClusterStatus: {error!r}",
+                    f"invalid ClusterStatus (a node's status response): {error!r}",
                     mark,
-                    hint="this line of the recording does not hold a complete RobustMQ status",
+                    hint="this line of the recording is damaged: remove it, or copy the recording again",
                 ) from None
             yield ev.StatusSeen(t=t, node=node, since=since, groups=groups)
         else:
