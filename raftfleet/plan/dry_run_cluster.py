@@ -296,8 +296,8 @@ class DryRunCluster:
     def transport(self, name: str) -> Transport:
         """Raise `UnreachableError`, because a dry run does not connect to hosts."""
         raise UnreachableError(
-            f"this task needs a connection to {name}, but a dry run does not connect to hosts",
-            hint="`--plan` cannot predict this task. It runs normally in a real drill",
+            f"`--plan` cannot predict a task that needs a connection to {name}, because it does not connect to hosts",
+            hint="the task needs no change, and runs normally without `--plan`",
         )
 
     # --- actions -----------------------------------------------------------------------------

@@ -73,7 +73,7 @@ def prepare(home: Path) -> Path:
         ) from None
     if not stat.S_ISDIR(status.st_mode) or status.st_uid != os.geteuid() or status.st_mode & 0o077:
         raise SandboxError(
-            f"{runtime} must be a directory that you own and that no other user can access",
-            hint=f"run chmod 700 {runtime}, or set XDG_RUNTIME_DIR to another directory",
+            f"{runtime} must be a directory that you own and that no other user can access, but it has mode {stat.filemode(status.st_mode)} and belongs to uid {status.st_uid}",
+            hint=f"if it is your directory, run chmod 700 {runtime}. Otherwise set XDG_RUNTIME_DIR to another directory",
         )
     return home.parent

@@ -155,7 +155,16 @@ def kill_tagged(sandbox: str) -> set[str]:
         left = find_tagged(sandbox)
         end(left)
         hosts.update(left.values())
-        return f"{len(left)} processes still running" if left else None
+        return (
+            f"still running: PID {', '.join(str(process.pid) for process in left)}"
+            if left
+            else None
+        )
 
-    until(check, seconds=_TIMEOUT, what=f"the exit of all processes of sandbox {sandbox}")
+    until(
+        check,
+        seconds=_TIMEOUT,
+        what=f"the exit of all processes of sandbox {sandbox}",
+        hint=f"inspect them with ps, then run: raftfleet sandbox down --name {sandbox}",
+    )
     return hosts

@@ -116,9 +116,15 @@ def stop(name: str) -> set[str]:
         # The parent unshare(1) process has an unreadable environment, so its tag cannot be found.
         waiting = [identify(parent(keeper.pid)) for keeper in keepers if _is_init(keeper)]
         end([*keepers, *filter(None, waiting), *left])
-        return f"{len(keepers) + len(left)} processes still running" if keepers or left else None
+        pids = ", ".join(str(process.pid) for process in (*keepers, *left))
+        return f"still running: PID {pids}" if pids else None
 
-    until(check, seconds=_TIMEOUT, what=f"the exit of all processes of sandbox {name}")
+    until(
+        check,
+        seconds=_TIMEOUT,
+        what=f"the exit of all processes of sandbox {name}",
+        hint=f"inspect them with ps, then run: raftfleet sandbox down --name {name}",
+    )
     return hosts
 
 

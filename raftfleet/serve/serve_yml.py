@@ -177,11 +177,13 @@ class _Reader:
         default = "+".join(drill.rpartition("/")[2].rpartition(".")[0] or drill for drill in drills)
         name = self.given.get("name", default)
         if not isinstance(name, str) or not _NAME.fullmatch(name):
-            key = "name" if "name" in self.given else "drill"
-            raise self.wrong(
-                key,
-                "a short name of letters (A to Z), digits and . _ + -",
-                "set `name:`, which is the schedule's label in metrics",
+            expected = "a short name of letters (A to Z), digits and . _ + -"
+            if "name" in self.given:
+                raise self.wrong("name", expected, "the name is the schedule's label in metrics")
+            raise SourceError(
+                f"the schedule has no `name:`, and its default name {name!r} cannot be a label in metrics",
+                self.mark_of("drill"),
+                hint=f"set `name:` to {expected}",
             )
         return str(name)
 

@@ -44,7 +44,7 @@ class _Value(Record, frozen=True):
     def wrong(self, expected: str) -> UsageError:
         message = f"must be {expected}, not {self.text!r}"
         if isinstance(self.source, Mark):
-            return SourceError(message, self.source)
+            return SourceError(f"this setting {message}", self.source)
         return UsageError(f"{self.source} {message}")
 
 

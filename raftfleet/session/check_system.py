@@ -41,13 +41,13 @@ def check_system(session: Session, name: str) -> Iterator[TrialResult]:
     system = control.system
     if system.name != name:
         raise UsageError(
-            f"the inventory's raft_system is {system.name}, not {name}",
+            f"cannot check {name}: the inventory's raft_system is {system.name}, not {name}",
             hint=f"set raft_system: {name} in the inventory, or pass -e raft_system={name}",
         )
     if not isinstance(system, Described):
         raise UsageError(
-            f"{name} is implemented as a Python adapter, so it has no description to test: "
-            "check-system only tests products that a systems/NAME.yml file defines",
+            "`check-system` tests only products that a systems/NAME.yml file defines, "
+            f"but {name} is implemented as a Python adapter",
             hint="docs/guides/write-an-adapter.md explains how to test an adapter",
         )
     missing = [

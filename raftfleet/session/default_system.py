@@ -44,6 +44,6 @@ def check_default_system(fleet: Fleet, transports: Mapping[str, Transport]) -> N
         found = "; ".join(f"{name} on {', '.join(sorted(hosts[name]))}" for name in sorted(hosts))
         raise UsageError(
             f"the inventory does not set `raft_system`, and its hosts do not run {DEFAULT}, the default product. Found: {found}",
-            hint="to test what is running, run `raftfleet init -i INVENTORY`, and pass the file that it writes as a second `-i`. "
+            hint="to use the running cluster, run `raftfleet init -i INVENTORY`, which writes its settings to a new inventory file. Then repeat your command with `-i INVENTORY -i NEW_FILE`. "
             f"To deploy {DEFAULT} on these hosts instead, set `raft_system: {DEFAULT}`",
         )

@@ -33,6 +33,6 @@ def check_free_space(runs: Path) -> None:
     else:
         return
     raise JournalError(
-        f"the file system of the directory {runs} has only {shortage} to record its results",
+        f"the file system of `{runs}/` has only {shortage} to record its results",
         hint="delete old run directories, or choose another location with --runs DIRECTORY",
     )

@@ -69,8 +69,8 @@ def _pairs(text: str) -> dict[str, str]:
         name, equals, value = word[1].partition("=")
         if not equals or not name.isidentifier():
             raise UsageError(
-                f"-e {word[1]}: must be name=value",
-                hint="put a value with spaces in quotes, or use JSON: -e '{\"name\": true}'",
+                f"-e {word[1]}: must be name=value (the text of `-e` is split at spaces)",
+                hint='quote a value with spaces twice, as in -e \'msg="a b"\', or use JSON: -e \'{"msg": "a b"}\'',
             )
         if re.fullmatch(_QUOTED, value, re.DOTALL):
             value = value[1:-1]

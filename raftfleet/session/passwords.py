@@ -150,8 +150,9 @@ def _configured(kind: str, ask: object, file: str | None, default: str | None = 
     """Read the SSH or sudo password that Ansible's settings name, or warn if that is impossible."""
     prompt = bool(ask) and _has_terminal()
     if ask and not prompt and not file:
+        setting = "ask_pass" if kind == "SSH" else "become_ask_pass"
         warn(
-            f"Ansible's settings ask for the {kind} password, but there is no terminal to read it. Continuing without it"
+            f"Ansible's setting `{setting}` (in ansible.cfg or the environment) asks for the {kind} password, but there is no terminal to read it. Continuing without it"
         )
     try:
         return _login_password(kind, ask=prompt, file=None if prompt else file, default=default)

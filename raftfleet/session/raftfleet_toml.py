@@ -122,7 +122,7 @@ def _refuse_unknown(table: Mapping[str, Any], known: Sequence[str], path: Path, 
     for word in table:
         if word not in known:
             close = nearest(word, known)
-            hint = f"did you mean {close}?" if close else f"known settings: {', '.join(known)}"
+            hint = f"did you mean {close}?" if close else f"settings: {', '.join(known)}"
             raise SourceError(f"unknown setting {word!r}", _mark(path, text, word), hint=hint)
 
 

@@ -112,7 +112,7 @@ def continue_series(runs: Path, request: Request, begin: str = "--repeat 50") ->
         write_file(folder / SERIES, msgspec.json.encode(again))
         return folder
     raise UsageError(
-        f"there is no series of repeated `{request.drills}` runs to continue in the directory {runs}",
+        f"nothing to continue: `{runs}/` contains no earlier series of `{request.drills}` runs",
         hint=f"start one with {begin}",
     )
 

@@ -78,7 +78,7 @@ def _rule(entry: Any) -> LogRule:
     try:
         rule = msgspec.convert(plain, LogRule)
     except msgspec.ValidationError as error:
-        raise SourceError(f"the log rule {entry['name']} is invalid: {error}", mark) from None
+        raise SourceError(f"log rule {entry['name']}: {error}", mark) from None
     if not (rule.levels or rule.target or rule.message):
         raise SourceError(
             f"the log rule {rule.name} would match every line",

@@ -256,10 +256,13 @@ class Keyring:
                 transport, self._user, self._options, methods, self._deadline
             )
         except PasswordLoginError as error:
+            hint = (
+                error.hint
+                or "correct the password from `-k`, `--connection-password-file` or `ansible_password`"
+            )
             raise AuthenticationError(
-                f"{self._host} ({self._options}) rejected the SSH login: {error}",
-                hint="correct the password from `-k`, `--connection-password-file` or "
-                "`ansible_password`, or log in with a key (`ansible_ssh_private_key_file`)",
+                f"{self._host} ({self._options}): the SSH login failed: {error}",
+                hint=f"{hint}, or log in with a key (`ansible_ssh_private_key_file`)",
             ) from None
 
     def _rejection(self, methods: Sequence[str], tried: list[str]) -> AuthenticationError:

@@ -37,8 +37,8 @@ __all__ = ["HostKeyPolicy", "KnownHosts", "KnownHostsEntry", "known_as"]
 
 _lock = threading.Lock()
 _REVOKED_HINT = (
-    "generate a new host key on the host (ssh-keygen -A), or remove the revocation if it is a "
-    "mistake"
+    "replace the host's key, or its certificate if the CA is revoked. If the revocation is a "
+    "mistake, remove it from that file"
 )
 _CERTIFICATE = "-cert-v01@openssh.com"
 
@@ -261,7 +261,7 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
             raise HostKeyError(
                 f"{self._host} presented an RSA host key of {key.get_bits()} bits, but the minimum (RequiredRSASize in ssh_config) is "
                 f"{self._rules.min_rsa_bits}",
-                hint=f"remove the short key from sshd's host keys on {self._host}, and generate a new one with ssh-keygen -A",
+                hint=f"delete the short host key on {self._host}, and generate a new one with ssh-keygen -A",
             )
         known, portless = self._look_up(), self._without_port()
         try:
@@ -270,10 +270,9 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
             problem = self._problem(certificate, [*known, *portless])
         except ValueError as error:
             raise HostKeyError(
-                f"{self._host} presented a forged certificate as its SSH host key: {error}",
-                hint="inspect the certificate on the host with `ssh-keygen -L -f FILE`, and "
-                "have it signed again. If it is valid there, this could be a "
-                "man-in-the-middle attack",
+                f"{self._host} presented an SSH host certificate that cannot be trusted: {error}",
+                hint="have the host key signed again by a CA with a strong key. If `ssh-keygen -L -f FILE` "
+                "on the host shows a different certificate, this could be a man-in-the-middle attack",
             ) from error
         if problem is None:
             return

@@ -338,7 +338,7 @@ class _Variables(Record, frozen=True):
                 continue
             suggestion = nearest(name, known)
             raise UsageError(
-                f"{self.host_name}: the variable {name} is not supported",
+                f"{self.host_name}: {name} is not supported",
                 hint=f"did you mean `{suggestion}`?"
                 if suggestion
                 else "remove this variable from the inventory",

@@ -24,6 +24,10 @@ PASSWORD_METHODS: Final = ("password", "keyboard-interactive")
 class PasswordLoginError(Exception):
     """An SSH server did not accept a password. The message gives the reason."""
 
+    def __init__(self, reason: str, hint: str = "") -> None:
+        super().__init__(reason)
+        self.hint = hint
+
 
 def log_in_with_password(
     transport: FixedTransport,
@@ -61,7 +65,8 @@ def log_in_with_password(
                 attempt.accepted = False
                 if questions:
                     raise PasswordLoginError(
-                        f"the server asked {questions[0]!r}, but raftfleet can only send a password"
+                        f"the server asked {questions[0]!r}, but raftfleet can only send a password",
+                        "use an account that needs only a password",
                     ) from None
                 raise PasswordLoginError("the password was rejected") from None
             attempt.accepted = True

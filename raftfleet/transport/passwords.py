@@ -181,7 +181,7 @@ def _turn(history: _History, place: str, deadline: Deadline) -> threading.Lock |
     while (lock := needed()) is not None:
         if not lock.acquire(timeout=min(deadline.left, threading.TIMEOUT_MAX)):
             raise TimeoutError(
-                "timed out waiting for another attempt with the same password to finish. Attempts run one at a time, so that a wrong password cannot lock the account"
+                "the password was not sent, because another attempt with it, possibly on another host, has not finished. Attempts run one at a time, so that a wrong password cannot lock the account"
             )
         if lock is needed():
             return lock

@@ -130,8 +130,8 @@ class SshConnection:
         """
         if not spare and not self._sessions.acquire(timeout=deadline.left):
             raise TimeoutError(
-                f"{SESSIONS} commands are already running on this connection, which is the "
-                "maximum, and none finished before the timeout"
+                f"{SESSIONS} commands are already running there (raftfleet's limit per SSH connection), "
+                "and none finished before the timeout. Look for hung commands on the host"
             )
         with self._freed:
             self._in_use += 1

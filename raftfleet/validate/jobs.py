@@ -102,7 +102,7 @@ class Survey(Record, frozen=True):
             plan.messaging = tuple(workload.name for workload in selection.workloads)
         for omitted in selection.omitted:
             if omitted.reason:
-                warn(f"{plan.name}: message delivery will not be tested: {omitted.reason}")
+                warn(f"cluster {plan.name}: message delivery will not be tested: {omitted.reason}")
         plan.machines = tuple(dict.fromkeys([*plan.machines, *_addresses(session)]))
         for refusal in session.refusals():
             raise refusal

@@ -172,7 +172,7 @@ def resume_validation(runs: Path, options: Mapping[str, str]) -> tuple[Path, Val
     folder = latest_validation(runs)
     if folder is None:
         raise UsageError(
-            f"there is no validation to continue in the directory {runs}",
+            f"nothing to continue: `{runs}/` contains no earlier validation",
             hint="leave out `--continue`",
         )
     with locked(folder):

@@ -123,7 +123,7 @@ class _ClientThread:
     def __init__(self, connector: Connector, target: Target) -> None:
         if not connector.capacity.acquire(blocking=False):
             raise ClientError(
-                f"no new connection was opened, because {_MOST_CONNECTIONS} earlier calls of the client are still blocked. Check that the client applies its timeout"
+                f"{_MOST_CONNECTIONS} calls to the client class have not returned, so raftfleet opens no more connections. Check that its methods give up after `self.target.timeout`"
             )
         self._calls: SimpleQueue[tuple[Callable[[Any], Any], Future[Any]] | None] = SimpleQueue()
         self.abandoned: Future[Any] = Future()
@@ -254,7 +254,7 @@ class BaseConnection:
             self.close()
             if thread.abandoned.done():
                 raise ClientError(
-                    f"the client's `{method}` call was still blocked when raftfleet stopped the client"
+                    f"the client's `{method}` had not returned when raftfleet stopped the workload"
                 )
             raise ClientError(f"the client's `{method}` did not return within {limit:g} s")
         if (error := future.exception()) is None:

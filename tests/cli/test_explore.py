@@ -114,7 +114,7 @@ def test_its_drills_forbid_what_is_asked(words: list[str], monkeypatch: pytest.M
         (["--forbid", "cache-agree"], "did you mean cache-agrees?"),
         (["--for", "soon"], "positive duration"),
         (["--limit", "n1"], "--limit cannot be used"),
-        (["--continue"], "there is no series of explore"),
+        (["--continue"], "no earlier series of `explore` runs"),
         (["--continue", "--seed", "3"], "leave out --seed"),
     ],
 )

@@ -109,7 +109,7 @@ def test_a_pattern_without_a_host_is_wrong_usage(
             "n2: ansible_ssh_common_args: -o ProxyJmp is not supported",
         ),
         ("ansible_port: {{ 70000 }}", "n2: ansible_port: '70000' is not a port"),
-        ("ansible_password: [c0rrect]", "n2: ansible_password: expected text"),
+        ("ansible_password: [c0rrect]", "n2: ansible_password: expected a string"),
         ("ansible_connection: winrm", "n2: ansible_connection: winrm is not supported"),
     ],
 )

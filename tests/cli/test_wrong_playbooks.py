@@ -60,5 +60,5 @@ def test_keywords_without_effect_get_one_warning(
     printed = capsys.readouterr()
     assert printed.out == "playbook: play.yml\n"
     collections, strategy = printed.err.splitlines()
-    assert re.match(r"warning: play\.yml:1:16: collections.* no effect", collections)
+    assert re.match(r"warning: play\.yml:1:16: `collections`.* no effect", collections)
     assert re.match(r"warning: play\.yml:1:46: strategy free .*no effect", strategy)

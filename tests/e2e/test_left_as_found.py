@@ -199,7 +199,7 @@ def test_a_rehearsal_reports_an_unhealthy_cluster(cluster: Fleet, looking: Sessi
         output = cluster.run("drill", "b-rejoin", "--rehearse", "-i", cluster.inventory)
     assert output.code == ExitCode.TASK_FAILED, output.text
     assert "blocker: n3: " in output.text
-    assert "exists, is not empty" in output.text
+    assert "is not empty and was not created by raftfleet" in output.unwrapped
 
 
 @contextmanager

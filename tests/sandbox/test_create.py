@@ -241,7 +241,7 @@ def test_a_firewall_between_hosts_is_noticed_and_named(
 def test_up_replaces_the_residue_of_an_interrupted_up(fresh: str) -> None:
     made = sandbox.up(fresh, 2, disk_mb=8)
     state.write(msgspec.structs.replace(made, phase=Phase.MAKING))
-    with pytest.raises(SandboxError, match=r"is not up \(state: making\)"):
+    with pytest.raises(SandboxError, match="is not up: its creation has not finished"):
         sandbox.load(fresh)
     again = sandbox.up(fresh, 1, disk_mb=8)
     assert len(again.hosts) == 1

@@ -173,7 +173,7 @@ def test_after_a_down_killed_at_random_moments_down_leaves_nothing(
 def test_a_sandbox_whose_removal_was_cut_short_is_not_up(fresh: str) -> None:
     sandbox.up(fresh, 2, disk_mb=8)
     kill_at("down", fresh, "mounts")
-    with pytest.raises(SandboxError, match=r"is not up \(state: going\)"):
+    with pytest.raises(SandboxError, match="is not up: its removal has not finished"):
         sandbox.load(fresh)
 
 

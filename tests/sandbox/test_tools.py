@@ -68,7 +68,7 @@ def test_a_program_that_fails_is_quoted(lock_fd: int) -> None:
 
 
 def test_a_program_that_is_not_there_is_named_with_the_apt_line(lock_fd: int) -> None:
-    with pytest.raises(SandboxError, match="missing binaries: no-such-program") as caught:
+    with pytest.raises(SandboxError, match="the binary no-such-program is not installed") as caught:
         tools.call(["no-such-program"], lock_fd=lock_fd)
     assert caught.value.hint == tools.APT_LINE
 

@@ -136,7 +136,7 @@ def test_an_unknown_user_costs_as_much_as_a_wrong_password(monkeypatch: pytest.M
         (f"{TLS}  client_auth_type: RequestClientCert", "4:21", "one of NoClientCert", None),
         (f"{TLS}  client_ca_file: other.pem", "4:3", "set together", None),
         (TLS.replace("server.pem", "none.pem"), "2:14", "does not exist", None),
-        (TLS.replace("server.key", "other.key"), "2:14", "cannot be used", "matching private key"),
+        (TLS.replace("server.key", "other.key"), "2:14", "for TLS", "matching private key"),
     ],
 )
 def test_errors_give_their_position(

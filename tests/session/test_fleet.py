@@ -100,7 +100,7 @@ def test_an_inventory_may_describe_the_system_itself(tmp_path: Path) -> None:
 def test_an_error_in_an_inline_description_points_into_the_inventory(tmp_path: Path) -> None:
     with (
         described_in_inventory(tmp_path, STORE.replace("term:", "trem:")) as session,
-        pytest.raises(SourceError, match="status has no key 'trem'") as wrong,
+        pytest.raises(SourceError, match="'trem' is not a valid key of status") as wrong,
     ):
         _ = session.fleet.system
     assert str(wrong.value.mark).startswith(f"{tmp_path / 'hosts.yml'}:17:")

@@ -144,7 +144,9 @@ def test_jumps_on_the_command_line_lead_through_the_chain(
     text = config.read_text().replace("ProxyJump", "#")
     config.write_text(text)
     assert name_of(reach("n3", "-J n1,n2")) == "n3"
-    with pytest.raises(UnreachableError, match=r"cannot be reached from n1: connect failed"):
+    with pytest.raises(
+        UnreachableError, match=r"cannot be reached from the jump host n1: connect failed"
+    ):
         reach("n3", "-J n1").connect(timeout=TIMEOUT)
     known = f"-o UserKnownHostsFile={hosts.known_hosts} -i {hosts.key_file} -l root"
     command = f"ssh -F {config} -J n1 {known} -W %h:%p n2"

@@ -328,7 +328,7 @@ def test_the_host_removes_an_abandoned_partial_file(
             router.reset()
 
     router.watch = away
-    with pytest.raises(UnreachableError, match=rf"h1: connection lost, cannot send {folder}"):
+    with pytest.raises(UnreachableError, match=rf"h1: cannot send {folder}.*: connection lost"):
         transport.put(bytes(9_000_000), PurePosixPath(folder / "f"), mode=0o600, timeout=TIMEOUT)
     deadline = time.monotonic() + TIMEOUT
     while list(folder.iterdir()) and time.monotonic() < deadline:

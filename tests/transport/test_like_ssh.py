@@ -85,7 +85,7 @@ KEYS = [
     is_("HostKeyAlgorithms without its type", KNOWN, "offers ssh-ed25519",
         config="HostKeyAlgorithms rsa-sha2-512"),
     is_("an RSA key", KNOWN, None, host_key="rsa"),
-    is_("an RSA key that is too short", KNOWN, "1024 bits, but RequiredRSASize is 2048",
+    is_("an RSA key that is too short", KNOWN, "1024 bits, but the minimum .* is 2048",
         host_key="short", config="RequiredRSASize 2048"),
 ]  # fmt: skip
 REVOKED = [

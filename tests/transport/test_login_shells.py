@@ -72,7 +72,7 @@ def test_login_shell_output_is_separated_from_command_output(forced: Sshd) -> No
 )
 def test_a_login_shell_that_runs_nothing_is_no_failure_of_the_command(forced: Sshd) -> None:
     transport = make_transport("h1", forced.options())
-    with pytest.raises(UnreachableError, match=r"h1: the login shell .*not available\.") as info:
+    with pytest.raises(UnreachableError, match=r"h1: .* the login shell .*not available\.") as info:
         transport.run(TRUE, timeout=TIMEOUT)
     assert info.value.hint
     with pytest.raises(UnreachableError, match=r"not available\."):

@@ -171,7 +171,7 @@ def test_a_login_shell_that_runs_nothing_is_named(
         lambda: transport.put(b"x", PurePosixPath("/tmp/x"), mode=0o600, timeout=TIMEOUT),
         lambda: probe(transport, become=None),
     ):
-        with pytest.raises(UnreachableError, match=rf"n1: the login shell .*{message}") as info:
+        with pytest.raises(UnreachableError, match=rf"n1: .* the login shell .*{message}") as info:
             call()
         assert info.value.hint
 

@@ -202,7 +202,8 @@ def test_a_rejected_jump_host_login_explains_separate_credentials(
 def test_a_target_unreachable_from_the_jump_host_is_reported(reach: Reach) -> None:
     port = free_port()
     with pytest.raises(
-        UnreachableError, match=rf"target \(.*:{port}\) cannot be reached from b1: connect failed"
+        UnreachableError,
+        match=rf"target \(.*:{port}\) cannot be reached from the jump host b1: connect failed",
     ):
         reach(args=f"-J b1 -p {port}").connect(timeout=TIMEOUT)
 
@@ -244,7 +245,7 @@ def test_a_lost_jump_connection_is_detected_and_reopened(
     servers[1].cut()
     running.join(TIMEOUT)
     assert time.monotonic() - began < 5
-    assert "the connection to b1 was lost" in str(lost[0])
+    assert "the connection to the jump host b1 was lost" in str(lost[0])
     assert said_by(transport)
     assert logins(servers[1]) == 2
 

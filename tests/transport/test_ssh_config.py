@@ -190,9 +190,12 @@ def test_a_jump_host_is_resolved_with_its_own_settings(config: Path) -> None:
 @pytest.mark.parametrize(
     ("line", "complaint"),
     [
-        ("KnownHostsCommand /bin/keys", "knownhostscommand /bin/keys, which is not supported"),
+        (
+            "KnownHostsCommand /bin/keys",
+            "knownhostscommand /bin/keys`, which raftfleet does not support",
+        ),
         ("IdentityFile /a/%C", "the token %C is not supported"),
-        ("IdentityFile ${RAFTFLEET_ABSENT}/a", r"\$\{RAFTFLEET_ABSENT\} is not set"),
+        ("IdentityFile ${RAFTFLEET_ABSENT}/a", r"\$\{RAFTFLEET_ABSENT\}, which is not set"),
         ("Hostnam n1", "config.* line 1: Bad configuration option: hostnam"),
         ("Host *\n  ProxyJump n1", "jumphost loop via n1"),
     ],
@@ -222,7 +225,9 @@ def test_concurrent_queries_run_ssh_only_once(config: Path, tmp_path: Path) -> N
 
 def test_a_hanging_ssh_config_query_times_out(config: Path) -> None:
     config.write_text('Match exec "sleep 600"\n  Port 7\n')
-    with pytest.raises(UnreachableError, match="n1: ssh -G n1 did not answer in time") as info:
+    with pytest.raises(
+        UnreachableError, match="n1: timed out reading ssh_config with `ssh -G n1`"
+    ) as info:
         resolved(config, timeout=0.5)
     assert "Match exec" in str(info.value)
 

@@ -88,7 +88,7 @@ def test_after_a_cluster_does_not_recover_its_drills_are_not_run(project: Projec
     assert project.outcomes("east") == ["passed", "inconclusive", "not run"]
     assert project.outcomes("west") == PASSED
     assert project.workers.started.count("east crash") == 1
-    assert "did not recover after crash: n2 not running" in project.unwrapped
+    assert "did not recover after the drill crash: n2 not running" in project.unwrapped
 
     project.workers.broken.clear()
     project.workers.started.clear()
@@ -140,7 +140,7 @@ def test_ctrl_c_gives_a_partial_result_that_can_be_continued(project: Project) -
     assert "started without `--skip`" in project.text
     (settings := project.folder / "raftfleet.toml").write_text('max_outage = "1s"')
     assert project.validate("--continue") == 5
-    assert "objectives of the cluster east have changed" in project.text
+    assert "of the cluster east have changed" in project.text
     settings.unlink()
     workers.interrupt_at, workers.runs = "", {"east crash": ["gap"]}
     assert project.validate("--continue") == 0, "the interrupted run does not use up the retry"
@@ -249,7 +249,7 @@ def test_each_cluster_has_its_own_objectives(project: Project) -> None:
     )
     assert east == [("failover", 30, "met"), ("data_loss", 0, "met")]
     assert west == [("failover", 3, "missed"), ("data_loss", 0, "missed")]
-    assert "the objectives of 'wset' are not used" in project.text
+    assert "the settings in [clusters.wset] are not used" in project.text
 
 
 @pytest.mark.parametrize(
@@ -262,7 +262,7 @@ def test_each_cluster_has_its_own_objectives(project: Project) -> None:
         (["--cluster", "eats"], "did you mean east?"),
         (["--limit", "e1"], "--cluster NAME"),
         (["-i", "/dev/stdin"], "save the inventory to a file"),
-        (["--continue"], "no validation in runs"),
+        (["--continue"], "`runs/` contains no earlier validation"),
         (["--baseline", "missing"], "cannot read the result"),
         (["--json", "hosts.yml/out.json"], "cannot write"),
     ],

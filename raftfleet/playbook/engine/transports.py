@@ -26,7 +26,7 @@ class NoTransport:
 
     def _refuse(self, *_args: object, **_options: object) -> NoReturn:
         raise TaskError(
-            f"the task's module tried to connect to {self.host}, but it sets `local = True`, so it has no connection",
+            f"this task's module tried to connect to {self.host}, but its Python class sets `local = True`, which means that it runs without a connection",
             hint="this is a bug in the module: remove `local = True` from its class",
         )
 

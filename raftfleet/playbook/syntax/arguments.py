@@ -180,8 +180,9 @@ def _named(module: ArgumentSpec, given: MarkedDict) -> MarkedDict:
         if name not in module.arguments and ANY not in module.arguments:
             raise _unknown(module, str(key), given.key_mark(key))
         if name in named:
+            first = next(other for other in given if aliases.get(other, other) == name)
             raise SourceError(
-                f"{module.name}: the argument `{name}` is given twice, under different names. Remove `{key}` or its alias",
+                f"{module.name}: `{first}` and `{key}` are names for the same argument, so give only one of them",
                 given.key_mark(key),
             )
         named[name] = value

@@ -190,9 +190,9 @@ def _named(reader: Reader, word: str) -> tuple[str, object, Mark | None]:
         return name, MarkedStr(rest, mark) if rest else None, mark
     if rest:
         raise SourceError(
-            f"`{word}` gives the arguments of `{name}` both as a string and as separate keys",
+            f"`{word}` gives the arguments of `{name}` both as text in `module` and as separate keys",
             value.mark,
-            hint=_HINT,
+            hint=f"use one form for all arguments, {_HINT}",
         )
     others = {key: item for key, item in value.items() if key != "module"}
     keys = {key: at for key in others if (at := value.key_mark(key))}

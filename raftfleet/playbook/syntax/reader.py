@@ -48,7 +48,9 @@ def unknown_keyword(word: str, known: Iterable[str], what: str, mark: Mark | Non
 def non_string_key(key: object, mark: Mark | None) -> SourceError:
     """Return the error for a key that YAML does not parse as a string, such as `no` or `~`."""
     return SourceError(
-        f"a keyword must be a string, but YAML parses this key as {key}", mark, hint="quote the key"
+        f"this key is not a valid keyword: YAML parses it as {key}, not as a string",
+        mark,
+        hint="check its spelling and indentation",
     )
 
 

@@ -286,7 +286,9 @@ def check_block_keywords(reader: Reader) -> None:
             raise SourceError(
                 f"`{word}` is not allowed on a block",
                 reader.key_at(word),
-                hint="put it on the tasks in the block. To repeat several tasks together, put `loop` on an `include_tasks` task",
+                hint="to repeat several tasks together, move them into a file, and loop over `include_tasks`"
+                if word.startswith("loop")
+                else f"put `{word}` on the tasks inside the block",
             )
     reader.reject_unknown_keys(BLOCK)
     check_keywords(reader.data, but=PARTS)

@@ -42,9 +42,9 @@ def expression(text: str, scope: Scope) -> Any:
     """Evaluate a Jinja expression without braces, as used by `debug: var=` and `until`."""
     if not isinstance(text, MarkedStr):
         raise TemplatingError(
-            f"the expression {text!r} is not evaluated, because it was computed or received from a host",
+            f"an expression is expected here, but a template or a host produced the text {text!r}. For safety, such text is not evaluated",
             None,
-            hint="write the expression literally in the playbook or a variables file. For safety, other text is never run as code",
+            hint="write the expression itself in the playbook, without `{{ }}`, as in `var: result.stdout`",
         )
     return scope.evaluate(MarkedStr("{{ " + text + " }}", text.mark), condition=True)
 

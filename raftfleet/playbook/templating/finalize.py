@@ -56,9 +56,10 @@ def finalize(value: Any) -> Any:
         value.raise_error()
     value = listed(value)
     if isinstance(value, _CALLABLE):
+        name = value.__name__
         raise TemplateRuntimeError(
-            "the template's result is a method, not a value: call it with (), or "
-            "write ['name'] instead of .name to read a key of that name"
+            f"`{name}` is a method, not a value. To read a key of that name, write "
+            f"`['{name}']`. To call the method, write `{name}()`"
         )
     if isinstance(value, list):
         return value if _simple(value) else [finalize(item) for item in value]

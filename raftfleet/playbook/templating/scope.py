@@ -31,7 +31,7 @@ def _absolute(kind: str, name: str) -> Path:
     path = Path(name).expanduser()
     if not path.is_absolute():
         raise UsageError(
-            f"the relative path {name} cannot be resolved outside a task: only tasks search the `{kind}/` directory of their playbook or role",
+            f"a lookup's relative path {name!r} cannot be resolved outside a task: only tasks search the `{kind}/` directory of their playbook or role",
             hint="use an absolute path",
         )
     return path

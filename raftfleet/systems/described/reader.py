@@ -293,10 +293,10 @@ class _Reader:
             return replace(way, greeting=greeting, hosts=section.word("hosts", self._variables))
         if "mark" not in section:
             raise SourceError(
-                f"`{section.where}` is missing `mark`, a query that makes the client program print an end-of-response marker",
+                f"`{section.where}` is missing `mark`, which raftfleet needs to find the end of each response",
                 section.mark,
-                hint='add a key such as `mark: "ECHO {{ mark }}"`. raftfleet sends it to the client '
-                "program after each query, and its output shows where the response ends",
+                hint="set it to a command that makes the client program print the text `{{ mark }}`, "
+                'such as `mark: "ECHO {{ mark }}"`. raftfleet sends that command after each query',
             )
         mark = section.template("mark", (*self._known, "mark"))
         if "{{" not in mark:
@@ -351,7 +351,7 @@ class _Reader:
             raise SourceError(
                 f"raftfleet inserts keys or values into this query, but its connection method `ways.{name}` does not specify how to quote them",
                 query.at(name),
-                hint=f"set `ways.{name}.quotes` to one of {', '.join(QUOTES)}",
+                hint=f"set `ways.{name}.quotes` to the style that the server or program accepts, such as `sql` for 'it''s'. The styles are {', '.join(QUOTES)}; see docs/guides/write-a-description.md",
             )
         return ask
 

@@ -77,6 +77,6 @@ def read_digest(at: Access, revision: int, *, timeout: float) -> StoreDigest:
     except (msgspec.MsgspecError, RecursionError):
         excerpt = content[:80].decode("utf-8", "replace").strip()
         raise AccessError(
-            f"cannot read the hash of the node's data up to revision {revision}: etcd's HashKV request returned {repr(excerpt) if excerpt else 'an empty response'}"
+            f"cannot compare the node's data up to revision {revision} with the other nodes: etcd's HashKV request returned {repr(excerpt) if excerpt else 'an empty response'}"
         ) from None
     return StoreDigest(max(0, result.compact_revision), revision, f"{result.hash:08x}")

@@ -78,7 +78,7 @@ class _Session:
         # A learner accepts a token only after it has replicated the login, which can take a while.
         if time.monotonic() < self._next_for_learner:
             raise AccessError(
-                "cannot authenticate: the node is a learner and has not replicated raftfleet's login yet. raftfleet will try again"
+                "cannot authenticate: the node is a learner and does not accept raftfleet's authentication token yet, because it is still catching up. raftfleet will try again"
             )
         self._next_for_learner = time.monotonic() + _LEARNER_LOGIN_INTERVAL
         for peer in _logged_in_peers(at):

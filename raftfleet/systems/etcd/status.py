@@ -47,8 +47,8 @@ _PEER_PORT_RETRY = 5.0
 _BUSY_ENTRIES, _BUSY_SECONDS = 25, 0.25
 """A member list is reused for this long while the member applies at least this many entries."""
 _WRITE_BLOCKING_ALARMS = {
-    "NOSPACE": "compact and defragment it, then `etcdctl alarm disarm`",
-    "CORRUPT": "replace the member whose data differ, then `etcdctl alarm disarm`",
+    "NOSPACE": "compact and defragment etcd's database, then run `etcdctl alarm disarm`",
+    "CORRUPT": "replace the member whose data differ, then run `etcdctl alarm disarm`",
 }
 """The alarms that make the cluster reject writes, each with its remedy."""
 
@@ -290,7 +290,7 @@ def _read_raft(at: Access, *, timeout: float) -> _Raft:
         raft = None
     if raft is None or raft.state not in _ROLES:
         raise AccessError(
-            f"etcd's page /debug/vars does not contain the Raft term (HTTP status {response.status}), so the node's role and term are unknown"
+            f"cannot read the Raft role and term from etcd's /debug/vars (HTTP status {response.status}). Check that `etcd_client_port` is correct, and that no proxy blocks that path"
         )
     if int(raft.id, 16) == 0:
         raise AccessError("cannot read the Raft status: the member is shutting down")

@@ -89,7 +89,7 @@ class _Subscription:
         self._lines = [*stream.lines(timeout=_left(until))]
         if not self._lines:
             raise AccessError(
-                "etcd did not confirm the watch in time, so raftfleet's watch client is not subscribed on this node"
+                "etcd did not confirm the watch before the request timed out, so no watch events are received from this node until a later attempt succeeds"
             )
         self.revision = _result(self._lines.pop(0)).header.revision
 

@@ -115,4 +115,6 @@ def _scram(step: Exchange, digest: str, user: str, password: str) -> None:
     proof = bytes(a ^ b for a, b in zip(client_key, signature, strict=True))
     reply = step(final + b",p=" + b64encode(proof))
     if reply != b"v=" + b64encode(hmac.digest(server_key, signed, digest)):
-        raise AccessError("invalid response: the server's SCRAM signature is wrong")
+        raise AccessError(
+            "invalid response: the server's SCRAM signature is wrong, so the server has not proved its identity. Check that the address and port belong to this Kafka node"
+        )

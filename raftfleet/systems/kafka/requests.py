@@ -223,7 +223,9 @@ def _check(error: int, request: str, *, only_denial: bool = False) -> None:
             hint="allow the operations Describe and ClusterAction on the cluster for the user in `kafka_user`",
         )
     if error and not only_denial:
-        raise AccessError(f"the controller returned Kafka error {error} for a {request} request")
+        raise AccessError(
+            f"the controller returned Kafka error {error} for a {request} request. See the controller's log, and the error codes in Kafka's protocol guide"
+        )
 
 
 def _node(node_id: int) -> str | None:

@@ -130,7 +130,8 @@ class Admin:
         if len(page.data) != page.total_count:
             raise AccessError(
                 f"RobustMQ's admin API listed only {len(page.data)} of {page.total_count} tenants, "
-                "so the drill's writes (which are stored as tenants) cannot be read back completely"
+                "so the drill's writes (which are stored as tenants) cannot be verified on this node. "
+                f"raftfleet requests at most {_PAGE_SIZE}: if there are more, lower `write_rate`"
             )
         return page.data
 

@@ -101,7 +101,7 @@ def read_status(at: Access, admin: Admin, *, timeout: float) -> dict[str, GroupS
         return _without_cluster_status(at, admin, first, until)
     except AccessError as error:
         raise AccessError(
-            f"{first}; then the fallback status request failed too: {error}"
+            f"{first}; reading the status from the node's HTTP port instead failed too: {error}"
         ) from None
 
 
@@ -129,7 +129,7 @@ def _without_cluster_status(
 def _left(until: float) -> float:
     left = until - time.monotonic()
     if left <= 0:
-        raise AccessError("no time was left to send it")
+        raise AccessError("timed out before the request could be sent")
     return left
 
 

@@ -103,7 +103,7 @@ def test_tls_and_a_password(hosts: Hosts) -> None:
     hosts.credentials()
     assumed = hosts.fleet.run("status", "-i", bare)
     assert assumed.code == 5, assumed.text
-    assert "do not run robustmq. Found: etcd on" in assumed.unwrapped
+    assert "do not run robustmq, the default product. Found: etcd on" in assumed.unwrapped
 
 
 @only_in_soak

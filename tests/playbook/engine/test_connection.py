@@ -82,7 +82,7 @@ class TestConnection:
     def test_a_module_that_needs_no_connection_gets_none(self, stage: Stage) -> None:
         stage.tasks("- say: x")
         assert stage.reached == []
-        with pytest.raises(TaskError, match="need no connection to e1, but uses one"):
+        with pytest.raises(TaskError, match="tried to connect to e1, but its Python class sets"):
             stage.contexts[0].transport.run(Command("ls"), timeout=1)
 
 

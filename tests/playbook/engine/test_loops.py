@@ -104,9 +104,9 @@ def test_a_condition_may_rule_out_a_loop_that_cannot_be_evaluated(stage: Stage) 
 @pytest.mark.parametrize(
     ("loop", "message"),
     [
-        ('loop: "{{ 5 }}"', "loop: must be a list, not a value of type int"),
+        ('loop: "{{ 5 }}"', "loop: must be a list, not a number"),
         ("loop: \"{{ {'a': 1} }}\"", "dict2items"),
-        ("with_dict: [1]", "dict needs a mapping, not int"),
+        ("with_dict: [1]", "`dict` lookup needs a mapping, not a number"),
     ],
 )
 def test_a_loop_over_a_non_list_fails_the_task(stage: Stage, loop: str, message: str) -> None:

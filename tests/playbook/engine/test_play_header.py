@@ -155,7 +155,7 @@ def test_a_templated_empty_host_list_matches_no_host(stage: Stage) -> None:
     assert ran.plays() == [("!all", ()), ("lone", ("lone",))]
     (nobody, _) = list_plays(stage.load(play), stage.inventory())
     assert (nobody.hosts, nobody.unmatched) == ((), ())
-    with pytest.raises(SourceError, match="hosts: must be a pattern, not ''"):
+    with pytest.raises(SourceError, match="`hosts` must be a pattern .*, not ''"):
         stage.run('- hosts: "{{ x }}"', extra_vars={"x": ""})
 
 
@@ -168,5 +168,5 @@ def test_a_become_method_out_of_a_template_is_sudo_or_fails_the_task(
     assert stage.tasks(task, extra_vars={"m": "ansible.builtin.sudo"}).exit_code == 0
     ran = stage.tasks(task, extra_vars={"m": "doas"})
     (failure,) = ran.failures()
-    assert failure.startswith("become_method: doas is not supported\nhint: set `become_method")
+    assert failure.startswith("`become_method: doas` is not supported\nhint: set `become_method")
     assert stage.tasks(task.replace("true", "false"), extra_vars={"m": "doas"}).exit_code == 0

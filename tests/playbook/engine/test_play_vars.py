@@ -67,7 +67,10 @@ def test_extra_vars_answer_without_a_question(stage: Stage) -> None:
 
 @pytest.mark.parametrize(
     ("prompt", "message"),
-    [("{name: a}", "a is not defined"), ("{name: a, encrypt: sha512_crypt}", "hashing the answer")],
+    [
+        ("{name: a}", "`a` is not defined"),
+        ("{name: a, encrypt: sha512_crypt}", "hashes the answer"),
+    ],
 )
 def test_without_an_answer_nothing_runs(stage: Stage, prompt: str, message: str) -> None:
     with pytest.raises(SourceError, match=message) as caught:

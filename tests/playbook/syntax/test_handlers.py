@@ -18,10 +18,10 @@ if TYPE_CHECKING:
     [
         ("include_role: {name: r}", "a role cannot be a handler"),
         ("import_role: {name: r}", "a role cannot be a handler"),
-        ("meta: flush_handlers", "meta: flush_handlers cannot be a handler"),
-        ("meta: end_role", "meta: end_role cannot be a handler"),
-        ("block: [{say: x}]\n      rescue: []", "rescue: is not allowed in a block of handlers"),
-        ("block: [{block: []}]", "block: is not allowed in a block of handlers"),
+        ("meta: flush_handlers", "`meta: flush_handlers` cannot be a handler"),
+        ("meta: end_role", "`meta: end_role` cannot be a handler"),
+        ("block: [{say: x}]\n      rescue: []", "`rescue` is not allowed in a block of handlers"),
+        ("block: [{block: []}]", "`block` is not allowed in a block of handlers"),
     ],
 )
 def test_handlers_that_ansible_rejects_are_rejected_before_the_run(
@@ -50,6 +50,6 @@ def test_other_handlers_are_read(stage: Stage, handler: str) -> None:
 )
 def test_a_missing_handler_is_refused_only_without_a_condition(stage: Stage, task: str) -> None:
     (warning,) = stage.load(f"- {{hosts: e1, tasks: [{task}]}}").warnings
-    assert re.search(r"no handler 'h' \(handlers: none\).* only a warning", warning)
+    assert re.search(r"no handler 'h' \(the play's handlers: none\).* only a warning", warning)
     with pytest.raises(SourceError, match="there is no handler 'h'"):
         stage.load(f"- {{hosts: e1, tasks: [{task.replace(', when: false', '')}]}}")

@@ -202,7 +202,7 @@ def test_a_role_may_bring_all_its_folders(stage: Stage) -> None:
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("dependancies: []", "'dependancies' is not a keyword of the meta of a role"),
+        ("dependancies: []", "'dependancies' is not a keyword of a role's meta file"),
         ("accelerate: true", "the Ansible keyword 'accelerate' is not supported"),
     ],
 )
@@ -231,10 +231,10 @@ def test_an_import_cycle_in_a_role_is_rejected(stage: Stage) -> None:
 @pytest.mark.parametrize(
     ("task", "place", "message", "hint"),
     [
-        ("say:\ntext: x", "4:7", "'text' is not a keyword of a task", "indent it, so that it is below say:"),
-        ("typed:\n  count: 1\n  register: r", "5:9", "typed has no argument 'register'", "indent it like typed:, not below it"),
-        ("say: x\nmore: y", "4:7", "'more' is not a keyword of a task", "write it below args:"),
-        ("say: x\napt: {name: y}", "4:7", "one module, but this one has say and apt", "two tasks"),
+        ("say:\ntext: x", "4:7", "'text' is not a keyword of a task", "indent it, so that it is below `say:`"),
+        ("typed:\n  count: 1\n  register: r", "5:9", "typed has no argument 'register'", "the same indentation as `typed:`"),
+        ("say: x\nmore: y", "4:7", "'more' is not a keyword of a task", "write it below `args:`"),
+        ("say: x\napt: {name: y}", "4:7", "one module, but this one has `say` and `apt`", "two tasks"),
         ("say: x\n7: y", "4:7", "'7' is not a keyword of a task", ""),
         ("typed: {state: upp}", "3:22", "typed: state must be one of up, down, not 'upp'", "did you mean up?"),
         ("typed: {of: [1]}", "3:19", "typed: of must be a mapping", ""),

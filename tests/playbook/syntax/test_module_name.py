@@ -47,7 +47,7 @@ def test_a_typing_error_is_corrected(tmp_path: Path, word: str, meant: str) -> N
 def test_what_only_resembles_a_module_is_not_taken_for_it(tmp_path: Path, word: str) -> None:
     error = refused(tmp_path, f"{word}: x")
     assert (error.message, error.unsupported) == (f"there is no module {word!r}", True)
-    assert "command or shell" in str(error.hint)
+    assert "`command` or `shell`" in str(error.hint)
 
 
 @pytest.mark.parametrize("word", ["ini_file", "community.general.ini_file"])
@@ -60,7 +60,7 @@ def test_a_collection_module_is_recognised_by_its_short_name(tmp_path: Path, wor
 @pytest.mark.parametrize(
     ("task", "place", "message", "hint"),
     [
-        ("copy: {dest: /x, attributes: i}", "3:24", "copy: attributes is not supported", "chattr"),
+        ("copy: {dest: /x, attributes: i}", "3:24", "copy: the argument `attributes` is not supported", "chattr"),
         ("add_host: '{{ it }}'", "3:17", "add_host: a template for the whole argument string is not supported", "add_host: {name: ...}"),
     ],
 )  # fmt: skip

@@ -46,8 +46,8 @@ def test_the_error_shows_three_lines_a_caret_and_the_hint(stage: Stage) -> None:
     [
         ("say: 1\nregistre: r", "4:7", "'registre' is not a keyword of a task", "did you mean register?"),
         ("sya: 1", "3:7", "there is no module 'sya'", "did you mean say?"),
-        ("community.docker.container: {}", "3:7", "there is no module 'community.docker.container'", "command or shell"),
-        ("say: 1\ngive: {}", "4:7", "one module, but this one has say and give", "two tasks"),
+        ("community.docker.container: {}", "3:7", "there is no module 'community.docker.container'", "`command` or `shell`"),
+        ("say: 1\ngive: {}", "4:7", "one module, but this one has `say` and `give`", "two tasks"),
         ("name: nothing", "3:7", "this task has no module", "command: uptime"),
         ("say: 1\nloop: {a: 1}", "4:13", "loop: must be a list, not a mapping", "dict2items"),
         ("say: 1\nasync: 60\npoll: 0", "5:13", "say cannot run in the background with `poll: 0`", "remove `poll: 0`"),
@@ -64,7 +64,7 @@ def test_the_error_shows_three_lines_a_caret_and_the_hint(stage: Stage) -> None:
         ("say: 1\nconnection: docker", "4:19", "connection: must be ssh or local, not the string docker", ""),
         ("say: 1\nbecome_method: doas", "4:22", "become_method: must be sudo, not the string doas", ""),
         ("say: 1\nenvironment: word", "4:20", "environment: must be a mapping", ""),
-        ("block: [{say: 1}]\nloop: [1]", "4:7", "loop: is not allowed on a block", "include_tasks"),
+        ("block: [{say: 1}]\nloop: [1]", "4:7", "`loop` is not allowed on a block", "include_tasks"),
         ("block: {say: 1}", "3:14", "tasks must be a list", "'- '"),
         ("rescue: [{say: 1}]", "3:7", "`rescue` can only be used together with `block`", "block:"),
         ("import_playbook: x.yml", "3:7", "import_playbook belongs among plays", ""),
@@ -75,7 +75,7 @@ def test_the_error_shows_three_lines_a_caret_and_the_hint(stage: Stage) -> None:
         ("include_tasks: {fil: x.yml}", "3:23", "include_tasks has no argument 'fil'", "did you mean file?"),
         ("typed: dest=a b count=1", "3:21", "typed: 'b' is not KEY=VALUE", 'dest="..."'),
         ("typed: dest=x count=many", "3:27", "typed: count must be a whole number, not 'many'", ""),
-        ("typed: dest=x dest=y", "3:26", "typed: dest appears twice", "only once"),
+        ("typed: dest=x dest=y", "3:26", "typed: the argument `dest` appears twice", "only once"),
         ("typed: dest='x", "3:19", "the `'` that begins here is not closed", ""),
         ("user: {name: x}", "3:7", "there is no module 'user'", ""),
         ("include_tasks: {file: x.yml, apply: {whn: x}}", "3:44", "'whn' is not a keyword of apply", "when"),
@@ -143,12 +143,12 @@ def test_names_may_carry_the_prefix_of_ansibles_own_collection(stage: Stage) -> 
         ("- hosts: e1\n  gather_facts: true\n", "2:17", "needs the `setup` module", "gather_facts: false"),
         ("- hosts: e1\n  max_fail_percentage: x\n", "2:24", "max_fail_percentage: must be a number", ""),
         ("- hosts: e1\n  roles: r\n", "2:10", "roles: must be a list, not the string r", ""),
-        ("- hosts: e1\n  roles: [{tags: x}]\n", "2:11", "a role entry needs role: NAME", "role: common"),
+        ("- hosts: e1\n  roles: [{tags: x}]\n", "2:11", "it needs the key `role`", "role: common"),
         ("- hosts: e1\n  vars_files: [1]\n", "2:16", "vars_files: must be a list of file names", ""),
-        ("- hosts: e1\n  handlers: [{block: [{block: []}]}]\n", "2:24", "block: is not allowed in a block of handlers", "listen"),
-        ("- hosts: e1\n  handlers: [{block: [], rescue: []}]\n", "2:26", "rescue: is not allowed in a block of handlers", "listen"),
+        ("- hosts: e1\n  handlers: [{block: [{block: []}]}]\n", "2:24", "`block` is not allowed in a block of handlers", "listen"),
+        ("- hosts: e1\n  handlers: [{block: [], rescue: []}]\n", "2:26", "`rescue` is not allowed in a block of handlers", "listen"),
         ("- hosts: e1\n  handlers: [{block: {say: x}}]\n", "2:22", "handlers must be a list", "'- '"),
-        ("- hosts: e1\n  handlers: [{block: [], loop: [1]}]\n", "2:26", "loop: is not allowed on a block", ""),
+        ("- hosts: e1\n  handlers: [{block: [], loop: [1]}]\n", "2:26", "`loop` is not allowed on a block", ""),
         ("hosts: e1\n", "1:1", "a playbook must be a list of plays", "- hosts"),
         ("- e1\n", "1:3", "a play must be a mapping, not the string e1", ""),
         ("- import_playbook: nowhere.yml\n", "1:20", "the file nowhere.yml does not exist", ""),
@@ -168,7 +168,7 @@ def test_collections_are_accepted_with_one_warning(stage: Stage) -> None:
     play = "- {hosts: e1, collections: [a.b], tasks: [{say: x, collections: [c.d]}]}"
     playbook = stage.load(f"{play}\n{play}\n")
     (warning,) = playbook.warnings
-    assert warning.startswith(f"{stage.folder}/play.yml:1:15: collections:")
+    assert warning.startswith(f"{stage.folder}/play.yml:1:15: `collections`")
     assert stage.run(play).of("e1") == ["x"]
 
 

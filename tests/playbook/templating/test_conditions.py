@@ -55,17 +55,17 @@ def test_a_condition_holds_or_does_not(condition: str, outcome: bool) -> None:
     ("condition", "message"),
     [
         ("text", "evaluates to a string, not true or false"),
-        ("n", "evaluates to a value of type int"),
+        ("n", "evaluates to a number"),
         ("items_", "evaluates to a list"),
         ("table", "evaluates to a mapping"),
         ("nothing", "evaluates to null, not true"),
-        ("items_ | length", "evaluates to a value of type int"),
+        ("items_ | length", "evaluates to a number"),
         ("nope", "'nope' is undefined"),
         ('"n == {{ n }}"', "invalid template"),
         ('"{{ n }} == 3"', "invalid template"),
         ('"{{ n }} == {{ n }}"', "evaluates to a string"),
         ("n >", "invalid template"),
-        ("3", "evaluates to a value of type int"),
+        ("3", "evaluates to a number"),
     ],
 )
 def test_whatever_is_not_true_or_false_is_an_error_with_a_place(

@@ -214,5 +214,5 @@ def test_outside_a_task_a_file_is_looked_up_only_by_its_absolute_path(tmp_path: 
     (tmp_path / "token").write_text("s3cret\n")
     scope = Scope(({"path": str(tmp_path / "token")},))
     assert scope.evaluate("{{ lookup('file', path) }}", of_file=True) == "s3cret"
-    with pytest.raises(RaftfleetError, match="cannot be looked up outside a task"):
+    with pytest.raises(RaftfleetError, match="cannot be resolved outside a task"):
         scope.evaluate("{{ lookup('file', 'token') }}", of_file=True)

@@ -119,7 +119,7 @@ def test_prepare_runs_once_on_the_leader() -> None:
     writes = system.writes
     assert writes
     result = writes.write(follower, "register", "k", "1", timeout=1)
-    assert result == Refused("prepare must first run on the leader", "n1")
+    assert result == Refused("`writes.prepare` must first run on the leader", "n1")
     for at in (leader, follower, leader):
         assert writes.write(at, "register", "k", "1", timeout=1) == Ack()
     asked = [getattr(query, "send", "") for query in (*leader.questions, *follower.questions)]
@@ -137,7 +137,7 @@ def test_prepare_runs_again_after_clean_up() -> None:
     for _ in range(2):
         assert system.writes.write(leader, "register", "k", "1", timeout=1) == Ack()
     result = system.clean_up(saying(node("n2"), "OK"), timeout=1)
-    assert result == Refused("clean_up must run on the leader", "n1")
+    assert result == Refused("`writes.clean_up` must run on the leader", "n1")
     assert system.clean_up(leader, timeout=1) == Ack()
     assert system.writes.write(leader, "register", "k", "1", timeout=1) == Ack()
     asked = [getattr(query, "send", "") for query in leader.questions]

@@ -38,9 +38,9 @@ def test_ports_and_options_are_templates(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("messaging", "error"),
     [
-        ("{amqp: {}}", "messaging.amqp is missing port"),
+        ("{amqp: {}}", "messaging.amqp is missing the key `port`"),
         ("{amq: {port: 1}}", "messaging.amq is not the name of a built-in messaging client"),
-        ("{amqp: {port: 1, qos: 1}}", "messaging.amqp has no key 'qos'"),
+        ("{amqp: {port: 1, qos: 1}}", "'qos' is not a valid key of messaging.amqp"),
         ('{amqp: {port: 1, options: {user: "{{ usr }}"}}}', "usr"),
     ],
 )

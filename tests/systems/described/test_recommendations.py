@@ -118,7 +118,7 @@ def test_a_setting_lists_only_the_nodes_that_have_its_value() -> None:
     ("keys", "message"),
     [
         ("", "has neither `symptom` nor `risk`"),
-        ("risk: x, hwo: y", "has no key 'hwo'"),
+        ("risk: x, hwo: y", "'hwo' is not a valid key"),
         ("risk: '{{ my_tiemout }}'", "my_tiemout"),
         ("symptom: {}", "must have either `check` or `figure`"),
         ("symptom: {check: progres}", "unknown value 'progres'"),

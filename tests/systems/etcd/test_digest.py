@@ -35,5 +35,5 @@ def test_a_revision_is_what_a_node_has_applied(at: At) -> None:
 
 def test_an_invalid_digest_response_is_an_error(at: At) -> None:
     node = at({HASH: "hashkv-future", PEERS: "no-key"})
-    with pytest.raises(AccessError, match="cannot read the digest up to revision 9"):
+    with pytest.raises(AccessError, match="cannot compare the node's data up to revision 9"):
         Adapter().digests.read(node, 9, timeout=1)

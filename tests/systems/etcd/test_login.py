@@ -99,7 +99,7 @@ def test_a_learner_is_called_with_a_token_of_another_member(fake_access: type[Fa
 
 def test_a_denied_operation_is_reported(at: FakeAccess) -> None:
     at.answers = {LOGIN: granted("one.1"), PUT: Answer(403, {}, refused("permission denied").body)}
-    with pytest.raises(AuthenticationError, match="denied kv/put to user 'drills'"):
+    with pytest.raises(AuthenticationError, match="denied the request kv/put to user 'drills'"):
         put(at, "k", "v", timeout=1)
 
 

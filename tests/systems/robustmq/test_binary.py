@@ -149,7 +149,7 @@ def test_a_broken_release_leaves_nothing_in_the_cache(tmp_path: Path, own_cache:
 @pytest.mark.parametrize(
     ("variables", "message", "hint"),
     [
-        (Variables(), "sets neither robustmq_binary nor", "robustmq_release to a release tarball"),
+        (Variables(), "sets neither robustmq_binary nor", "the path of a release tarball"),
         (Variables(binary="a", release="b"), "both robustmq_binary and robustmq_release", "set"),
         (
             Variables(binary="/nowhere/b"),

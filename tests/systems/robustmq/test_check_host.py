@@ -65,7 +65,7 @@ def test_a_good_host_has_no_problems(settings: Settings) -> None:
 
 def test_a_program_for_another_machine_is_named_first(settings: Settings) -> None:
     messages = messages_for(settings, "machine x86_64", "machine aarch64\nforeign /opt/robustmq")
-    assert re.fullmatch(r"n1: .*built for x86_64.* host is aarch64", messages[0])
+    assert re.fullmatch(r"n1: .*built for x86_64.* architecture is aarch64", messages[0])
     assert len(messages) == 2
 
 
@@ -210,7 +210,7 @@ def test_the_command_reads_this_machine(make_node: MakeNode, tmp_path: Path) -> 
         assert words[-1] == "end"
         messages = [p.message for p in problems_of(settings, output, None, running=False)]
     assert any(f"in use on its host: tcp {number} (kafka_runtime.tcp_port)" in m for m in messages)
-    assert any("data/meta exists, is not empty" in m for m in messages)
+    assert any("data/meta is not empty" in m for m in messages)
 
 
 def test_free_space_is_read_from_the_nearest_existing_directory(

@@ -81,7 +81,7 @@ def test_an_error_in_the_trailers_wins_over_the_messages_before_it() -> None:
         (Answer(404, {}, b""), "HTTP status 404, content type 'missing'"),
         (
             Answer(200, {"content-type": "text/html"}, b"<html>"),
-            "b'<html>', which is not a gRPC-web",
+            "content type 'text/html', body b'<html>'",
         ),
         (Answer(400, {"content-type": "application/grpc-web+proto"}, b"x"), "HTTP status 400"),
     ],
@@ -98,8 +98,8 @@ def test_another_protocol_is_told_apart(answer: Answer, words: str) -> None:
         (frame(b"abc"), "ends without trailers"),
         (b"", "ends without trailers"),
         (frame(b"abc")[:3], "ends inside a frame head"),
-        (frame(b"abc")[:-1], "truncated: 2 of 3 bytes"),
-        (frame(b"abc") + OK[:-1], "truncated: 14 of 15 bytes"),
+        (frame(b"abc")[:-1], "truncated: only 2 of 3 bytes"),
+        (frame(b"abc") + OK[:-1], "truncated: only 14 of 15 bytes"),
         (bytes([0x80, 0, 0, 0, 14]) + b"grpc-status:x\n", "status is not a number"),
     ],
 )

@@ -152,7 +152,7 @@ def test_a_group_whose_core_has_ended_is_stopped(ask: Ask, changes: dict[str, ob
 @pytest.mark.parametrize(
     ("status", "words"),
     [
-        (one_group(id=2), "node 2 responded instead of node 1"),
+        (one_group(id=2), "id 2 responded instead of the node with id 1"),
         (one_group(state="Emperor"), "'Emperor' is not a known Raft state"),
         (one_group(current_term="three"), "cannot parse"),
         (one_group(current_term=None), "cannot parse"),
@@ -235,7 +235,7 @@ def test_metrics_are_preferred_to_another_nodes_info(ask: Ask, recorded_answer: 
 
 def test_the_error_for_a_dead_node_covers_every_source(ask: Ask) -> None:
     with pytest.raises(
-        AccessError, match=r"connection to grpc refused; then .*: connection to http"
+        AccessError, match=r"connection to grpc refused; reading .*: connection to http"
     ):
         ask(1, {})
 

@@ -219,7 +219,7 @@ def test_a_hanging_send_is_abandoned_and_the_skipped_messages_are_recorded() -> 
         broker.sending.set()
     last = made.events(ev.MessageSent)[-1]
     assert (last.outcome, made.events(ev.MessagesSkipped)[-1].count > 1) == ("unknown", True)
-    assert "had not returned when it was stopped" in last.reason
+    assert "had not returned when raftfleet stopped" in last.reason
 
 
 def test_a_bug_in_the_client_class_is_reported_once_with_its_place() -> None:

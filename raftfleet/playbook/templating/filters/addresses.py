@@ -127,7 +127,7 @@ def _peer(parsed: ParsedAddress) -> str:
         )
     if not first <= int(parsed.ip) <= last:
         raise ValueError(
-            f"{parsed.cidr} is a network or broadcast address, so `ipaddr('peer')` cannot return the other end of its point-to-point link"
+            f"`ipaddr('peer')` needs the address of a host, but {parsed.ip} is the network or broadcast address of {parsed.network}"
         )
     return parsed.at(first + last - int(parsed.ip))
 

@@ -135,8 +135,8 @@ def _groupby_as_dict(items: Any, attribute: str) -> dict[Any, Any]:
     for item in _list(items, "groupby_as_dict"):
         if item[attribute] in by_attribute:
             raise ValueError(
-                f"groupby_as_dict: several items have {item[attribute]!r} "
-                f"as their {attribute!r}, which must be unique"
+                f"groupby_as_dict: the key {attribute!r} must be unique, but "
+                f"several items have the value {item[attribute]!r}"
             )
         by_attribute[item[attribute]] = item
     return by_attribute
@@ -287,7 +287,7 @@ def _at(environment: Environment, node: nodes.Node, value: Any) -> Any:
     if isinstance(node, nodes.Getitem):
         return environment.getitem(_at(environment, node.node, value), node.arg.as_const())
     raise ValueError(
-        "the `get_path` filter needs a path of keys and indexes, such as `a.b[0]`. Put a key with other characters than letters, digits and underscores in brackets, as in `a['node-1']`"
+        "the `get_path` filter cannot parse its path, which must look like `a.b[0]`. If a key contains a character such as `-`, write it in brackets: `a['node-1'].port`"
     )
 
 
