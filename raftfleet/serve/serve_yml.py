@@ -179,7 +179,7 @@ class _Reader:
         if not isinstance(name, str) or not _NAME.fullmatch(name):
             expected = "a short name of letters (A to Z), digits and . _ + -"
             if "name" in self.given:
-                raise self.wrong("name", expected, "the name is the schedule's label in metrics")
+                raise self.wrong("name", expected, "`name:` is the schedule's label in metrics")
             raise SourceError(
                 f"the schedule has no `name:`, and its default name {name!r} cannot be a label in metrics",
                 self.mark_of("drill"),

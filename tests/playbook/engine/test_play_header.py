@@ -155,7 +155,7 @@ def test_a_templated_empty_host_list_matches_no_host(stage: Stage) -> None:
     assert ran.plays() == [("!all", ()), ("lone", ("lone",))]
     (nobody, _) = list_plays(stage.load(play), stage.inventory())
     assert (nobody.hosts, nobody.unmatched) == ((), ())
-    with pytest.raises(SourceError, match="`hosts` must be a pattern .*, not ''"):
+    with pytest.raises(SourceError, match=r"`hosts` must be a pattern .*, not ''"):
         stage.run('- hosts: "{{ x }}"', extra_vars={"x": ""})
 
 

@@ -100,7 +100,7 @@ def test_a_mode_that_is_a_decimal_number_is_taken_as_by_ansible_with_a_warning(
         (
             "{dest: a, path: b}",
             "3:24",
-            "typed: `path` and `dest` are names for the same argument, so give only one of them",
+            "typed: `dest` and `path` are names for the same argument, so give only one of them",
             "",
         ),
         (

@@ -80,7 +80,7 @@ def test_the_error_shows_three_lines_a_caret_and_the_hint(stage: Stage) -> None:
         ("user: {name: x}", "3:7", "there is no module 'user'", ""),
         ("include_tasks: {file: x.yml, apply: {whn: x}}", "3:44", "'whn' is not a keyword of apply", "when"),
         ("meta: end_paly", "3:13", "meta: there is no action 'end_paly'", "did you mean end_play?"),
-        ("no: x", "3:7", "YAML parses this key as False", "quote the key"),
+        ("no: x", "3:7", "YAML parses it as False", "check its spelling"),
         ("1: x", "3:7", "there is no module '1'", ""),
     ],
 )  # fmt: skip
