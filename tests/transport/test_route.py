@@ -217,7 +217,9 @@ def test_prohibited_forwarding_on_a_jump_host_is_reported(
             f"Host b3\n  HostName 127.0.0.1\n  Port {closed.port}\n  IdentityFile"
             f" {closed.key_file}\n{config.read_text()}"
         )
-        with pytest.raises(UnreachableError, match="from the jump host b3: administratively prohibited") as info:
+        with pytest.raises(
+            UnreachableError, match="from the jump host b3: administratively prohibited"
+        ) as info:
             reach(args="-J b3").connect(timeout=TIMEOUT)
     assert "AllowTcpForwarding" in str(info.value)
 

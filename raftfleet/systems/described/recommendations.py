@@ -78,8 +78,8 @@ def _rule(name: str, rule: Section, names: Collection[str]) -> Rule:
     rule.need(*_REQUIRED)
     if "symptom" not in rule and "risk" not in rule:
         hint = (
-            "add `symptom` to recommend it after a drill with that result, or `risk` to recommend "
-            "it from the configuration alone. See docs/guides/recommendations.md"
+            "add `symptom`, the drill result that triggers the rule, such as `{figure: failover, over: 10}`. Or add "
+            "`risk`, a text that explains the danger, to recommend it from the configuration alone. See docs/guides/recommendations.md"
         )
         raise SourceError(
             f"{rule} has neither `symptom` nor `risk`, so it would never be recommended",
