@@ -130,7 +130,7 @@ def _programs(fleet: Fleet, wanted: object) -> dict[str, System]:
         return programs
     raise UsageError(
         f"the adapter of {system.name} does not support discovery, so `raftfleet init` cannot write an inventory for it",
-        hint=f"write the inventory by hand (docs/attach.md). Set `raft_system: {system.name}`, the adapter's "
+        hint=f"write the inventory by hand (docs/guides/attach.md). Set `raft_system: {system.name}`, the adapter's "
         f"variables, and how the nodes are run: {' or '.join(EXTERNAL_SUPERVISORS)}",
     )
 
