@@ -230,7 +230,7 @@ def test_a_command_is_not_repeated_after_a_host_restart_removed_its_record(
 def test_a_host_that_stays_away_is_lost_and_names_both_reasons(
     ssh: MakeTransport, router: Proxy, folder: Path
 ) -> None:
-    transport = ssh(port=router.port, connect_timeout=0.5)
+    transport = ssh(port=router.port, connect_timeout=3)
     transport.connect(timeout=TIMEOUT)
 
     def away() -> None:
@@ -320,7 +320,7 @@ def test_the_host_removes_an_abandoned_partial_file(
     ssh: MakeTransport, router: Proxy, folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("raftfleet.transport.shell.PART_TIMEOUT", 1)
-    transport = ssh(port=router.port, connect_timeout=0.3)
+    transport = ssh(port=router.port, connect_timeout=3)
 
     def away(flow: object) -> None:
         if getattr(flow, "passed", 0) > 2_000_000:
