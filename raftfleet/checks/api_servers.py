@@ -30,7 +30,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             hint = "check that `kubectl` works with that API server. To skip the API servers, set `kubernetes_config: ''` in the inventory"
             yield Finding(_NAME, Severity.GAP, text, node, stated=True, hint=hint)
         elif changes.failed is not None:
-            yield from _failed(window, changes, f"`kubectl apply` {through} failed for", node)
+            yield from _failed(window, changes, f"`kubectl apply` {through} kept failing for", node)
 
 
 def _failed(
@@ -43,7 +43,7 @@ def _failed(
         yield Finding(
             _NAME,
             Severity.WARNING,
-            f"{text}, and still failed when the drill ended: {changes.reason}",
+            f"{text}, and was still failing when the drill ended: {changes.reason}",
             node,
         )
     elif stated and changes.failed.lo > window.drill.budget["outage"]:

@@ -72,8 +72,8 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
         longest = failover.predicted.hi if failover.predicted else reaction_of(None)
         severity = Severity.GAP if window.cut or waited < longest else Severity.VIOLATION
         text = (
-            f"{failover.group}: no leader was elected to replace {failover.victim} "
-            f"(term {failover.old_term}) within {waited:.2f} s of its {failover.counts_from}"
+            f"no leader was elected to replace {failover.victim} (Raft group `{failover.group}`, "
+            f"term {failover.old_term}) within {waited:.2f} s of its {failover.counts_from}"
         )
         yield Finding(_NAME, severity, text, failover.victim, failover.group)
 

@@ -53,7 +53,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             _NAME,
             Severity.GAP,
             "the drill sent no lock request, so it is unknown whether the product's locks are exclusive",
-            hint="remove `locks-hold` from `expects:`. raftfleet tests locks only on products that have them, while a drill's write workload runs",
+            hint="if the product has locks (as etcd does), add `writes-survive` to `expects:` to start the workload. Otherwise remove `locks-hold`",
         )
     elif not held:
         yield Finding(

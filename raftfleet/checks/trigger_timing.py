@@ -57,7 +57,7 @@ def trigger_findings(window: DrillFacts) -> Iterator[Finding]:
                 if reason
                 else "change the task's `node` to a node that is running at that point of the drill"
             )
-            text = f"the fault {fault}, which had been waiting for its trigger condition, was not injected: {why}"
+            text = f"the fault {fault}, which had been waiting for `while: {triggered.awaits.condition}`, was not injected: {why}"
             yield Finding(_NAME, Severity.GAP, text, hint=hint)
 
 

@@ -37,7 +37,7 @@ def command(context: click.Context, runs: Path, cluster: str | None, *, everythi
     known = sorted({row.cluster for row in rows} - {""})
     if cluster is not None and cluster not in known:
         raise UsageError(
-            f"there is no run on the cluster {cluster!r} in {runs}",
+            f"there is no run on the cluster {cluster!r} in the directory {runs}/",
             hint=f"the runs in that directory are on these clusters: {', '.join(known)}"
             if known
             else "leave out `--cluster`",

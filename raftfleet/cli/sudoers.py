@@ -36,8 +36,8 @@ def command(shared: SharedOptions, *, broad: bool) -> int:
         control = session.control()
         if not session.fleet.externally_managed:
             raise UsageError(
-                "no sudoers lines can be generated: raftfleet deploys these nodes itself, which "
-                "needs arbitrary commands, so sudoers lines for individual commands are not enough",
+                "cannot restrict sudo to a list of commands: raftfleet deploys these nodes itself, "
+                "and a deployment runs arbitrary commands",
                 hint="set `ansible_user` to the Unix user that runs the nodes, or let sudo allow every command as that user",
             )
         missing = all_missing_privileges(control)

@@ -378,7 +378,7 @@ class Control:
         """Raise `TaskError` if the cluster reports that no node could replace the leader now."""
         if reason := no_failover(self.recorder.cluster_state):
             raise TaskError(
-                f"{self.cluster.display_name} would not fail over: {reason}",
+                f"no fault was injected, because {self.cluster.display_name} would not fail over: {reason}",
                 hint="if the leader failed now, no node would replace it. Restore automatic failover with the product's own tools, and run the drill again",
             )
 

@@ -268,8 +268,8 @@ class DrillWrites:
         vias = [name for name in names if name in traffic.vias]
         if not vias:
             raise TaskError(
-                f"cannot write through {', '.join(names)}: a learner or witness of {system.name} does not accept writes",
-                hint="set the task's `node` to a voter that stores data",
+                f"cannot write through {', '.join(names)}: only voters that store data accept writes, and a learner or witness does not",
+                hint=f"set the task's `node` to one of: {', '.join(traffic.vias)}",
             )
         acknowledged = traffic.burst(kind, count, vias)
         self._waits.raise_if_interrupted()

@@ -238,7 +238,7 @@ class HostFaults:
             if not_set := [node for node, reply in replies.items() if "set" not in reply]:
                 raise NodeError(
                     f"{', '.join(not_set)}: the drill could not force a reboot of the node's host, because a prerequisite that was met at the start is now missing",
-                    hint="run the drill again: its initial check reports the missing prerequisite",
+                    hint="a forced reboot needs root privileges, a writable /proc/sysrq-trigger, and a systemd unit that starts the node at boot",
                 )
             return await_boots(self._cluster, scheduled)
         finally:

@@ -264,9 +264,15 @@ class HostShell(Record, frozen=True):
 
     def _checked(self, script: str, outcome: Outcome) -> Outcome:
         if isinstance(outcome, Lost):
-            raise ConnectionBrokenError(f"{self.host}: the connection broke: {outcome.reason}")
+            raise ConnectionBrokenError(
+                f"{self.host}: the connection broke: {outcome.reason}",
+                hint="check with `raftfleet ping` that the host is reachable over SSH",
+            )
         if isinstance(outcome, TimedOut):
-            raise ConnectionBrokenError(f"{self.host}: no answer within {outcome.after:g} s")
+            raise ConnectionBrokenError(
+                f"{self.host}: no answer within {outcome.after:g} s from raftfleet's script {script} on that host",
+                hint="check with `raftfleet ping` that the host is reachable and not overloaded",
+            )
         if isinstance(outcome, Exited) and outcome.status == 0:
             return outcome
         if isinstance(outcome, Exited) and outcome.status == FENCED:

@@ -165,9 +165,9 @@ class ClusterLock:
         refusal = self._take(statuses, dead)
         if refusal is None and self._renew() < self._hosts.majority:
             refusal = LockHeldError(
-                "cannot acquire the cluster lock: a majority of the hosts granted it, "
-                "but fewer than a majority confirmed it immediately afterwards",
-                hint="check that the hosts are reachable, then try again",
+                f"cannot acquire the cluster lock: it needs {self._hosts.majority} of the {len(self._hosts)} hosts, "
+                "but too many hosts stopped responding or lost the lock while it was being acquired",
+                hint="check with `raftfleet ping` that the hosts are reachable, then try again",
             )
         if refusal is not None:
             self._release_hosts()
@@ -206,10 +206,14 @@ class ClusterLock:
         seen = [LockStatus.of(r) for r in replies.values() if not isinstance(r, RaftfleetError)]
         if held := [s for s in seen if s.held and s.token != self._fence.token]:
             return lock_held_error(held)
-        if any(s.refusal == "acting" for s in seen):
+        if busy := [
+            host
+            for host, r in replies.items()
+            if not isinstance(r, RaftfleetError) and LockStatus.of(r).refusal == "acting"
+        ]:
             return LockHeldError(
-                "cannot acquire the cluster lock: a command of the previous run is still running on a host",
-                hint="try again when that command has ended",
+                f"cannot acquire the cluster lock: a command of the previous run is still running on {', '.join(busy)}",
+                hint="the lock becomes free when that command ends, such as the start or stop of a node. Try again in a moment",
             )
         if any(s.refusal == "rebooted" for s in seen):
             return LockHeldError(

@@ -116,7 +116,7 @@ class MemberChanges:
                 self._check()
                 stopped = stop is not None and stop.is_set()
                 if stopped or deadline.passed:
-                    reason = reason or "the leaders do not report the change"
+                    reason = reason or "the cluster's member list does not show the change"
                     wait.last_seen = reason
                     self._recorder.record(
                         ev.MemberChangeFailed(node=name, to=to, reason=reason, refused=refused)

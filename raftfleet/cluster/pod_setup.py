@@ -37,8 +37,8 @@ class PodSetup(Record, frozen=True):
             containers[0]
         except (yaml.YAMLError, TypeError, LookupError):
             raise UsageError(
-                f"{source}: the file does not describe a pod: it is not YAML with a list `spec.containers`",
-                hint="set `raft_static_pod` to the manifest of the node's own pod",
+                f"{source}: the file is not a pod manifest (YAML with a list `spec.containers`)",
+                hint="set `raft_static_pod` to the manifest of the node's own pod, in /etc/kubernetes/manifests",
             ) from None
         matching = (
             container

@@ -17,7 +17,7 @@ from raftfleet.journal.dynamic_groups import (
 from raftfleet.journal.values import majority
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Sequence
 
     from raftfleet.journal import ClusterState
     from raftfleet.journal.values import Votes
@@ -55,7 +55,7 @@ def check_fault_allowed(cluster_state: ClusterState, nodes: Sequence[str]) -> No
         )
     if reason := no_successor(cluster_state, *nodes):
         raise TaskError(
-            f"refusing to take down the leader: {names} would not be replaced: {reason}",
+            f"refusing to take down the leader, because {reason}",
             hint="first make another node eligible to become leader, or set `allow_quorum_loss: true` under `drill:`",
         )
 
@@ -119,8 +119,8 @@ def may_stop(cluster_state: ClusterState, *nodes: str, now: float | None = None)
             left = sorted(staying.intersection(voters).difference(behind))
             if len(left) < cluster_state.votes.to_go_on(len(voters)):
                 return (
-                    f"the Raft group `{group}` would keep {_nodes(left)} of its {_needs(cluster_state.votes, voters)}"
-                    f"{_lags(behind, staying.intersection(voters))}"
+                    f"the Raft group `{group}` would keep {_needs(cluster_state.votes, voters, left)}"
+                    f"{_why_unavailable(voters, nodes, staying | not_ready.keys(), behind)}"
                 ) + "".join(f". {n} is not ready, because {why}" for n, why in not_ready.items())
     return _dynamic_obstacle(cluster_state, nodes, staying, now)
 
@@ -151,8 +151,8 @@ def _dynamic_obstacle(
         ]
         if len(left) < (least := needed_to_write(cluster_state, group)):
             reasons[group] = (
-                f"the Raft group `{group}` would keep {_nodes(left)} of its replicas {', '.join(known.replicas)} "
-                f"running and in sync, and a write needs {least}"
+                f"the Raft group `{group}` would keep {_share(left, known.replicas, 'replica')} "
+                f"in sync, but a write needs {least}"
             )
     if not reasons:
         return None
@@ -179,9 +179,9 @@ def may_remove(cluster_state: ClusterState, node: str, now: float | None = None)
         able = sorted(live.intersection(remaining).difference(behind))
         if len(able) < majority(len(remaining)):
             return (
-                f"the Raft group `{group}` would have only {_nodes(able)} available of its remaining "
-                f"voters {', '.join(remaining) or 'none'}, and {majority(len(remaining))} make a quorum"
-                f"{_lags(behind, live.intersection(remaining))}"
+                f"the Raft group `{group}` would have {_share(able, remaining, 'remaining voter')} "
+                f"available, but a quorum needs {majority(len(remaining))}"
+                f"{_why_unavailable(remaining, (), live, behind)}"
             )
     return _dynamic_obstacle(cluster_state, [node], live - {node}, now)
 
@@ -204,23 +204,31 @@ def _behind(cluster_state: ClusterState, group: str, now: float | None) -> dict[
     return {name: lag for name, lag in lags.items() if lag is None or lag > LAG}
 
 
-def _needs(votes: Votes, voters: Sequence[str]) -> str:
-    """Return the end of a quorum error, such as "voters n1, n2, n3, and 2 make a quorum"."""
-    names, least = ", ".join(voters), votes.to_go_on(len(voters))
+def _needs(votes: Votes, voters: Sequence[str], left: Sequence[str]) -> str:
+    """Return the end of a quorum error, such as "1 of its 3 voters (n1), but a quorum needs 2"."""
+    least = votes.to_go_on(len(voters))
     if not votes.elsewhere:
-        arbitrators = " together with the arbitrators" if votes.arbitrators else ""
-        return f"voters {names}, and {least} make a quorum{arbitrators}"
-    replicas = f" and {least - 1} that a write waits for" if least > 1 else ""
-    return f"nodes {names}, and it needs a leader{replicas}"
+        arbitrators = " besides the arbitrators" if votes.arbitrators else ""
+        return f"{_share(left, voters, 'voter')}, but a quorum needs {least}{arbitrators}"
+    replicas = f" and {least - 1} more to acknowledge writes" if least > 1 else ""
+    return f"{_share(left, voters, 'node')}, but it needs a leader{replicas}"
 
 
-def _lags(behind: dict[str, int | None], staying: Iterable[str]) -> str:
-    descriptions = [
-        f"{name} is {'an unknown number of' if behind[name] is None else behind[name]} entries behind"
-        for name in sorted(behind.keys() & set(staying))
-    ]
-    return f" ({', '.join(descriptions)})" if descriptions else ""
+def _why_unavailable(
+    voters: Sequence[str], targets: Sequence[str], up: set[str], behind: dict[str, int | None]
+) -> str:
+    """Name the voters besides ``targets`` that are not ``up`` or lag, for a quorum error."""
+    reasons = []
+    for name in sorted({*voters} - {*targets}):
+        if name not in up:
+            reasons.append(f"{name} is already unavailable")
+        elif name in behind:
+            lag = "an unknown number of" if behind[name] is None else behind[name]
+            reasons.append(f"{name} is {lag} entries behind")
+    return f" ({', '.join(reasons)})" if reasons else ""
 
 
-def _nodes(names: list[str]) -> str:
-    return f"{len(names)} ({', '.join(names)})" if names else "none"
+def _share(names: Sequence[str], members: Sequence[str], noun: str) -> str:
+    """Return a phrase such as "1 of its 3 voters (n1)"."""
+    total = f"of its {len(members)} {noun}{'s' * (len(members) != 1)}"
+    return f"{len(names)} {total} ({', '.join(names)})" if names else f"none {total}"

@@ -273,9 +273,9 @@ def _group(view: RaftView, word: str) -> str:
     )
     if is_own:
         raise TaskError(
-            f"`{word}` selects no node: `first partition` and `first queue` mean a replicated "
-            "partition or queue that the drill's messaging workload created, and there is none",
-            hint=f"name another Raft group; {listed}",
+            f"`{word}` selects no node, because the drill's messaging workload has created no "
+            "replicated partition or queue",
+            hint=f"run the drill with `--messaging`, or select `leader of GROUP`; {listed}",
         )
     close = nearest(group, known)
     hints = [f"did you mean {close}?"] if close else []

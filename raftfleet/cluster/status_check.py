@@ -122,7 +122,7 @@ def status_hint(system: System, node: Node) -> str:
     )
     listed = ", ".join(f"{port.name} {port.number}" for port in ports)
     names = ", ".join(f"`{name}`" for name in (*variables, "api_address", "api_via"))
-    check = f"raftfleet expects {node.name} at {address} (ports: {listed}). Check {names} and `api_scheme`"
+    check = f"raftfleet expects {node.name} at {address} (ports: {listed}). If that is wrong, check {names} and `api_scheme`"
     return f"{check}. {system.access_hint}" if system.access_hint else check
 
 

@@ -58,7 +58,7 @@ def unsupervised_commands(transport: Transport, pid: str) -> dict[str, str]:
         name for name in (*options, *environment) if name != "PWD" and is_secret_name(name)
     ]:
         raise TaskError(
-            f"its start command would put the secret `{plain(secrets[0])}` into the inventory"
+            f"its start command contains the secret `{plain(secrets[0])}`, which must not be copied into the inventory"
         )
     start = _start_command(reply, arguments, environment)
     if _UNSAFE.search(start):

@@ -82,7 +82,7 @@ class Upgrades:
         why = no_way_back(self._cluster.system, versions, new)
         if why and self._wants_way_back:
             raise TaskError(
-                f"the upgrade was not started, because a rollback is impossible once every node runs {new}: {why}",
+                f"this drill upgrades the nodes and then rolls them back, but a rollback is impossible once every node runs {new}: {why}",
                 hint="to upgrade all nodes without a rollback, pass `-e one_way=true`. To upgrade only "
                 "the first node and then roll it back, pass `-e back=first`",
             )

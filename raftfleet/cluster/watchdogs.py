@@ -62,7 +62,7 @@ def refuse_host_reset(fault: str, watchdogs: Iterable[Watchdog | None]) -> None:
     for watchdog in watchdogs:
         if watchdog and not watchdog.allowed:
             raise HostResetError(
-                f"{watchdog}, so the fault '{fault}' was not injected: it can make the kernel reset its whole host",
+                f"{watchdog}, so the fault '{fault}' was not injected: the watchdog could expire and reset the whole host",
                 hint=f"to accept a reset of the host and of everything that runs on it, add "
                 f"-e {ALLOW_HOST_RESET}=true",
             )

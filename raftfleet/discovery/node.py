@@ -211,8 +211,8 @@ def _commands_for(name: str, running: RunningNode, transport: Transport) -> dict
         except TaskError as error:
             place += f", and {error.message}"
     raise TaskError(
-        f"{name}: {running.program} runs {place}, so raftfleet does not know how to stop and start it",
-        hint=f"specify the commands and try again: -e '{{{ExternalCommands.variable}: {{start: COMMAND, "
+        f"{name}: {running.program} runs {place}. `raftfleet init` therefore cannot write the commands that stop and start it",
+        hint=f"specify the commands yourself and try again: -e '{{{ExternalCommands.variable}: {{start: COMMAND, "
         "stop: COMMAND, pid: COMMAND}}'",
     )
 

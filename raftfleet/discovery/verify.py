@@ -151,7 +151,7 @@ def _read_error(control: Control, leader: str) -> RaftfleetError | None:
             system.writes.read(control.cluster.access(leader), [UNUSED_KEY], timeout=_TIMEOUT)
     except AccessError as error:
         return UnreachableError(
-            f"{leader}: a test read failed on the connection that drills use for their writes: {error}",
+            f"{leader}: a test read failed on the client connection that drills use for their writes, although the status query works: {error}",
             hint=status_hint(system, control.node(leader)),
         )
     return None

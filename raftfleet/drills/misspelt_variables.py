@@ -138,14 +138,14 @@ def refuse_misspelt(
         if any(re.search(rf"\b{re.escape(name)}\b", text) for text in texts):
             continue
         mark = mark_of(name) or mark_of(given[name])
-        available = f"the drill's variables are {', '.join(sorted(defined))}"
+        available = f"the drill's variables are `{'`, `'.join(sorted(defined))}`"
         hint = f"did you mean {close}?" if close in known else available
         if mark is not None and mark.file != "-e":
-            yield f"{mark}: nothing in this drill reads {name}; {hint}"
+            yield f"{mark}: nothing in this drill reads `{name}`; {hint}"
         elif name in elsewhere:
-            yield f"nothing in this drill reads {name}; {hint}"
+            yield f"nothing in this drill reads `{name}`; {hint}"
         elif not computed:
-            raise UsageError(f"nothing in this drill reads the variable {name}", hint=hint)
+            raise UsageError(f"nothing in this drill reads the variable `{name}`", hint=hint)
 
 
 def check_settings(
@@ -184,7 +184,7 @@ def check_settings(
             continue
         mark = mark_of(name) or mark_of(variables[name])
         mark = None if mark and mark.file == "-e" else mark
-        problem, hint = f"nothing reads the variable {name}", f"did you mean {close}?"
+        problem, hint = f"nothing reads the variable `{name}`", f"did you mean {close}?"
         if close in LIMITS.values() or (name in extra and mark is None):
             raise SourceError(problem, mark, hint=hint) if mark else UsageError(problem, hint=hint)
         yield f"{mark}: {problem}; {hint}" if mark else f"{problem}; {hint}"

@@ -150,7 +150,7 @@ class Runs:
                 why = self.series.stopped  # the probe could not run, or failed before any fault
                 raise TaskError(
                     f"the exploration stopped: {why}",
-                    hint="check the health probes with `raftfleet drill crash --rehearse`, and resume with --continue",
+                    hint="fix the application or its health probe, and resume with --continue. `raftfleet drill crash --rehearse` runs the probes without injecting a fault",
                 )
             if not (why := self.series.stopped or _nodes_missing(latest())):
                 break

@@ -144,8 +144,8 @@ class AcrossClusters:
             except TaskError as error:
                 self._without_quorum[cluster] = error.message
         if self._without_quorum and self._control.guarded:
-            reasons = "; ".join(
-                f"cluster {name}: {why}" for name, why in self._without_quorum.items()
+            reasons = ". ".join(
+                f"In the cluster {name}: {why}" for name, why in self._without_quorum.items()
             )
             others.refuse(
                 TaskError(

@@ -150,7 +150,7 @@ def missing_prerequisite(pids: list[int]) -> str:
         if not 999 < time.time() - before < 1100:
             return "a kernel that provides the time through the vDSO"
     except (OSError, LookupError, ValueError, struct.error) as error:
-        return f"a kernel that allows root to patch the vDSO of a process ({error})"
+        return f"a kernel whose vDSO (clock code) raftfleet can patch ({error}): use a host with another kernel"
     for pid in pids:
         try:
             if vdso(pid)[1] != ours:

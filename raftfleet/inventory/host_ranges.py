@@ -96,7 +96,9 @@ def _numbers(original: str, first: str, last: str, stride: int) -> list[str]:
         raise ValueError(f"the range {original} must consist of numbers or of single letters")
     padded = len(first) > 1 and first.startswith("0")
     if padded and len(first) != len(last):
-        raise ValueError(f"both ends of the range {original} must have the same number of digits")
+        raise ValueError(
+            f"both ends of the range {original} must have the same number of digits if the first is zero-padded, as in [001:100]"
+        )
     if int(last) - int(first) > _MOST * stride:
         raise ValueError(
             f"the range {original} expands to more than {_MOST} hosts, which is the limit"

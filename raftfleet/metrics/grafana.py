@@ -68,7 +68,7 @@ class Grafana:
                         sent += 1
         except (requests.RequestException, ValueError, AttributeError, TypeError) as error:
             raise UsageError(
-                f"Grafana at {self.url} accepted only {sent} of {len(bodies)} annotations: {_error_text(error)}",
+                f"Grafana at {self.url} accepted {sent} of {len(bodies)} annotations: {_error_text(error)}",
                 hint="the run is not affected; to retry, run `raftfleet export RUN --grafana-url URL`",
             ) from None
         return f"{self.url} ({sent} annotations sent, {len(bodies) - sent} already existed)"
@@ -81,7 +81,7 @@ class Grafana:
         response.raise_for_status()
         if response.is_redirect:
             raise ValueError(
-                f"the server redirects to {response.headers['Location']}; use that URL instead"
+                f"the server redirects to {response.headers['Location']}; pass that server's base URL to `--grafana-url`"
             )
         return response
 

@@ -56,8 +56,8 @@ def single_run(judgement: Judgement, journal: Journal) -> StateFile:
     described = journal.of(ClusterDescribed)
     if not described or not judgement.run:
         raise UsageError(
-            "cannot add this run to the metrics: its journal does not record the run's name or the cluster under test",
-            hint="export a run that reached the cluster: `raftfleet runs` lists the runs",
+            "cannot add this run to the metrics: its journal does not record the cluster under test, probably because the run ended before it connected",
+            hint="export another run: `raftfleet runs` lists the runs",
         )
     cluster, nodes = cluster_of(journal), tuple(node.name for node in described[-1].nodes)
     run = run_metrics(judgement, journal)
@@ -164,9 +164,9 @@ class MetricsState:
             return
         if kept.cluster != cluster or not set(kept.nodes) & set(nodes):
             raise UsageError(
-                f"{self.path} belongs to another cluster: {kept.cluster} with the nodes"
-                f" {', '.join(kept.nodes)}. This run used the cluster {cluster} with the nodes"
-                f" {', '.join(nodes)}, so its metrics were not recorded",
+                f"this run's metrics were not recorded, because {self.path} belongs to another cluster"
+                f" named `{kept.cluster}`. That one has the nodes {', '.join(kept.nodes)}, but this"
+                f" run's cluster `{cluster}` has {', '.join(nodes)}",
                 hint="give each cluster a unique name by setting `raft_cluster: NAME` in its inventory",
             )
 

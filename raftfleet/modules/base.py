@@ -82,7 +82,7 @@ def exactly_one(given: Mapping[str, Any], *names: str) -> str:
     present = [name for name in names if given.get(name) is not None]
     if len(present) != 1:
         raise TaskError(
-            f"exactly one of the arguments {', '.join(names)} is required, but "
+            f"exactly one of the arguments `{'`, `'.join(names)}` is required, but "
             f"{len(present)} were given"
         )
     return present[0]

@@ -163,7 +163,8 @@ class OnHost:
             raise failure(outcome, f"cannot {what}: {failure_reason(outcome)}")
         if outcome.truncated:
             raise TaskError(
-                f"cannot {what}: the output is too large for raftfleet to capture from the host"
+                f"cannot {what}: the output is too large for raftfleet to capture from the host",
+                hint="reduce the amount of data on the host, or do this step with the `shell` module and redirect its output",
             )
         return outcome.stdout
 

@@ -33,7 +33,7 @@ def journal(*worked: bool, server: str = CLIENTS, **drill: dict[str, object]) ->
 def test_it_fails_from_the_last_change_that_worked_to_the_next(ask: Ask) -> None:
     (found,) = ask("api-servers", journal(True, True, False, False, False, True, False, True))
     assert found.severity is Severity.NOTE
-    assert "`kubectl apply` through 10.0.0.100:6443 failed for 2.0-4.0 s" in found.message
+    assert "`kubectl apply` through 10.0.0.100:6443 kept failing for 2.0-4.0 s" in found.message
     assert found.message.endswith("connection refused")
 
 

@@ -129,7 +129,7 @@ def test_the_quorum_guard_counts_the_replicas_of_each_queue() -> None:
     story = started()
     assert silent_nodes(story.state) == []
     assert may_stop(story.state, "n1") is None
-    assert "`queue-0` would keep 1 (n3) of its replicas" in str(may_stop(story.state, "n1", "n2"))
+    assert "`queue-0` would keep 1 of its 3 replicas (n3)" in str(may_stop(story.state, "n1", "n2"))
     assert not is_too_soon(story.state, ["n1", "n2"])
 
 

@@ -85,7 +85,7 @@ def test_a_fault_that_was_not_injected_is_a_gap_that_names_it(reason: str) -> No
     assert severity is Severity.GAP
     assert (
         text
-        == f"the fault raft_kill, which had been waiting for its trigger condition, was not injected: {reason or 'none of its target nodes was running when the condition was met'}"
+        == f"the fault raft_kill, which had been waiting for `while: receiving a snapshot`, was not injected: {reason or 'none of its target nodes was running when the condition was met'}"
     )
 
 

@@ -121,7 +121,7 @@ def test_the_quorum_guard_does_not_wait_for_replicas_that_cannot_be_elected(
     scene, control = guarded.scene, guarded.control
     say_also(scene, cannot_lead="tagged")
     began = scene.clock.monotonic()
-    with pytest.raises(TaskError, match="n1 would not be replaced"):
+    with pytest.raises(TaskError, match="no node could replace n1"):
         control.check_quorum(["n1"])
     assert scene.clock.monotonic() == began
 

@@ -40,7 +40,7 @@ def test_a_pod_without_host_networking_needs_an_address() -> None:
 
 @pytest.mark.parametrize("text", ["", "- x", "spec: {containers: []}", "{", "kind: Config"])
 def test_a_file_that_is_not_the_nodes_manifest_is_refused(text: str) -> None:
-    with pytest.raises(UsageError, match=r"n1: .* /x: .*does not describe"):
+    with pytest.raises(UsageError, match=r"n1: .* /x: .*not a pod manifest"):
         pod(text)
 
 

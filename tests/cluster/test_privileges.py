@@ -119,7 +119,7 @@ def test_kill_and_pause_target_all_processes_unless_one_is_named() -> None:
     [
         ((), "keeper", "n1: a node of toy has only one process"),
         (("keeper", "database"), "databse", "n1: raft_process names no process of toy: 'databse'"),
-        (("keeper", "database"), "database", "n1: raft_process cannot be database, because"),
+        (("keeper", "database"), "database", "n1: `raft_process: database` is not supported"),
     ],
 )
 def test_only_the_units_main_process_can_be_targeted_alone(

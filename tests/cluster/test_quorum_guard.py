@@ -136,7 +136,8 @@ def test_one_of_three_voters_can_be_stopped() -> None:
 def test_a_second_of_three_voters_cannot_be_stopped(state: str) -> None:
     refusal = may_stop(cluster_state({**ALL_UP, "n3": state}, {"main": TRIO}), "n2")
     assert re.fullmatch(
-        r".*`main` .*keep 1 \(n1\) .*voters n1, n2, n3, and 2 .*quorum", str(refusal)
+        r".*`main` .*keep 1 of its 3 voters \(n1\), but a quorum needs 2 \(n3 is already unavailable\)",
+        str(refusal),
     )
 
 
@@ -145,7 +146,7 @@ def test_every_raft_group_must_keep_its_quorum() -> None:
     assert may_stop(shown, "n3") is None
     refusal = may_stop(shown, "n2")
     assert refusal is not None
-    assert refusal.startswith("the Raft group `other` would keep 1 (n1)")
+    assert refusal.startswith("the Raft group `other` would keep 1 of its 2 voters (n1)")
 
 
 def test_both_sets_of_a_joint_change_count() -> None:
@@ -156,7 +157,7 @@ def test_both_sets_of_a_joint_change_count() -> None:
 
 def test_the_last_voter_cannot_be_stopped() -> None:
     refusal = may_stop(cluster_state({"n1": LIVE}, {"main": (("n1",),)}), "n1")
-    assert re.fullmatch(r".*`main` .*keep none .*voters n1, and 1 .*quorum", str(refusal))
+    assert re.fullmatch(r".*`main` .*keep none of its 1 voter, but a quorum needs 1", str(refusal))
 
 
 NODES = ("n1", "n2", "n3", "n4", "n5")
@@ -211,7 +212,7 @@ def test_a_lagging_voter_does_not_count_and_is_named() -> None:
     logs: dict[str, int | None] = {"n1": 5000, "n2": 5000, "n3": 3000}
     refusal = may_stop(cluster_state(ALL_UP, {"main": TRIO}, logs), "n2")
     assert refusal == (
-        "the Raft group `main` would keep 1 (n1) of its voters n1, n2, n3, and 2 make a quorum "
+        "the Raft group `main` would keep 1 of its 3 voters (n1), but a quorum needs 2 "
         "(n3 is 2000 entries behind)"
     )
     assert may_stop(cluster_state(ALL_UP, {"main": TRIO}, logs), "n3") is None
@@ -232,7 +233,8 @@ def test_a_voter_can_be_removed_if_the_remaining_voters_have_a_quorum() -> None:
     assert may_remove(cluster_state(four, {"main": (tuple(four),)}), "n3") is None
     refusal = may_remove(cluster_state({**ALL_UP, "n2": DOWN}, {"main": TRIO}), "n3")
     assert re.fullmatch(
-        r".*`main` .* 1 \(n1\) .*remaining voters n1, n2, and 2 .*quorum", str(refusal)
+        r".*`main` .* 1 of its 2 remaining voters \(n1\) .*quorum needs 2 \(n2 is already unavailable\)",
+        str(refusal),
     )
     lagging = cluster_state(ALL_UP, {"main": TRIO}, {"n1": 5000, "n2": 3000, "n3": 5000})
     assert (may_remove(lagging, "n3") or "").endswith("(n2 is 2000 entries behind)")
@@ -268,10 +270,10 @@ def test_one_of_two_nodes_can_be_stopped_if_a_coordinator_elects_the_leader(
     alone = cluster_state(duo, {"main": (("n1", "n2"),)}, votes=Votes(chooser, replicas=0))
     assert may_stop(alone, "n1") is None
     refusal = may_stop(alone, "n1", "n2")
-    assert re.fullmatch(r".*`main` .*keep none .*nodes n1, n2, .*needs a leader", str(refusal))
+    assert re.fullmatch(r".*`main` .*keep none of its 2 nodes, but it needs a leader", str(refusal))
     waiting = cluster_state(duo, {"main": (("n1", "n2"),)}, votes=Votes(chooser, replicas=1))
     refusal = may_stop(waiting, "n1")
-    assert re.match(r".*`main` .*keep 1 \(n2\) .*nodes n1, n2, .*a leader and 1\b", str(refusal))
+    assert re.match(r".*`main` .*keep 1 of its 2 nodes \(n2\), .*a leader and 1\b", str(refusal))
 
 
 def test_nodes_that_are_stopped_together_are_counted_together() -> None:

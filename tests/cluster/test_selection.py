@@ -112,7 +112,7 @@ def test_an_unknown_raft_group_is_rejected_with_the_known_names() -> None:
     with pytest.raises(TaskError, match="no Raft group is called 'payments'") as raised:
         select(BROKER, "leader of payments")
     assert "controller, orders-0. `first partition`" in str(raised.value.hint)
-    with pytest.raises(TaskError, match="workload created, and there is none"):
+    with pytest.raises(TaskError, match="has created no replicated partition or queue"):
         select(replace(BROKER, own_partitions=()), "leader of first queue")
     with pytest.raises(TaskError, match="there is no running follower of rf-1a2b-1"):
         select(BROKER, "follower of rf-1a2b-1")

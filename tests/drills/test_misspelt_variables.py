@@ -56,7 +56,7 @@ def test_a_misspelt_variable_is_refused_with_the_nearest(
 ) -> None:
     code, output = plan(project, drill, "-e", given)
     assert code == 5, output
-    assert f"nothing in this drill reads the variable {given.partition('=')[0]}\n" in output
+    assert f"nothing in this drill reads the variable `{given.partition('=')[0]}`\n" in output
     assert f"did you mean {close}?" in output
 
 
@@ -66,15 +66,15 @@ def test_a_misspelt_variable_of_another_drill_is_refused_too(
 ) -> None:
     code, output = plan(project, drill, "-e", "vitcim=leader")
     assert code == 5, output
-    assert "nothing in this drill reads the variable vitcim\n" in output
+    assert "nothing in this drill reads the variable `vitcim`\n" in output
     assert "hint: the drill's variables are " in output
-    assert "stop_grace, stop_signal" in output
+    assert "`stop_grace`, `stop_signal`" in output
 
 
 def test_a_variable_of_another_drill_gets_a_warning(project: FleetProject) -> None:
     code, output = plan(project, "d-rolling", "-e", "victim=leader")
     assert code == 0, output
-    assert re.search(r"warning: nothing .*reads victim; the drill's variables", output)
+    assert re.search(r"warning: nothing .*reads `victim`; the drill's variables", output)
 
 
 def test_drills_that_run_together_need_not_all_read_a_variable(project: FleetProject) -> None:
@@ -121,7 +121,7 @@ def test_a_misspelt_limit_in_the_inventory_is_refused_with_its_place(
     with_variable(project, f"{name}: 5s")
     code, output = plan(project, "crash")
     assert code == 5, output
-    assert f"nothing reads the variable {name}" in output
+    assert f"nothing reads the variable `{name}`" in output
     assert "hosts.yml:2:" in output
 
 
@@ -129,8 +129,8 @@ def test_other_misspelt_settings_in_the_inventory_get_one_warning(project: Fleet
     with_variable(project, "raft_servce: etcd, keep_dta: true, max_failures: 3")
     code, output = plan(project, "crash")
     assert code == 0, output
-    assert output.count("raft_servce; did you mean raft_service?") == 1
-    assert output.count("keep_dta; did you mean keep_data?") == 1
+    assert output.count("`raft_servce`; did you mean raft_service?") == 1
+    assert output.count("`keep_dta`; did you mean keep_data?") == 1
     assert "max_failures" not in output
 
 
@@ -176,4 +176,4 @@ def test_a_misspelt_variable_in_a_file_is_a_warning(project: FleetProject) -> No
     project.write("common.txt", "vitcim: leader\n")
     code, output = plan(project, "own.yml", "-e", "@common.txt")
     assert code == 0, output
-    assert re.search(r"warning: common\.txt:1:1: .*vitcim; did you mean", output)
+    assert re.search(r"warning: common\.txt:1:1: .*vitcim`; did you mean", output)

@@ -126,7 +126,7 @@ def test_a_run_is_marked_once_in_milliseconds(api: Played) -> None:
 
 def test_a_retry_sends_only_the_missing_annotations(api: Played) -> None:
     api.fails_after = 2
-    with pytest.raises(UsageError, match="accepted only 2 of 3 annotations: HTTP 500") as refused:
+    with pytest.raises(UsageError, match="accepted 2 of 3 annotations: HTTP 500") as refused:
         Grafana(api.url, GOOD).annotate(told_marks(), "told")
     assert "page" not in str(refused.value)
     api.fails_after = 99
@@ -153,9 +153,9 @@ def test_a_login_for_that_host_in_netrc_does_not_take_the_tokens_place(
     ("odd", "says"),
     [
         ((302, b""), "redirects to /login"),
-        ((200, b"<html>"), "accepted only 0 of 3"),
-        ((200, b"[1]"), "accepted only 0 of 3"),
-        ((200, b"7"), "accepted only 0 of 3"),
+        ((200, b"<html>"), "accepted 0 of 3"),
+        ((200, b"[1]"), "accepted 0 of 3"),
+        ((200, b"7"), "accepted 0 of 3"),
     ],
 )
 def test_an_unexpected_response_is_a_clear_error(
@@ -169,7 +169,7 @@ def test_an_unexpected_response_is_a_clear_error(
 def test_a_grafana_that_does_not_answer_is_given_up() -> None:
     with socket.create_server(("127.0.0.1", 0)) as mute:
         url = f"http://127.0.0.1:{mute.getsockname()[1]}"
-        with pytest.raises(UsageError, match="accepted only 0 of 3"):
+        with pytest.raises(UsageError, match="accepted 0 of 3"):
             Grafana(url, GOOD, timeout=0.2).annotate(told_marks(), "told")
 
 

@@ -314,7 +314,7 @@ def test_another_cluster_of_the_same_name_is_refused(state: MetricsState) -> Non
     record_run(state, journal_of_run("one"))
     before = state.path.read_bytes()
     story = Story(nodes=("m1", "m2", "m3")).running().drill("exits-graceful").stop("m1").let(1)
-    with pytest.raises(UsageError, match=r"another cluster: raft .*n1, n2, n3"):
+    with pytest.raises(UsageError, match=r"another cluster named `raft`.*n1, n2, n3"):
         record_run(state, renamed(story.end().journal(), "two", 0))
     assert state.path.read_bytes() == before
 

@@ -160,9 +160,7 @@ def test_a_plan_refuses_to_target_a_leader_without_a_possible_successor() -> Non
     tagged = {"cannot_lead": "tagged"}
     stop(seen(STORE, n2=tagged), "n1")
     alone = seen(STORE, n2=tagged, n3=tagged)
-    with pytest.raises(
-        TaskError, match=r"n1 would not be replaced: .*n2 \(tagged\), n3 \(tagged\)"
-    ):
+    with pytest.raises(TaskError, match=r"no node could replace n1 .*n2 \(tagged\), n3 \(tagged\)"):
         stop(alone, "n1")
     assert alone.refused
     stop(seen(STORE, n2=tagged, n3=tagged), "n2")
@@ -185,7 +183,9 @@ def test_a_learner_does_not_count_in_a_plan() -> None:
     voters = {"voters": (("n1", "n2"),), "learners": ("n3",)}
     cluster = seen(Votes(), n1=voters, n2=voters, n3=voters)
     assert cluster.margin == 0
-    with pytest.raises(TaskError, match=r"would keep 1 \(n1\) of its voters n1, n2, and 2 make"):
+    with pytest.raises(
+        TaskError, match=r"would keep 1 of its 2 voters \(n1\), but a quorum needs 2"
+    ):
         stop(cluster, "n2")
     cluster.finish(DRILL)
     assert not [step for step in cluster.steps if "voter" in step.does], "it stays a learner"

@@ -197,7 +197,7 @@ class NodeAccess:
     def _take(self, port: str) -> _Connection:
         if port not in self._ports:
             raise AccessError(
-                f"cannot send the request: {self.node.name} has no port named {port} (its ports: {', '.join(self._ports)})"
+                f"cannot send the request: {self.node.name} has no port named {port} (its ports: {', '.join(self._ports)}); correct the name in the system description or adapter"
             )
         with self._lock:
             idle = self._idle.get(port)

@@ -45,7 +45,7 @@ def request(host: str, method: str, path: str, headers: Mapping[str, str], body:
     lines = [f"{name}: {value}" for name, value in {**defaults, **headers}.items()]
     if invalid := [line for line in lines if _INVALID_IN_HEADER.search(line)]:
         raise HttpExchangeError(
-            f"invalid HTTP request: the value of the header `{invalid[0].partition(':')[0]}` contains a line break"
+            f"invalid HTTP request: the value of the header `{invalid[0].partition(':')[0]}` contains a line break; remove it, for example with the `trim` filter"
         )
     return "\r\n".join([f"{method} {path} HTTP/1.1", *lines, "", ""]).encode() + body
 

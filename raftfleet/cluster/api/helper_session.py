@@ -264,7 +264,7 @@ class HelperSession:
     def _ready(self, until: float) -> Stream:
         if not self._begun.wait(max(0.0, until - time.monotonic())):
             raise UnsentError(
-                f"the host {self._transport.host} timed out while starting raftfleet's helper process that queries the node"
+                f"the host {self._transport.host} timed out while starting raftfleet's helper process that queries the node; the host may be overloaded"
             )
         if self._failure is not None:
             raise self._failure

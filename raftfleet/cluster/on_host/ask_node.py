@@ -187,7 +187,9 @@ def from_kubeconfig(config: str, name: str) -> str:
     """Return the certificate or key that the kubeconfig entry ``name`` contains or points to."""
     match = re.search(f'{name}(-data)?: *"?([^\\s"]+)', config)
     if not match:
-        raise UnsentError(f"the kubeconfig has no {name} entry, which the TLS connection needs")
+        raise UnsentError(
+            f"the kubeconfig (`kubernetes_config`) has no `{name}` entry, which the TLS connection needs"
+        )
     if match.group(1):
         return base64.b64decode(match.group(2)).decode()
     with open(match.group(2)) as file:  # noqa: PTH123
@@ -295,7 +297,9 @@ class Tcp:
                 wire.buffer = b""
                 return text, 0
             if not goes_on:
-                raise NoResponseError(f"the connection was closed after {text[-200:]!r}")
+                raise NoResponseError(
+                    f"the connection was closed after the node replied {text[-200:]!r}"
+                )
 
 
 class Relay:

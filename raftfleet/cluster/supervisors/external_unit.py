@@ -97,7 +97,7 @@ def _targets_main_process(system: System, node: Node) -> bool:
     if not wanted:
         return False
     if not system.processes:
-        hint = f"leave {PROCESS} out"
+        hint = f"remove `{PROCESS}` from the inventory"
         raise UsageError(
             f"{node.name}: a node of {system.name} has only one process, so the variable {PROCESS} does not apply to it",
             hint=hint,
@@ -106,8 +106,8 @@ def _targets_main_process(system: System, node: Node) -> bool:
     if wanted == first:
         return True
     if wanted in system.processes:
-        text = f"{node.name}: {PROCESS} cannot be {wanted}, because {wanted} does not stay down without {first} being stopped too: {first} starts it again"
-        hint = f"to kill only {wanted}, run the drill crash-process. To target only {first}, set `{PROCESS}: {first}`"
+        text = f"{node.name}: `{PROCESS}: {wanted}` is not supported, because {first} immediately restarts {wanted}"
+        hint = f"remove `{PROCESS}`, or set it to {first}. To test that restart, run `raftfleet drill crash-process`"
         raise UsageError(text, hint=hint)
     close = nearest(str(wanted), system.processes)
     raise UsageError(

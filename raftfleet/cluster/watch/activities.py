@@ -75,7 +75,7 @@ class ActivityWatcher:
                 why = self._problems.get(node, "its host does not answer")
                 raise TaskError(
                     f"the log of {node} cannot be followed: {why}",
-                    hint="a fault in this drill is triggered by a line in this log. Make the log readable for the login user, and run the drill again",
+                    hint="a task's `while` condition needs this log. Check that the host is reachable (`raftfleet ping`) and that the login user can read the log",
                 )
 
     def _begin(self) -> None:

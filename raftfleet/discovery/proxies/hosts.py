@@ -68,7 +68,7 @@ def read_proxies(name: str, ssh_address: str, transport: Transport) -> ProxyHost
                 listeners[product] = tuple(dict.fromkeys([*listeners.get(product, ()), *found]))
             except ConfigError as error:
                 problems.append(
-                    f"{product} runs on {name}, but {error}{_ports(transport, product)}"
+                    f"{product} runs on {name}, but {error}, so its client addresses are unknown{_ports(transport, product)}"
                 )
     servers = {host for listener in chain(*listeners.values()) for host, _ in listener.servers}
     names = sorted(host for host in servers if not (is_address(host) or is_local(host)))
@@ -120,7 +120,7 @@ def _ports(transport: Transport, product: str) -> str:
     services = listening_services(transport) if product != "keepalived" else {}
     for program, subject in (
         (product.lower(), "It listens"),
-        ("", "Processes of other users listen"),
+        ("", "It may be one of the unidentified processes that listen"),
     ):
         if ports := services.get(program):
             return f". {subject} on TCP {', '.join(map(str, ports))}"

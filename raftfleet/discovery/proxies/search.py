@@ -47,7 +47,7 @@ def with_endpoints(
     proxies = [result for result in results if not isinstance(result, UnreachableError)]
     messages = [f"warning: {r.message}" for r in results if isinstance(r, UnreachableError)]
     messages += [
-        f"warning: {problem}. If applications use this proxy, add its address to `raft_endpoints`"
+        f"warning: {problem}. If applications connect through it, add its address to `raft_endpoints`"
         for host in proxies
         for problem in host.problems
     ]

@@ -104,7 +104,7 @@ def _local_path(arguments: Mapping[str, Any], source: str, context: ModuleContex
     target = dest.joinpath(*parts)
     if not target.parent.resolve().is_relative_to(dest.resolve()):
         raise TaskError(
-            f"a link below {dest} points outside of it, on the path to {target}",
+            f"cannot save {target}: a symlink in that path points outside of {dest}",
             hint="fetch does not write outside `dest`. Remove the symlink on the controller, or "
             "choose another `dest`",
         )

@@ -106,7 +106,7 @@ def _files_in_directory(arguments: Mapping[str, Any], context: ModuleContext) ->
     if unknown and not arguments["ignore_unknown_extensions"]:
         raise TaskError(
             f"{unknown[0]} does not end in any of {', '.join(sorted(endings))}",
-            hint="add the extension to `extensions`, or set ignore_unknown_extensions: true",
+            hint="to skip such files, set `ignore_unknown_extensions: true`. If the file holds variables, add its extension to `extensions`",
         )
     return [path for path in files if path.suffix in endings]
 

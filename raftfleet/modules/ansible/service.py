@@ -96,7 +96,7 @@ class Service(TaskModule):
                 )
         if unsupported := next((key for key in _SYSTEMD_ONLY if arguments[key]), None):
             raise TaskError(
-                f"{unsupported} needs systemd, but {host.transport.host} does not run systemd",
+                f"`{unsupported}` needs systemd, but {host.transport.host} does not run systemd",
                 hint=f"remove `{unsupported}` from the task for this host",
             )
         if arguments["state"] is None and arguments["enabled"] is None:

@@ -55,8 +55,8 @@ class RaftModule(TaskModule):
             more = "" if wanted == "root" else f", ansible_become_user: {wanted}"
             raise TaskError(
                 f"{self.name}: become runs this task as {wanted}, but the node {node} belongs to the Unix user {user}",
-                hint="remove `become` from the task or play, because a node must always be managed as "
-                f"the same Unix user. Only to move the node itself to {wanted} for all commands, set in "
+                hint="remove `become` from the task or play, because raftfleet must always manage a node "
+                f"as one user. If you want that user to be {wanted} instead of {user}, also add this to "
                 f"the inventory: ansible_become: true{more}",
             )
         return control

@@ -136,8 +136,8 @@ class FaultModule(RaftModule):
         given += ["poll: 0"] if context.leave_after is not None else []
         if given:
             raise TaskError(
-                f"{self.name}: {' and '.join(given)} can be used only together with `while`, which delays the fault until a node is in a given state",
-                hint=f"remove {' and '.join(given)}, or set `while` to one of: {', '.join(CONDITIONS)}",
+                f"{self.name}: `{'` and `'.join(given)}` can be used only together with `while`, which delays the fault until a node is in a given state",
+                hint=f"remove `{'` and `'.join(given)}`, or set `while` to one of: {', '.join(CONDITIONS)}",
             )
 
     def _inject_when_triggered(

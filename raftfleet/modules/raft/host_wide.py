@@ -93,8 +93,10 @@ class HostWideModule(FaultModule):
                 )
         if not (self.control.undoes_faults or context.check_mode):
             raise TaskError(
-                f"{self.name}: `node` can select a host, a zone or another cluster only in a drill that undoes its faults",
-                hint="add `drill:` to the play. If it has one, remove `leaves: down`, which keeps nodes stopped after the drill",
+                f"{self.name}: `node: {arguments['node']}` can affect other clusters, which is allowed only in a drill that undoes its faults",
+                hint="remove `leaves: down` under `drill:`"
+                if self.control.in_drill
+                else "add `drill:` to the play",
             )
         if self.control.limit is not None:
             nodes = ", ".join(dict.fromkeys(placement.node for placement in placements))

@@ -48,7 +48,7 @@ class RaftKillProcess(FaultModule):
         if process == main_process:
             hint = f"to kill only {main_process}, use `raft_kill` and set `raft_process: {main_process}` in the inventory"
             raise TaskError(
-                f"{self.name}: {main_process} is the main process of the node, but this task kills only the child processes that it supervises",
+                f"{self.name}: {main_process} is the main process of the node, but this task can kill only child processes of {main_process}",
                 hint=hint,
             )
         if close := nearest(process, supervised):

@@ -109,8 +109,8 @@ class TestWords:
     @pytest.mark.parametrize(
         ("arguments", "message"),
         [
-            ({}, "exactly one of the arguments cmd, argv"),
-            ({"cmd": "a", "argv": ["b"]}, "exactly one of the arguments cmd, argv"),
+            ({}, "exactly one of the arguments `cmd`, `argv`"),
+            ({"cmd": "a", "argv": ["b"]}, "exactly one of the arguments `cmd`, `argv`"),
             ({"cmd": "echo 'open"}, "cannot be split"),
             ({"cmd": "  "}, "empty"),
             ({"argv": []}, "empty"),

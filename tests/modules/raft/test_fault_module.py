@@ -125,7 +125,7 @@ def test_waiting_without_a_background_fault_is_rejected() -> None:
     [({"who": "n1"}, "who"), ({"within": 3.0}, "within"), ({"background": 9.0}, "poll: 0")],
 )
 def test_waiting_arguments_without_while_are_rejected(given: dict[str, Any], argument: str) -> None:
-    with pytest.raises(TaskError, match=f"{argument} can be used only together with `while`"):
+    with pytest.raises(TaskError, match=f"`{argument}` can be used only together with `while`"):
         run(Waiting(), "raft_stop", node="n1", **given)
 
 

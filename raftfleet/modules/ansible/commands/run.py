@@ -112,7 +112,7 @@ def decode_output(data: bytes, stream: str, *, truncated: bool = False) -> str:
         before = data[: error.start].decode().rpartition("\n")[2][-_SHOWN:]
         raise TaskError(
             f"{stream} is not UTF-8 text: the byte {data[error.start]:#04x} follows {before!r}",
-            hint="convert the output: end the command with `| iconv -f latin1 -t utf-8`, or with `| base64`",
+            hint="run the command with the `shell` module, and append `| iconv -f latin1 -t utf-8` or `| base64`",
         ) from error
 
 

@@ -63,7 +63,9 @@ def pass_through(
         response += chunk
     status = response.split(b"\r\n", 1)[0].decode("latin-1")
     if status.split(" ")[1:2] != ["200"]:
-        raise ConnectionError(f"the proxy refused to connect to {authority}: {status}")
+        raise ConnectionError(
+            f"the proxy refused to connect to {authority}: {status}. The proxy comes from `https_proxy`; `use_proxy: false` bypasses it"
+        )
 
 
 def authorization(proxy: urllib.parse.SplitResult) -> dict[str, str]:

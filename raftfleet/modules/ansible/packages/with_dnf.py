@@ -136,7 +136,9 @@ class Packages:
                 elif self.arguments["allow_downgrade"] or not newer:
                     self.base.package_install(package, strict=self.base.conf.strict)
         except (dnf.exceptions.Error, OSError) as error:
-            raise FailedError(f"Error occurred attempting remote rpm operation: {error}") from error
+            raise FailedError(
+                f"Error occurred attempting remote rpm operation: {error}. Check that `name` is a valid RPM file on this host, or a URL that the host can reach"
+            ) from error
         self.results += [f"Installed {file}" for file in files]
 
     def mark_stream(self, name: str, state: str) -> bool:
