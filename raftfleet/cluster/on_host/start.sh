@@ -8,7 +8,7 @@
 [ -z "$home" ] || { cat >"$state/waiter.part" && mv -f "$state/waiter.part" "$state/waiter"; } || exit 1
 exec 9>"$state/lock"
 flock -w 5 9 || { echo "refused another start of $node is in progress"; exit 0; }
-[ -z "$home" ] || [ -d "$home" ] || { echo "refused there is no $home: it was never deployed"; exit 0; }
+[ -z "$home" ] || [ -d "$home" ] || { echo "refused its directory $home does not exist, so the node was never deployed"; exit 0; }
 
 count
 if is_alive "$state/life-$counter"; then

@@ -6,7 +6,7 @@ if is_alive "$state/life-$counter"; then
   exit 0
 fi
 for directory in "$@"; do
-  if [ -L "$directory" ]; then echo "refused $directory is a link"; exit 0; fi
+  if [ -L "$directory" ]; then echo "refused $directory is a link (a symlink), not a directory"; exit 0; fi
   if [ -e "$directory" ] && [ ! -f "$directory/$marker" ]; then
     echo "unmarked $directory"
     exit 0

@@ -32,7 +32,7 @@ can_start() {
   [ -n "$odd" ] || return 0
   echo "refused \`pid\` of raft_commands $odd"
   case $odd in cannot*) echo "hint docs/guides/privileges.md lists what sudo must allow"; return 1 ;; esac
-  echo "hint it has to print one number, the pid of the node's process, and nothing while the node does not run"
+  echo "hint that command has to print one number, the pid of the node's process, and nothing while the node does not run"
   return 1
 }
 can_stop() { can_start; }
@@ -52,11 +52,11 @@ start_rejected() {
 explain() {
   if start_rejected; then
     echo "refused \`start\` of raft_commands ended with status $started"
-    echo "hint run it on the host to see why"
+    echo "hint run that command on the host to see why it fails"
   elif [ -f "$state/started" ]; then
-    echo "refused \`start\` of raft_commands has ended, but \`pid\` names no process that runs"
+    echo "refused \`start\` of raft_commands has ended, but its \`pid\` command finds no running process"
   else
-    echo "refused \`start\` of raft_commands has not ended yet, and \`pid\` names no process that runs"
+    echo "refused \`start\` of raft_commands has not ended yet, and its \`pid\` command finds no running process"
   fi
 }
 

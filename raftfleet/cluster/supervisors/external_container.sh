@@ -122,9 +122,9 @@ can_stop() {
   fi
   [ "$removed" != true ] && [ -z "$made_by" ] && return
   if [ -n "$made_by" ]; then
-    echo "refused the unit $made_by makes the container $container anew at every start"
+    echo "refused the unit $made_by makes the container $container anew at every start, so the container cannot be stopped and started directly"
   else
-    echo "refused the container $container was made with --rm: it would be gone when it stops"
+    echo "refused the container $container was made with --rm: stopping it would delete it"
   fi
   echo "hint set raft_commands to the commands that start and stop it"
   return 1
@@ -139,7 +139,7 @@ start_rejected() { [ -n "$rejected" ]; }
 
 explain() {
   echo "refused $engine did not start $container: $(tail -n 1 "$state/start.err")"
-  echo "hint $engine logs $container"
+  echo "hint read the container's output on its host: $engine logs $container"
 }
 
 # how_to_end SIGNAL: sets $send to the command that ends the container, and $waits if it blocks until the exit.

@@ -56,7 +56,7 @@ can_stop() {
   [ -z "$with_all" ] || needed=$kubelet_unit missing="no systemd unit runs the kubelet of its host"
   [ -z "$needed" ] || return 0
   echo "refused $missing, so nothing would start it again"
-  echo "hint systemctl status kubelet"
+  echo "hint check the kubelet on that host: systemctl status kubelet"
   return 1
 }
 
@@ -78,8 +78,8 @@ explain() {
   if start_rejected; then
     echo "refused its manifest could not be restored: $(tail -n 1 "$state/start.err")"
   else
-    echo "refused the kubelet has not started it since its manifest was restored"
-    echo "hint journalctl -u kubelet; after several crashes it waits up to five minutes"
+    echo "refused the kubelet has not started the pod since its manifest was restored"
+    echo "hint after several crashes, the kubelet waits up to five minutes before a restart. Read its log: journalctl -u kubelet"
   fi
 }
 

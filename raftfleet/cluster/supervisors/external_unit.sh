@@ -71,8 +71,8 @@ start_rejected() {
 
 explain() {
   unit_text=$(tr '\n' ' ' <"$state/start.err")
-  echo "refused systemd did not start $unit: ${unit_text:-see its state}"
-  echo "hint systemctl status $unit"
+  echo "refused systemd did not start $unit: ${unit_text:-it gave no reason}"
+  echo "hint check the unit on its host: systemctl status $unit"
 }
 
 # how_to_end SIGNAL: sets $send to the command that ends the process, and $hold to the command that keeps systemd from

@@ -30,5 +30,5 @@ os.execvp(sys.argv[1], sys.argv[1:])'
 start_rejected() { false; }
 
 explain() {
-  echo "refused the waiter did not start $node: $(tail -n 3 "$state/start.err" "$console" | tr '\n' ' ')"
+  echo "refused raftfleet's launcher script could not start $node: $(tail -n 3 "$state/start.err" "$console" | tr '\n' ' ')"
 }

@@ -199,7 +199,7 @@ def test_records_are_nobody_elses_business(bench: Bench) -> None:
 def test_a_node_without_a_home_is_refused_by_name(bench: Bench) -> None:
     process = bench.process("exec true")
     shutil.rmtree(bench.folder / "n1")
-    with pytest.raises(NodeError, match=f"there is no {bench.folder}/n1"):
+    with pytest.raises(NodeError, match=f"{bench.folder}/n1 does not exist"):
         process.start()
 
 
