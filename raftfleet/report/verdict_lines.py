@@ -498,6 +498,7 @@ def table_cells(drill: DrillSummary) -> dict[str, str]:
         expected = lost = exits = "unknown"
     return {
         "drill": one_line(drill.drill),
+        "target": drill.target or "-",
         "verdict": str(drill.verdict),
         "failover": failover,
         "expected": expected,

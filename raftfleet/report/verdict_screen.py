@@ -245,7 +245,7 @@ def _table(drills: Sequence[DrillSummary], room: int) -> list[tuple[str, Verdict
     room -= 2
     most = len(drills) if len(drills) <= room else room - 1
     chosen = sorted(range(len(drills)), key=lambda n: order.index(drills[n].verdict))[:most]
-    rows = [table_cells(drills[number]) for number in sorted(chosen)]
+    rows = _with_fitting_columns([table_cells(drills[number]) for number in sorted(chosen)])
     cut = [[shortened(text, _NAME) for text in row.values()] for row in rows]
     others = max(map(cells, aligned([["", *row[1:]] for row in [list(rows[0]), *cut]])))
     cut = [[shortened(name, max(_MIN_NAME, _WIDTH - others)), *rest] for name, *rest in cut]
@@ -254,3 +254,22 @@ def _table(drills: Sequence[DrillSummary], room: int) -> list[tuple[str, Verdict
     if len(drills) > most:
         table.append((f"and {len(drills) - most} more: raftfleet analyze", Verdict.PASS))
     return [*table, ("", Verdict.PASS)]
+
+
+def _with_fitting_columns(rows: list[dict[str, str]]) -> list[dict[str, str]]:
+    """Omit columns from the table of drills if it is wider than the screen.
+
+    Columns that report no problem in any row are omitted first. If the table is still too wide,
+    they are kept and the column of target nodes is omitted instead.
+    """
+    unremarkable = [
+        column
+        for column, fine in (("expected", "yes"), ("exits", "clean"))
+        if {row[column] for row in rows} <= {fine, "-"}
+    ]
+    for omitted in ([], unremarkable[:1], unremarkable, ["target"]):
+        kept = [{name: text for name, text in row.items() if name not in omitted} for row in rows]
+        lines = aligned([list(kept[0]), *(list(row.values()) for row in kept)])
+        if max(map(cells, lines)) <= _WIDTH:
+            break
+    return kept

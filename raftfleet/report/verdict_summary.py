@@ -17,6 +17,7 @@ from raftfleet.journal.events import ClusterDescribed, DrillStarted, RunEnded, R
 from raftfleet.record import Record
 
 from .endpoint_lines import combined_endpoints
+from .targets import describe_targets
 from .verdict_load import lowest_write_rate
 
 if TYPE_CHECKING:
@@ -130,6 +131,8 @@ class DrillSummary(Record, frozen=True):
     messaging_scope: MessagingScope
     samples: tuple[DeliverySampled, ...]
     """The results of the `raft_deliver` tasks, which each send a fixed number of messages."""
+    target: str
+    """The nodes into which the drill injected faults, as short text such as "leader n2"."""
 
 
 class VerdictSummary(Record, frozen=True):
@@ -162,7 +165,7 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
     """Return a run's key results, such as its verdict, slowest failover and lost writes."""
     began = journal.of(DrillStarted)
     drills = tuple(
-        summarize_drill(drill, declared)
+        summarize_drill(drill, declared, describe_targets(drill, journal))
         for drill, declared in zip(judgement.drills, began, strict=True)
     )
     run, ended = journal.of(RunStarted), journal.of(RunEnded)
@@ -191,7 +194,9 @@ def product_of_run(journal: Journal) -> str:
     return clusters[-1].product if clusters else ""
 
 
-def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSummary:
+def summarize_drill(
+    drill: DrillJudgement, declared: DrillStarted, target: str = ""
+) -> DrillSummary:
     """Return a drill's key results, such as its verdict, slowest failover and lost writes."""
     failovers = tuple(
         failover
@@ -200,6 +205,7 @@ def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSumma
     )
     return DrillSummary(
         drill=drill.drill,
+        target=target,
         verdict=drill.verdict,
         seconds=drill.end - drill.start,
         failovers=failovers,
@@ -264,6 +270,7 @@ def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSumm
     findings = (*judgement.findings, *(finding for drill in drills for finding in drill.look_at))
     return DrillSummary(
         drill="",
+        target="",
         verdict=judgement.verdict,
         seconds=sum(drill.seconds for drill in drills),
         failovers=failovers,

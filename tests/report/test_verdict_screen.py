@@ -142,12 +142,22 @@ def test_several_drills_have_a_row_each_and_the_worst_of_all_below(show: Show) -
     story.drill("leader-moves", drill="second").stop("n2").let(6).elect("n3", term=3).let(1)
     screen = show(story.end())
     rows = [line.split() for line in screen.splitlines()]
-    assert rows[2] == ["drill", "verdict", "failover", "expected", "outage", "lost", "exits"]
-    assert rows[3][:5] == ["first", "pass", "5.0", "s", "yes"]
+    assert " ".join(rows[2]) == "drill target verdict failover expected outage lost exits"
+    assert rows[3][:7] == ["first", "leader", "n1", "pass", "5.0", "s", "yes"]
     assert rows[3][-2:] == ["none", "clean"]
-    assert rows[4][:5] == ["second", "pass", "6.0", "s", "yes"]
+    assert rows[4][:7] == ["second", "leader", "n2", "pass", "6.0", "s", "yes"]
     assert rows[4][-3:-1] == ["no", "writes"], "a drill without writes cannot have lost any"
     assert "n2 -> n3 (group data, fault: stop, drill: second)" in answer(screen, "failover")
+
+
+def test_the_table_names_the_targets_and_omits_a_column_to_fit(show: Show) -> None:
+    story = Story().running().drill(drill="f-state-machine").stop("n3").let(1).end()
+    story.drill(drill="nothing").let(1).end()
+    screen = show(story.drill(drill="two").stop("n2").stop("n1").let(1).end())
+    head, *rows = screen.splitlines()[2:6]
+    assert head.split()[:2] == ["drill", "target"]
+    assert "expected" not in head
+    assert [row[17:28].strip() for row in rows] == ["follower n3", "-", "2 nodes"]
 
 
 @pytest.mark.parametrize("drills", [1, 2, 15])

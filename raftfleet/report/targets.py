@@ -1,0 +1,43 @@
+"""Names the nodes into which a drill injected faults, for the table of a run's drills."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.journal.events import ClusterDescribed, FaultIntent, NodeStopIntent
+
+from .text import one_line
+
+if TYPE_CHECKING:
+    from raftfleet.checks import DrillJudgement
+    from raftfleet.journal import Journal
+
+__all__ = ["describe_targets"]
+
+
+def describe_targets(drill: DrillJudgement, journal: Journal) -> str:
+    """Return a drill's target nodes as short text, such as "leader n2" or "all nodes".
+
+    A single target is preceded by its role in the cluster's main Raft group, if the journal shows
+    that role. The text is empty if the drill stopped no node and injected no fault.
+    """
+    stops = [stop for stop in journal.of(NodeStopIntent) if drill.start <= stop.t <= drill.end]
+    faults = [fault for fault in journal.of(FaultIntent) if drill.start <= fault.t <= drill.end]
+    targets = {stop.node for stop in stops} | {node for fault in faults for node in fault.targets}
+    clusters = journal.of(ClusterDescribed)
+    if not (targets and clusters):
+        return ""
+    cluster = clusters[-1]
+    if len(targets) > 1:
+        everyone = targets == {node.name for node in cluster.nodes}
+        return "all nodes" if everyone else f"{len(targets)} nodes"
+    (node,) = targets
+    role = ""
+    if cluster.groups and "leaders" not in cluster.inapplicable:
+        main = cluster.groups[0]
+        replaced = any((lost.group, lost.victim) == (main, node) for lost in drill.failovers)
+        if replaced or any(main in stop.leads for stop in stops):
+            role = "leader "
+        elif stops:
+            role = "follower "
+    return role + one_line(node)
