@@ -20,7 +20,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 
 help:
-	@echo "make demo         drill a simulated cluster on three sandbox hosts (about a minute)"
+	@echo "make demo         run drills A-F on real etcd on three sandbox hosts (about a minute)"
 	@echo "make test         lint, types, the quick tests and one drill on etcd (under 5 minutes)"
 	@echo "make test-all     make test, then make test-rest"
 	@echo "make test-rest    the slow tests, including the end-to-end tests of all products"
@@ -36,8 +36,12 @@ help:
 	@echo "make accuracy     check that measured intervals contain the true times: TRIALS=200"
 	@echo "make bench        compare raftfleet's speed with that of other tools"
 
+# Sandbox hosts see only the etcd in the system's directories. It is looked up again after the installation.
+demo: ETCD = $$(PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin; command -v etcd)
 demo: packages $(VENV)/.run
-	@$(BIN)/raftfleet demo
+	@test -x "$(ETCD)" || $(INSTALL) none etcd-server || :
+	@if test -x "$(ETCD)"; then $(BIN)/raftfleet demo etcd; else \
+		echo "etcd is not installed, so this demo runs on raftfleet's simulator instead."; $(BIN)/raftfleet demo; fi
 
 # The type checker uses one core, so it runs beside the tests.
 test: packages-test $(VENV)/.dev

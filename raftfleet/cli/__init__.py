@@ -38,7 +38,7 @@ _log = logging.getLogger(__name__)
 COMMANDS = {
     "init": ("init", "Discover a running cluster and write its inventory."),
     "sudoers": ("sudoers", "Print the sudoers lines that drills of an existing cluster need."),
-    "demo": ("demo", "Run sample drills against a simulated cluster in a local sandbox."),
+    "demo": ("demo", "Run sample drills on a product or a simulator in a local sandbox."),
     "play": ("play", "Run a playbook, as ansible-playbook would."),
     "drill": ("drill", "Run drills by name against a running cluster."),
     "validate": ("validate", "Run a suite of drills on every cluster of an inventory."),

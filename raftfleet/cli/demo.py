@@ -1,11 +1,17 @@
-"""`raftfleet demo`: runs sample drills against a simulated cluster in a local sandbox."""
+"""`raftfleet demo`: deploys a real product or the simulator into a local sandbox, and drills it."""
 
 from __future__ import annotations
 
+import shlex
+import shutil
+import sys
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 import click
+from click.core import ParameterSource
+
+from raftfleet.errors import ExitCode, UsageError
 
 from .options import RUNS, VERBOSE, export_options
 from .output import output_options
@@ -15,12 +21,31 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from raftfleet.sandbox import Sandbox
-    from raftfleet.session import ExportOptions
+    from raftfleet.session import ExportOptions, RunOptions
+    from raftfleet.session.demo import Demo
 
     from .output import OutputOptions
 
 
+def _product_names(_: click.Context, __: click.Parameter, typed: str) -> list[str]:
+    from raftfleet.session.demo import demo_products
+
+    return [name for name in demo_products() if name.startswith(typed)]
+
+
 @click.command("demo")
+@click.argument("product", required=False, shell_complete=_product_names)
+@click.option(
+    "--list", "listing", is_flag=True, help="List the products that have a demo and exit."
+)
+@click.option(
+    "-e",
+    "--extra-vars",
+    "extra_vars",
+    multiple=True,
+    metavar="VARS",
+    help="Variables to add to the cluster's inventory: key=value, JSON, YAML or @FILE. Repeatable.",
+)
 @click.option(
     "--era",
     type=click.Choice(["fast", "seed", "head"]),
@@ -35,53 +60,64 @@ if TYPE_CHECKING:
     help="Run the complete set of drills A, B, D, E, C and F, with ten rounds of E and F.",
 )
 @click.option("--keep", is_flag=True, help="Leave the hosts up and the cluster running.")
-@click.option("--name", default="demo", show_default=True, help="Name of the sandbox.")
+@click.option("--name", help="Name of the sandbox. [default: demo, or demo-PRODUCT]")
 @VERBOSE
 @RUNS
 @output_options
 @export_options
 def command(
+    product: str | None,
+    extra_vars: tuple[str, ...],
     era: str,
-    name: str,
+    name: str | None,
     verbose: int,
     runs: Path,
     output: OutputOptions,
     *,
+    listing: bool,
     full: bool,
     keep: bool,
     exports: ExportOptions,
 ) -> int:
-    """Create three sandbox hosts, deploy a simulated cluster over SSH, run drills and clean up.
+    """Create three sandbox hosts, deploy a cluster over SSH, run drills and clean up.
 
-    The nodes run raftfleet's simulator, so the results are not those of a real product.
+    The nodes run PRODUCT, which has to be installed on this machine. If it is not, the error
+    message has the command that installs it. Without PRODUCT, the nodes run raftfleet's simulator,
+    so the results are not those of a real product.
 
-    The drills stop a follower, stop the leader, let a node rejoin, perform a rolling restart,
-    compare the replicas' data after further restarts (two rounds), and shut down the cluster.
-    During each drill, clients write through every node, and the writes are then read back.
+    The drills stop or kill nodes while clients write through every node. The writes are then read
+    back. Add -v to see every task.
     """
+    from msgspec.structs import replace
+
     from raftfleet.session.ansible_cfg import AnsibleSettings
+    from raftfleet.session.demo import demo_products
     from raftfleet.session.options import PROJECT, RunOptions
-    from raftfleet.session.shipped_drills import Step, full_run, playbook_of
+    from raftfleet.session.shipped_drills import Step, drills, full_run
     from raftfleet.shipped import shipped
 
     from .run_and_show import run_and_show
 
-    playbooks = shipped("playbooks")
-    drills = [
-        Step(playbook_of("a-remove"), {"victim": "follower"}),
-        Step(playbook_of("a-remove"), {"victim": "leader"}),
-        Step(playbook_of("b-rejoin")),
-        Step(playbook_of("d-rolling")),
-        Step(playbook_of("f-state-machine"), {"rounds": 2}),
-        Step(playbook_of("c-shutdown")),
+    if listing:
+        click.echo("\n".join(demo_products()))
+        return ExitCode.PASSED
+    demo = _chosen_demo(product, era, extra_vars)
+    name = name or (f"demo-{product}" if product else "demo")
+    steps = [
+        Step(shipped("playbooks", "up.yml")),
+        *(full_run() if full else demo.steps),
+        *([Step(shipped("playbooks", "start.yml"))] if keep else []),
     ]
-    plays = [
-        Step(playbooks / "up.yml"),
-        *(full_run() if full else drills),
-        *([Step(playbooks / "start.yml")] if keep else []),
-    ]
-    with _hosts(name, keep=keep) as sandbox:
-        inventory = _inventory(sandbox, era, PROJECT / f"{name}.yml")
+    if not verbose:
+        known = drills()
+        output = replace(output, compact_drills=sum(step.path.stem in known for step in steps))
+    inventory = PROJECT / f"{name}.yml"
+    with _hosts(name, demo, keep=keep) as sandbox:
+        hosts = ", ".join(f"{host.name} ({host.address})" for host in sandbox.hosts)
+        _announce(output, f"sandbox hosts: {hosts}")
+        _announce(output, f"deploying {product or 'the simulator'} over SSH")
+        inventory.parent.mkdir(parents=True, exist_ok=True)
+        inventory.write_text(demo.inventory(sandbox))
         options = RunOptions(
             name="demo",
             inventories=[inventory],
@@ -91,19 +127,42 @@ def command(
             junit=output.junit,
             ansible=AnsibleSettings(),  # ignore ansible.cfg, so that the demo is reproducible
         )
-        code = run_and_show(options, plays, output, installs=True)
-        if keep:
-            click.echo(_kept(inventory, name, up=code == 0))
-        return code
+        code = _deploy_coordinators(demo, options, output) or run_and_show(
+            options, steps, output, installs=True
+        )
+    if keep:
+        _show_next(output, _commands_for_kept_cluster(inventory, name, running=code == 0))
+    elif code == ExitCode.PASSED and product:
+        again = ["demo", product, *(word for text in extra_vars for word in ("-e", text)), "--keep"]
+        _show_next(
+            output, ("run it again and keep the cluster for more drills:", shlex.join(again))
+        )
+    elif code == ExitCode.PASSED:
+        _show_next(output, ("drill a real product:", f"demo {demo_products()[0]}"))
+    return code
+
+
+def _chosen_demo(product: str | None, era: str, extra_vars: tuple[str, ...]) -> Demo:
+    from raftfleet.session.demo import product_demo, simulator_demo
+    from raftfleet.session.extra_vars import extra_variables
+
+    variables = extra_variables(extra_vars)
+    if product is None:
+        return simulator_demo(era, variables)
+    if click.get_current_context().get_parameter_source("era") is not ParameterSource.DEFAULT:
+        raise UsageError(
+            f"`--era` sets the timeouts of the simulator, so it does not apply to {product}",
+            hint="omit `--era`, and set the product's own variables with `-e`",
+        )
+    return product_demo(product, variables)
 
 
 @contextmanager
-def _hosts(name: str, *, keep: bool) -> Iterator[Sandbox]:
+def _hosts(name: str, demo: Demo, *, keep: bool) -> Iterator[Sandbox]:
     from raftfleet import sandbox
 
-    made = sandbox.up(name)
-    for host in made.hosts:
-        click.echo(f"host {host.name}  {host.address}  sshd is ready")
+    init = sandbox.Init.SYSTEMD if demo.systemd else sandbox.Init.PLAIN
+    made = sandbox.up(name, disk_mb=demo.disk_mb, init=init)
     try:
         yield made
     finally:
@@ -111,28 +170,48 @@ def _hosts(name: str, *, keep: bool) -> Iterator[Sandbox]:
             sandbox.down(name)
 
 
-def _inventory(sandbox: Sandbox, era: str, path: Path) -> Path:
-    """Write the sandbox's inventory, with every node configured to run the simulator."""
-    from raftfleet.systems import demo_variables
+def _deploy_coordinators(demo: Demo, options: RunOptions, output: OutputOptions) -> int:
+    """Deploy and start the clusters that a demo's product depends on, such as a DCS.
 
-    variables = {**demo_variables(era), "raft_cluster": sandbox.name}
-    more = "".join(f"    {name}: {value}\n" for name, value in variables.items())
-    text = sandbox.inventory().replace("  children:\n", f"{more}  children:\n", 1)
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(text)
-    return path
+    Returns the exit code of the first deployment that fails, or 0.
+    """
+    from raftfleet.session.shipped_drills import Step
+    from raftfleet.shipped import shipped
+
+    from .run_and_show import run_live
+
+    steps = [Step(shipped("playbooks", "up.yml"))]
+    for group in demo.groups:
+        if group != "raft" and (
+            code := run_live(options.for_group(group), steps, output, installs=True).exit_code
+        ):
+            return code
+    return ExitCode.PASSED
 
 
-def _kept(inventory: Path, name: str, *, up: bool) -> str:
-    state = (
-        "and the cluster is running"
-        if up
-        else "and the cluster is in the state that the drills left it in"
-    )
+def _announce(output: OutputOptions, text: str) -> None:
+    if output.lines is None and not output.quiet:
+        output.terminal().line(text)
+
+
+def _commands_for_kept_cluster(inventory: Path, name: str, *, running: bool) -> tuple[str, ...]:
+    state = "is running" if running else "is in the state that the drills left it in"
     return (
-        f"\nThe hosts are up, {state}. You can continue with:\n"
-        f"  raftfleet status -i {inventory}\n"
-        f"  raftfleet drill a-remove -i {inventory} -e victim=leader\n"
-        f"  raftfleet down -i {inventory}\n"
-        f"  raftfleet sandbox down --name {name}"
+        f"the hosts are up, and the cluster {state}:",
+        f"{'status' if running else 'up'} -i {inventory}",
+        f"drill crash -i {inventory}",
+        f"sandbox down --name {name}",
     )
+
+
+def _show_next(output: OutputOptions, lines: tuple[str, ...]) -> None:
+    """Print a suggestion. ``lines`` holds its text, followed by raftfleet commands' arguments."""
+    if output.lines is not None:
+        return
+    # `make demo` runs a raftfleet that is not on the PATH.
+    off_path = sys.argv[0].endswith("/raftfleet") and not shutil.which("raftfleet")
+    program = shlex.quote(sys.argv[0]) if off_path else "raftfleet"
+    terminal = output.terminal()
+    terminal.parts((f"{'next':<10}", "dim"), (lines[0], ""))
+    for arguments in lines[1:]:
+        terminal.line(f"{'':<10}{program} {arguments}", "bold")

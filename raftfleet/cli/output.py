@@ -55,12 +55,15 @@ class OutputOptions(Record, frozen=True, kw_only=True):
         colour: Whether to use colours, or None to detect it from the terminal.
         quiet: Whether to show only failures and the final result.
         junit: The file that receives the result as JUnit XML.
+        compact_drills: The number of drills in the run, if progress is to be shown as one line per
+            drill. With 0, every task is shown.
     """
 
     lines: JsonLines | None = None
     colour: bool | None = None
     quiet: bool = False
     junit: Path | None = None
+    compact_drills: int = 0
 
     def terminal(self) -> Terminal:
         """Return the terminal on which human-readable text is printed."""
@@ -73,8 +76,10 @@ class OutputOptions(Record, frozen=True, kw_only=True):
 
         If ``nodes`` is true, it also shows each node's current state during a drill.
         """
-        from raftfleet.report import LiveConsole, QuietConsole
+        from raftfleet.report import CompactConsole, LiveConsole, QuietConsole
 
+        if self.compact_drills and not self.quiet:
+            return CompactConsole(self.terminal(), drills=self.compact_drills)
         kind = QuietConsole if self.quiet else LiveConsole
         return kind(self.terminal(), verbose=verbose, nodes=nodes)
 

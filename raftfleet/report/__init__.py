@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from .cluster_status import show_cluster_state
+from .compact_console import CompactConsole
 from .console import LiveConsole
 from .jsonl import JsonLines
 from .quiet_console import QuietConsole
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
     from .verdict_screen import show_end
 
 __all__ = [
+    "CompactConsole",
     "JsonLines",
     "LiveConsole",
     "QuietConsole",

@@ -52,9 +52,7 @@ def test_the_demo_reports_its_results_and_leaves_a_usable_cluster_with_keep(
 ) -> None:
     output = folder.run("demo", "--keep", "--name", folder.name)
     assert output.code == 0, output.text
-    for host in ("n1", "n2", "n3"):
-        assert f"host {host} " in output.text
-    drills = re.findall(r"^(\S+) +pass .* clean$", output.text, re.MULTILINE)
+    drills = re.findall(r"^(\S+) .* pass ", output.text, re.MULTILINE)
     assert drills == [
         "a-remove",
         "a-remove",
@@ -68,7 +66,6 @@ def test_the_demo_reports_its_results_and_leaves_a_usable_cluster_with_keep(
     assert summary["simulated"] == ["n1", "n2", "n3"]
     assert {failover["group"] for failover in summary["failovers"]} == set(GROUPS)
     for failover in summary["failovers"]:
-        assert failover["group"] in output.text
         assert None not in failover["seconds_after_exit"]
     assert [exit_["class"] for exit_ in summary["exits"]] == ["graceful"] * 15
     assert summary["evidence"]["acknowledged_writes"] > 150

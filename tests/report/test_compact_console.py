@@ -1,0 +1,22 @@
+"""The compact console prints one line per drill, and hides the tasks that succeed."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.journal import events as ev
+from raftfleet.report import CompactConsole
+
+if TYPE_CHECKING:
+    import io
+
+    from raftfleet.report import Terminal
+
+
+def test_only_the_plays_of_drills_are_numbered(paper: io.StringIO, terminal: Terminal) -> None:
+    with CompactConsole(terminal, drills=2) as console:
+        for title in ("Crash: kill leader", "Drill A: stop leader"):
+            console(ev.PlayStarted(play="Start", hosts=("n1",)))
+            console(ev.DrillStarted(drill="any", expects=()))
+            console(ev.PlayStarted(play=title, hosts=("n1",)))
+    assert paper.getvalue() == "[1/2] Crash: kill leader\n[2/2] Drill A: stop leader\n"
