@@ -34,6 +34,7 @@ markdown_extensions:
 
 nav:
   - Home: index.md
+  - tutorial.md
   - Concepts:
       - concepts/drills.md
       - concepts/verdicts.md
