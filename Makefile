@@ -15,7 +15,7 @@ NO_CLUSTER := $(addprefix tests/,analysis cli conformance grafana inventory jour
 # Without cached bytecode, every command and every test worker would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help demo test test-rest test-all lint portability soak real-broker published accuracy bench screenshots clean \
+.PHONY: help demo test test-rest test-all lint docs portability soak real-broker published accuracy bench screenshots clean \
 	quick slow-with-clusters slow-without-clusters python packages
 .DEFAULT_GOAL := help
 
@@ -25,6 +25,7 @@ help:
 	@echo "make test-all     make test, then make test-rest"
 	@echo "make test-rest    the slow tests, including the end-to-end tests of all products"
 	@echo "make lint         ruff, mypy and shellcheck"
+	@echo "make docs         build the manual as a site in site/, and check its links"
 	@echo "make screenshots  regenerate the report screenshots in docs/images"
 	@echo "make clean        remove the virtual environment and the caches"
 	@echo
@@ -72,6 +73,10 @@ lint: packages-test $(VENV)/.dev
 		find raftfleet tests/install_packages.sh -name '*.sh' -exec shellcheck --severity=warning {} +; \
 	else echo "skipped shellcheck: run apt-get install shellcheck"; fi
 
+docs: $(VENV)/.docs
+	@NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build
+	@echo "open site/index.html"
+
 # Needs micromamba, which downloads the Python versions from conda-forge.
 portability: packages-all $(VENV)/.dev
 	@$(BIN)/python -m tests.portability $(CHECKS)
@@ -103,7 +108,7 @@ screenshots: packages-all $(VENV)/.dev
 	@$(BIN)/python -m tests.report.page.screenshots
 
 clean:
-	rm -rf $(VENV) .mypy_cache .pytest_cache .ruff_cache
+	rm -rf $(VENV) site .mypy_cache .pytest_cache .ruff_cache
 
 # The demo cannot run without its packages. Tests can: those that need a missing package are skipped.
 packages:
@@ -131,3 +136,7 @@ $(VENV)/.run: pyproject.toml | $(VENV)/.pip
 $(VENV)/.dev: pyproject.toml | $(VENV)/.pip
 	@$(BIN)/python -m pip install --quiet --editable . --group dev
 	@touch $@ $(VENV)/.run
+
+$(VENV)/.docs: pyproject.toml | $(VENV)/.pip
+	@$(BIN)/python -m pip install --quiet --group docs
+	@touch $@
