@@ -2,6 +2,8 @@
 
 Locks and counters depend on this. An overwritten value must never be read again, and only one
 of several compare-and-swap operations on the same value may succeed.
+
+The check applies to every drill, whether or not the drill lists it under `expects:`.
 """
 
 from __future__ import annotations

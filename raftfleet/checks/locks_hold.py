@@ -2,6 +2,8 @@
 
 A test client counts as the holder from the response that granted it the lock. It stops being the
 holder when it requests the release, or when its last acknowledged lease expires.
+
+The check applies to every drill, whether or not the drill lists it under `expects:`.
 """
 
 from __future__ import annotations

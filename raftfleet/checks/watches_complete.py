@@ -2,6 +2,8 @@
 
 This also holds after a client has reconnected and resumed from its last revision. Kubernetes relies
 on it to keep its caches correct.
+
+The check applies to every drill, whether or not the drill lists it under `expects:`.
 """
 
 from __future__ import annotations

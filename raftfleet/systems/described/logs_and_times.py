@@ -93,6 +93,3 @@ def read_seconds(section: Section, key: str, names: Collection[str]) -> Seconds 
     text = section.text(key)
     whole = section.template(key, names) if "{{" in text else section.expression(key, names)
     return Seconds(section.name_of(key), whole, section.at(key))
-
-
-STOP_KEYS = keys.STOP

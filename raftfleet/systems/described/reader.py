@@ -14,6 +14,7 @@ from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.portability import LinuxSignal
 from raftfleet.systems.drivers import DRIVERS
 
+from . import keys
 from .description import (
     ANSWER,
     AfterStartSection,
@@ -41,7 +42,7 @@ from .description import (
 )
 from .discovery import read_discovery
 from .groups_reader import read_groups
-from .logs_and_times import STOP_KEYS, read_logs, read_seconds, read_timing
+from .logs_and_times import read_logs, read_seconds, read_timing
 from .messaging import read_messaging
 from .quotes import QUOTES
 from .recommendations import read_rules
@@ -53,96 +54,12 @@ if TYPE_CHECKING:
 __all__ = ["read_description"]
 
 _NODE: Final = ("node", "address", "addresses")
-_KEYS: Final = (
-    "name",
-    "about",
-    "driver",
-    "variables",
-    "ports",
-    "beside",
-    "programs",
-    "discovery",
-    "setup",
-    "unreachable",
-    "processes",
-    "ways",
-    "status",
-    "votes",
-    "settings",
-    "writes",
-    "messaging",
-    "digest",
-    "logs",
-    "stop",
-    "failover",
-    "lacks",
-    "first_start",
-    "data",
-    "version",
-    "cluster_id",
-    "watchdog",
-    "start",
-    "after_start",
-    "membership",
-    "switchover",
-    "maintenance",
-    "shared_prefix",
-    "recommendations",
-)
-_WAY_KEYS: Final = (
-    "program",
-    "user",
-    "mark",
-    "timeout",
-    "error",
-    "http",
-    "tcp",
-    "until",
-    "login",
-    "greeting",
-    "quotes",
-    "denied",
-    "hosts",
-)
-_HTTP: Final = ("path", "method", "body", "headers", "download")
 _METHODS: Final = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE")
-_STATUS_KEYS: Final = (
-    "leader",
-    "takes_writes",
-    "term",
-    "position",
-    "log_end",
-    "history",
-    "called",
-    "follows",
-    "voters",
-    "learner",
-    "learners",
-    "witness",
-    "sees",
-    "no_failover",
-    "cannot_lead",
-    "not_ready",
-    "members",
+_STATUS_EXPRESSIONS: Final = tuple(
+    key for key in keys.STATUS if key not in {"ask", "also", "values", "discards", "name", "groups"}
 )
 _LEADER_KEYS: Final = ("leader", "term", "follows", "cannot_lead", "members", "discards", "groups")
-_WRITES: Final = (
-    "prepare",
-    "write",
-    "read",
-    "read_many",
-    "remove",
-    "clean_up",
-    "create",
-    "swap",
-    "may_lose",
-    "may_forget",
-    "harmless",
-)
-_CLIENT_WRITES: Final = ("client", "address", "options", "forwarded", "may_lose", "may_forget")
 _CHANGE: Final = ("acknowledged", "refused", "leader", "revision")
-_OPTIONAL_PARTS: Final = ("writes", "logs", "timing", "membership", "switchover", "maintenance")
-_OPERATION: Final = ("also", "unavailable", "ask", "acknowledged", "refused")
 _CANDIDATE: Final = ("candidate", "candidate_address")
 _FLAGS: Final = re.compile(r"\A\(\?([imsx]+)\)(.*)\Z", re.DOTALL)
 _NAME: Final = re.compile(r"[a-z][a-z0-9_-]*")
@@ -154,7 +71,7 @@ def read_description(given: Any, name: str = "") -> Description:
     ``name`` is the file name without `.yml`, or "" for a description in the inventory. Raises
     `SourceError` with the location of the first mistake.
     """
-    return _Reader(Section(given, "", _KEYS, mark_of(given)), name).description()
+    return _Reader(Section(given, "", keys.TOP, mark_of(given)), name).description()
 
 
 class _Reader:
@@ -198,7 +115,7 @@ class _Reader:
             cluster_id=self._query("cluster_id"),
             watchdog=top.expression("watchdog", ("config",)),
             after_start=self._after_start(),
-            starts_within=read_seconds(top.section("start", ("within",)), "within", self._known),
+            starts_within=read_seconds(top.section("start", keys.START), "within", self._known),
             membership=self._membership(),
             switchover=self._switchover(),
             maintenance=self._maintenance(),
@@ -251,7 +168,7 @@ class _Reader:
         return {name: self._way(name, ways) for name in ways}
 
     def _way(self, name: str, ways: Section) -> ConnectionMethod:
-        section = ways.section(name, _WAY_KEYS)
+        section = ways.section(name, keys.WAY)
         kinds = [kind for kind in ("program", "http", "tcp") if kind in section]
         if len(kinds) != 1:
             problem = " and ".join(f"`{kind}`" for kind in kinds) or "no `program`, `http` or `tcp`"
@@ -345,7 +262,9 @@ class _Reader:
             ask = QueryTemplate(way, query.template(name, names))
         else:
             ask = self._request(
-                way, Section(query.given[name], query.name_of(name), _HTTP, query.at(name)), names
+                way,
+                Section(query.given[name], query.name_of(name), keys.REQUEST, query.at(name)),
+                names,
             )
         if way.kind != "http" and not way.quotes and _uses(ask.text, values):
             raise SourceError(
@@ -375,12 +294,12 @@ class _Reader:
         )
 
     def _stop_signal(self) -> str:
-        section = self._top.section("stop", STOP_KEYS)
+        section = self._top.section("stop", keys.STOP)
         signals = [signal.name.removeprefix("SIG") for signal in LinuxSignal]
         return section.word("signal", signals)
 
     def _lacks(self) -> dict[str, str]:
-        section = self._top.section("lacks", _OPTIONAL_PARTS)
+        section = self._top.section("lacks", keys.LACKS)
         for part in section:
             if part in self._top:
                 raise self._top.error(
@@ -392,9 +311,7 @@ class _Reader:
 
     def _status(self) -> StatusSection:
         self._top.need("status")
-        section = self._top.section(
-            "status", ("ask", "also", "values", "discards", "name", "groups", *_STATUS_KEYS)
-        )
+        section = self._top.section("status", keys.STATUS)
         if "takes_writes" not in section:
             section.need("leader")
         for key in _LEADER_KEYS if "takes_writes" in section else ():
@@ -407,7 +324,7 @@ class _Reader:
         also, given = self._also(section), section.names("values")
         names = (*self._known, *ANSWER, *also, *given, "node_id", "node_ids", "prometheus")
         values = {name: given.expression(name, names) for name in given}
-        expressions = {key: section.expression(key, names) for key in _STATUS_KEYS}
+        expressions = {key: section.expression(key, names) for key in _STATUS_EXPRESSIONS}
         discards = section.switch("discards")
         return StatusSection(
             self._ask(section),
@@ -420,17 +337,7 @@ class _Reader:
         )
 
     def _votes(self) -> VotesSection:
-        known = (
-            "chosen_by",
-            "replicas",
-            "max_lag",
-            "hosts",
-            "store",
-            "stopped_leave",
-            "failsafe",
-            "arbitrators",
-        )
-        section = self._top.section("votes", known)
+        section = self._top.section("votes", keys.VOTES)
         return VotesSection(
             chosen_by=Chooser(section.word("chosen_by", tuple(Chooser), Chooser.NODES)),
             replicas=section.expression("replicas", self._known),
@@ -451,7 +358,7 @@ class _Reader:
     def _first_start(self) -> FirstStartSection | None:
         if "first_start" not in self._top:
             return None
-        section = self._top.section("first_start", ("ask", "position", "command"))
+        section = self._top.section("first_start", keys.FIRST_START)
         section.need("position", "command")
         ask = self._ask(section)
         if ask.way.kind != "program":
@@ -467,9 +374,7 @@ class _Reader:
     def _after_start(self) -> AfterStartSection | None:
         if "after_start" not in self._top:
             return None
-        section = self._top.section(
-            "after_start", ("name", "ask", "for_each", "done", "impossible")
-        )
+        section = self._top.section("after_start", keys.AFTER_START)
         section.need("done")
         item = ("item",) if "for_each" in section else ()
         return AfterStartSection(
@@ -483,7 +388,7 @@ class _Reader:
     def _membership(self) -> MembershipSection | None:
         if "membership" not in self._top:
             return None
-        section = self._top.section("membership", ("also", "remove", "add"))
+        section = self._top.section("membership", keys.MEMBERSHIP)
         section.need("remove", "add")
         if not {"voters", "members"}.intersection(self._top.names("status")):
             raise self._top.error(
@@ -503,9 +408,7 @@ class _Reader:
                 "cannot be used in a system without a leader",
                 "remove `switchover`, or replace `status.takes_writes` with `status.leader`",
             )
-        section = self._top.section(
-            "switchover", ("name", *_OPERATION, "needs_candidate", "may_lose")
-        )
+        section = self._top.section("switchover", keys.SWITCHOVER)
         operation = self._operation(section, _CANDIDATE)
         takes, needs = _uses(operation.command.ask, _CANDIDATE), section.switch("needs_candidate")
         if needs and not takes:
@@ -527,9 +430,7 @@ class _Reader:
                 str(section.text("discards")),
             )
             for name in commands
-            for section in [
-                commands.section(name, (*_OPERATION, "confirm", "leader_only", "discards"))
-            ]
+            for section in [commands.section(name, keys.MAINTENANCE)]
         )
 
     def _operation(self, section: Section, values: Collection[str]) -> OperationSection:
@@ -543,7 +444,7 @@ class _Reader:
         )
         confirm = None
         if "confirm" in section:
-            given = section.section("confirm", ("ask", "done", "failed"))
+            given = section.section("confirm", keys.CONFIRM)
             given.need("done")
             done, failed = (given.expression(key, names) for key in ("done", "failed"))
             confirm = ConfirmSection(self._ask(given), done, failed)
@@ -557,7 +458,7 @@ class _Reader:
     def _settings(self) -> SettingsSection | None:
         if "settings" not in self._top:
             return None
-        section = self._top.section("settings", ("ask", "also", *self._variables))
+        section = self._top.section("settings", (*keys.SETTINGS, *self._variables))
         also = self._also(section)
         names = (*self._known, *ANSWER, *also)
         expressions = {
@@ -570,7 +471,7 @@ class _Reader:
             return None
         if "client" in self._top.names("writes"):
             return self._client_writes()
-        section = self._top.section("writes", _WRITES)
+        section = self._top.section("writes", keys.WRITES)
         section.need("write", "read", "remove", *(["create"] if "swap" in section else []))
         return WritesSection(
             write=self._change(section, "write", ("key", "value")),
@@ -589,7 +490,7 @@ class _Reader:
         )
 
     def _client_writes(self) -> ClientSection:
-        section = self._top.section("writes", _CLIENT_WRITES)
+        section = self._top.section("writes", keys.CLIENT_WRITES)
         section.need("address")
         options = section.names("options").given
         check_templates_in(options, self._known)
@@ -605,9 +506,9 @@ class _Reader:
     def _setup(self) -> SetupSection | None:
         if "setup" not in self._top:
             return None
-        section = self._top.section("setup", ("name", "missing", "create", "remove"))
+        section = self._top.section("setup", keys.SETUP)
         section.need("name", "missing", "create", "remove")
-        missing = section.section("missing", ("ask", "value"))
+        missing = section.section("missing", keys.QUERY)
         missing.need("value")
         return SetupSection(
             section.text("name"),
@@ -619,11 +520,11 @@ class _Reader:
     def _digest(self) -> DigestSection | None:
         if "digest" not in self._top:
             return None
-        section = self._top.section("digest", ("reached", "read"))
+        section = self._top.section("digest", keys.DIGEST)
         section.need("reached", "read")
         reached, read = (
-            section.section("reached", ("ask", "value", "size")),
-            section.section("read", ("ask", "value", "since")),
+            section.section("reached", keys.DIGEST_REACHED),
+            section.section("read", keys.DIGEST_READ),
         )
         names = (*self._known, *ANSWER, "until")
         return DigestSection(
@@ -636,7 +537,7 @@ class _Reader:
     def _query(self, key: str) -> ReadSection | None:
         if key not in self._top:
             return None
-        section = self._top.section(key, ("ask", "value"))
+        section = self._top.section(key, keys.QUERY)
         section.need("value")
         return ReadSection(self._ask(section), section.expression("value", (*self._known, *ANSWER)))
 
@@ -645,7 +546,7 @@ class _Reader:
             return None
         if not isinstance(writes.given[key], dict):
             return MayLoseSection(writes.expression(key, self._known))
-        section = writes.section(key, ("why", "seconds"))
+        section = writes.section(key, keys.LOSS)
         section.need("why")
         return MayLoseSection(
             section.expression("why", self._known), read_seconds(section, "seconds", self._known)
@@ -659,7 +560,7 @@ class _Reader:
         The query template must use every variable named in ``values``. The variables named in
         ``more`` are optional.
         """
-        section = writes.section(key, ("ask", *_CHANGE))
+        section = writes.section(key, keys.CHANGE)
         section.need("acknowledged")
         names = (*self._known, *ANSWER, *values, *more)
         ask = self._ask(section, values=(*values, *more))
@@ -683,13 +584,13 @@ class _Reader:
         return part
 
     def _read_many(self, writes: Section) -> ReadSection:
-        section = writes.section("read_many", ("ask", "values"))
+        section = writes.section("read_many", keys.READ_MANY)
         section.need("values")
         ask = self._ask(section, values=("keys",))
         return ReadSection(ask, section.expression("values", (*self._known, *ANSWER, "keys")))
 
     def _read(self, writes: Section) -> ReadSection:
-        section = writes.section("read", ("ask", "value", "missing", "forwarded"))
+        section = writes.section("read", keys.READ)
         section.need("value")
         names = (*self._known, *ANSWER, "key")
         ask = self._ask(section, values=("key",))
