@@ -110,4 +110,5 @@ nav:
       - reference/ansible.md
       - reference/python.md
       - measurements.md
+      - compatibility.md
   - Contributing: contributing.md
