@@ -90,7 +90,11 @@ class GetUrl(TaskModule):
     )
     idle = frozenset({"unsafe_writes", "tmp_dest"})
     refused = MappingProxyType(
-        {**ATTRIBUTES_NOT_SUPPORTED, "sha256sum": "checksum: sha256:DIGEST", "thirsty": "force"}
+        {
+            **ATTRIBUTES_NOT_SUPPORTED,
+            "sha256sum": "use `checksum: sha256:DIGEST` instead",
+            "thirsty": "use `force` instead",
+        }
     )
 
     @sets_context

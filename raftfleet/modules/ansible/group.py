@@ -59,7 +59,9 @@ class Group(TaskModule):
         gid_min=Argument("int"),
         gid_max=Argument("int"),
     )
-    refused = MappingProxyType({"local": "command: lgroupadd or lgroupdel"})
+    refused = MappingProxyType(
+        {"local": "run `lgroupadd` or `lgroupdel` with the `command` module instead"}
+    )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Create, modify or delete the group if it is not in the requested state."""

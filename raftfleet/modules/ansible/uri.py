@@ -102,7 +102,10 @@ class Uri(TaskModule):
     )
     idle = frozenset({"unsafe_writes"})
     refused = MappingProxyType(
-        {**ATTRIBUTES_NOT_SUPPORTED, "unix_socket": "command: curl --unix-socket PATH URL"}
+        {
+            **ATTRIBUTES_NOT_SUPPORTED,
+            "unix_socket": "use `command: curl --unix-socket PATH URL` instead",
+        }
     )
     exclusive = (("body", "src"),)
 

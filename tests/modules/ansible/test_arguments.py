@@ -216,7 +216,7 @@ def test_ignored_arguments_are_declared(name: str) -> None:
 )
 def test_an_error_suggests_an_alternative(name: str, argument: str) -> None:
     module = MODULES[name]
-    with pytest.raises(SourceError, match=f"{argument} is not supported") as raised:
+    with pytest.raises(SourceError, match=f"`{argument}` is not supported") as raised:
         read_arguments(module, MarkedDict({argument: "x"}), MarkedDict(), None)
     assert raised.value.hint == module.refused[argument]
     assert raised.value.unsupported
