@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.systems.listener import Listener
 
+from .server_keys import server_keys
 from .settings import settings_of
 
 if TYPE_CHECKING:
@@ -14,7 +15,12 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.protocol import Node
 
-__all__ = ["LISTENERS"]
+__all__ = ["LISTENERS", "PASSWORD_KEYS"]
+
+PASSWORD_KEYS: Final = MappingProxyType(
+    {"password": "mqtt_runtime.auth.default_password", "admin_password": "admin.password"}
+)
+"""The server.toml key for each password option of the MQTT client."""
 
 
 def _is_broker(node: Node) -> bool:
@@ -23,12 +29,17 @@ def _is_broker(node: Node) -> bool:
 
 def _mqtt_options(node: Node, _nodes: Sequence[Node]) -> Mapping[str, object]:
     settings = settings_of(node)
+    # Every password in the options is masked in all output. The published defaults are ordinary
+    # words, such as "admin", so the client class fills them in by itself.
     return {
         "user": settings.setting("mqtt_runtime.auth.default_user"),
-        "password": settings.setting("mqtt_runtime.auth.default_password"),
         "admin_port": settings.number("http_port"),
         "admin_user": settings.credentials[0],
-        "admin_password": settings.credentials[1],
+        **{
+            option: settings.setting(key)
+            for option, key in PASSWORD_KEYS.items()
+            if settings.setting(key) != server_keys()[key].default
+        },
     }
 
 

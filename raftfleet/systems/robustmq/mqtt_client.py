@@ -12,6 +12,9 @@ from typing import TYPE_CHECKING, Any, Final
 from raftfleet.systems.drivers import load_messaging_client
 from raftfleet.systems.protocol import AccessError
 
+from .messaging import PASSWORD_KEYS
+from .server_keys import server_keys
+
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
@@ -30,9 +33,12 @@ class RobustMqttClient(MqttClient):
     """An MQTT client that deletes a drill's topics through RobustMQ's admin API."""
 
     def __init__(self, target: Target) -> None:
-        options = dict(target.options)
+        defaults = {name: str(server_keys()[key].default) for name, key in PASSWORD_KEYS.items()}
+        options = {"admin_password": defaults["admin_password"], **target.options}
         self._admin = {name: str(options.pop(name)) for name in _ADMIN_OPTIONS}
         super().__init__(replace(target, options=options))
+        if "password" not in options:
+            self._settings.password = defaults["password"]
 
     def clean_up(self, subscriptions: Sequence[str]) -> None:
         """Discard the sessions of these subscriptions, and delete the drill's topics."""

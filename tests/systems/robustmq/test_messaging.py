@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from raftfleet import redaction
 from raftfleet.systems.robustmq.adapter import RobustMQ
 from raftfleet.workload.messaging.settings import Route, Selection, select_workloads
 
 if TYPE_CHECKING:
+    import pytest
+
     from tests.systems.conftest import MakeNode
 
 
@@ -30,3 +33,15 @@ def test_the_clients_use_the_configured_ports_and_login(make_node: MakeNode) -> 
     options = mqtt.addresses[node.name].target.options
     assert (options["password"], options["admin_port"]) == ("other-password", 18090)
     assert "replicas=1" in kafka.unconnected().guarantees().settings
+
+
+def test_the_published_default_passwords_are_used_but_not_masked(
+    make_node: MakeNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(redaction, "_concealed", set())
+    client: Any = selected(make_node(), wanted="mqtt").workloads[0].unconnected()
+    assert (client._settings.password, client._admin["admin_password"]) == ("robustmq", "admin")
+    text = "the admin API under /opt/robustmq"
+    assert redaction.mask_concealed(text) == text
+    selected(make_node(robustmq_config={"admin": {"password": "other-password"}}), wanted="mqtt")
+    assert redaction.mask_concealed("other-password") == redaction.HIDDEN
