@@ -45,3 +45,16 @@ def test_the_published_default_passwords_are_used_but_not_masked(
     assert redaction.mask_concealed(text) == text
     selected(make_node(robustmq_config={"admin": {"password": "other-password"}}), wanted="mqtt")
     assert redaction.mask_concealed("other-password") == redaction.HIDDEN
+
+
+def test_the_mqtt_topics_exist_before_the_consumers_subscribe(make_node: MakeNode) -> None:
+    client: Any = selected(make_node(), wanted="mqtt").workloads[0].unconnected("p-")
+    requests: list[tuple[str, str | None]] = []
+
+    def post(path: str, body: dict[str, str], _token: str = "") -> object:
+        requests.append((path, body.get("topic_name")))
+        return {"data": {"token": "t"}}
+
+    client._post = post
+    client.set_up()
+    assert requests[1:] == [("/api/cluster/topic/create", f"p-mqtt-{n}") for n in range(3)]
