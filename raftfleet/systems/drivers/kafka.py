@@ -59,6 +59,15 @@ _SOCKET_TIMEOUT_MS: Final = 25_000
 With librdkafka's default of 60 s, a partitioned leader responds first, and the library keeps
 retrying there instead of looking for a new leader. The Java client disconnects after 30 s.
 """
+_CONSUMER_METADATA: Final = {
+    "topic.metadata.refresh.interval.ms": 10_000,
+    "metadata.max.age.ms": 900_000,  # librdkafka's default, which otherwise follows the interval
+}
+"""Settings with which a consumer looks for new partition leaders every 10 s instead of every 300 s.
+
+A deposed leader that is partitioned from the other brokers returns no messages and no error, so
+only the periodic refresh moves its consumers to the new leader.
+"""
 
 
 class KafkaClient(MessagingClient):
@@ -279,6 +288,7 @@ class KafkaClient(MessagingClient):
             "group.id": self._group(subscription),
             "auto.offset.reset": "earliest",
             "enable.auto.offset.store": False,
+            **_CONSUMER_METADATA,
         }
         self._consumer = Consumer(self._config(defaults))
         self._consumer.subscribe([self._topic])

@@ -6,6 +6,7 @@ import socket
 import time
 from contextlib import closing
 from typing import TYPE_CHECKING
+from unittest.mock import Mock
 
 import pytest
 from confluent_kafka import Producer
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 THREE = "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3"
+REFRESH = "topic.metadata.refresh.interval.ms"
 
 
 def client(options: dict[str, object], address: str = THREE, timeout: float = 60) -> KafkaClient:
@@ -101,6 +103,15 @@ def test_a_login_selects_sasl_and_library_settings_take_precedence() -> None:
         "sasl.username": "u",
         "sasl.password": "secret-1",
     }
+
+
+@pytest.mark.parametrize(("options", "interval"), [({}, 10_000), ({REFRESH: 300_000}, 300_000)])
+def test_a_consumer_looks_for_new_leaders_within_the_recovery_timeout(
+    monkeypatch: pytest.MonkeyPatch, options: dict[str, object], interval: int
+) -> None:
+    monkeypatch.setattr("raftfleet.systems.drivers.kafka.Consumer", consumer := Mock())
+    client(options).subscribe("s1", [])
+    assert int(consumer.call_args.args[0][REFRESH]) == interval
 
 
 def test_each_partition_numbers_its_messages(cluster: MockCluster) -> None:
