@@ -8,6 +8,8 @@ import subprocess
 import threading
 import time
 from contextlib import contextmanager
+from ctypes import c_int32
+from functools import reduce
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
@@ -34,23 +36,25 @@ if TYPE_CHECKING:
 
 VERSION = os.environ.get("RAFTFLEET_KAFKA_VERSION", "4.1.0")
 PARTITIONS = range(3)
+_OFFSETS_PARTITIONS = 3
+"""The value of `offsets.topic.num.partitions` that the role sets."""
 _INVENTORY = yaml.safe_load((REPOSITORY / "inventory/kafka-sandbox.yml").read_text())
 SETTINGS = _INVENTORY["all"]["children"]["raft"]["vars"]
 TIMEOUTS = SETTINGS["raft_messaging"]["kafka"]
 
 
-def kafka_jars() -> str:
+def kafka_jars(version: str = VERSION) -> str:
     """Return the directory with Kafka's jars. Skip the test if they cannot be downloaded."""
     need("mvn")
     try:
-        return releases.kafka(VERSION)["kafka_jars"]
+        return releases.kafka(version)["kafka_jars"]
     except RaftfleetError as error:
         pytest.skip(str(error))
 
 
-def install_jars(fleet: Fleet, hosts: Iterable[str]) -> None:
+def install_jars(fleet: Fleet, hosts: Iterable[str], version: str = VERSION) -> None:
     """Put Kafka's jars on sandbox hosts. One stream per host is ten times faster than the role."""
-    archive = subprocess.check_output(["tar", "-cC", kafka_jars(), "."])
+    archive = subprocess.check_output(["tar", "-cC", kafka_jars(version), "."])
     for host in hosts:
         line = "mkdir -p /opt/kafka/libs && tar -xC /opt/kafka/libs && sync"
         argv = fleet.argv("sandbox", "ssh", "--name", fleet.name, host, line)
@@ -59,13 +63,16 @@ def install_jars(fleet: Fleet, hosts: Iterable[str]) -> None:
 
 @contextmanager
 def kafka_fleet(
-    folder: Path, roles: Sequence[str] = ("broker,controller",) * 3, **variables: object
+    folder: Path,
+    roles: Sequence[str] = ("broker,controller",) * 3,
+    version: str = VERSION,
+    **variables: object,
 ) -> Iterator[Fleet]:
     """Run one node for each entry of ``roles``, with the settings of the bundled inventory.
 
     ``variables`` override these settings. A value of None removes the variable.
     """
-    kafka_jars()
+    kafka_jars(version)
     settings = SETTINGS | variables
     name, size = f"kafka-{os.getpid()}", str(len(roles))
     with sandbox_hosts(folder, name, "--hosts", size, systemd=True) as (fleet, text):
@@ -75,7 +82,7 @@ def kafka_fleet(
         for host, role in zip(hosts.values(), roles, strict=True):
             host["kafka_roles"] = role
         fleet.inventory.write_text(yaml.safe_dump(inventory))
-        install_jars(fleet, hosts)
+        install_jars(fleet, hosts, version)
         fleet.up()
         yield fleet
 
@@ -135,21 +142,33 @@ class KeepingClient(KafkaClient):
         del subscriptions
 
 
+def offsets_partition(group: str) -> int:
+    """Return the partition of `__consumer_offsets` whose leader coordinates a consumer group."""
+    code = reduce(lambda code, letter: 31 * code + ord(letter), group, 0)  # Java's String.hashCode
+    return abs(c_int32(code).value) % _OFFSETS_PARTITIONS
+
+
 class Application:
-    """Produces asynchronously to each partition of a new topic, and consumes the messages."""
+    """Produces asynchronously to each partition of a new topic, and consumes the messages.
+
+    A consumer's stall depends on whether its group's coordinator failed. ``groups`` therefore has
+    one consumer group for each partition of `__consumer_offsets`.
+    """
 
     def __init__(self, config: dict[str, Any], topic: str) -> None:
         admin = AdminClient(config)
         admin.create_topics([NewTopic(topic, len(PARTITIONS), 3)])[topic].result()
         self._config, self._topic = config, topic
         self._stop = threading.Event()
-        self.times: dict[str, list[list[float]]] = {
-            side: [[] for _ in PARTITIONS] for side in ("producer", "consumer")
+        names = (f"{topic}-{number}" for number in range(10))
+        self.groups = {offsets_partition(name): name for name in names}
+        self._times: dict[str, list[list[float]]] = {
+            client: [[] for _ in PARTITIONS] for client in ("producer", *self.groups.values())
         }
 
-    def longest_stall(self, side: str) -> float:
-        """Return the longest time between two acknowledgements or deliveries in one partition."""
-        return max(b - a for times in self.times[side] for a, b in pairwise(times))
+    def longest_stall(self, client: str) -> float:
+        """Return the longest time between two successes of "producer", or of a group, in a partition."""
+        return max(b - a for times in self._times[client] for a, b in pairwise(times))
 
     @contextmanager
     def running(self) -> Iterator[None]:
@@ -165,11 +184,14 @@ class Application:
     def _run(self) -> None:
         # One producer each, because a request that waits for one partition holds up the others.
         producers = [Producer({**self._config, "enable.idempotence": True}) for _ in PARTITIONS]
-        consumer = _reader(self._config, self._topic)
+        settings = {**self._config, "auto.offset.reset": "earliest"}
+        consumers = {name: Consumer(settings | {"group.id": name}) for name in self.groups.values()}
+        for consumer in consumers.values():
+            consumer.subscribe([self._topic])
 
-        def note(side: str, error: object, record: Any) -> None:
+        def note(client: str, error: object, record: Any) -> None:
             if error is None:
-                self.times[side][record.partition()].append(time.monotonic())
+                self._times[client][record.partition()].append(time.monotonic())
 
         while not self._stop.wait(0.1):
             for number, producer in enumerate(producers):
@@ -177,8 +199,10 @@ class Application:
                     self._topic, b"x", partition=number, on_delivery=lambda *a: note("producer", *a)
                 )
                 producer.poll(0)
-            for record in consumer.consume(1000, 0):
-                note("consumer", record.error(), record)
+            for group, consumer in consumers.items():
+                for record in consumer.consume(1000, 0):
+                    note(group, record.error(), record)
         for producer in producers:
             producer.flush(60)
-        consumer.close()
+        for consumer in consumers.values():
+            consumer.close()

@@ -7,15 +7,18 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from raftfleet.errors import ExitCode
+from raftfleet.journal import read_journal
+from raftfleet.journal.messaging_events import MessagingDescribed
 
+from .clean_drills import check_clean_drills
 from .conftest import REPOSITORY, only_in_soak
 from .kafka import (
-    TIMEOUTS,
     Application,
     client_config,
     client_options,
     delete_topic,
     kafka_fleet,
+    offsets_partition,
     stored_payloads,
     topics,
 )
@@ -26,6 +29,17 @@ if TYPE_CHECKING:
     from .conftest import Fleet
 
 pytestmark = [pytest.mark.hosts, only_in_soak]
+
+CLEAN_DRILLS = (
+    "freeze-leader",
+    "a-remove -e victim=leader",
+    "isolate-leader",
+    "crash -e victim=follower",
+    "d-rolling",
+    "one-way-partition",
+    "isolate-follower -e seconds=8",
+    "b-rejoin",
+)
 
 
 def messages(
@@ -70,20 +84,31 @@ def test_lost_messages_are_those_that_an_independent_consumer_misses(kafka: Flee
     assert (result["lost"], result["lost_as_configured"]) == (0, len(missing))
 
 
-@pytest.mark.parametrize("drill", ["isolate-leader"])
+@pytest.mark.parametrize("drill", ["crash", "isolate-leader"])
 def test_stalls_agree_with_an_independent_client(kafka: Fleet, drill: str) -> None:
+    # Otherwise the time of each consumer's next refresh decides when it leaves a deposed leader.
+    refresh = {"topic.metadata.refresh.interval.ms": 500, "metadata.max.age.ms": 900_000}
     config = client_config(kafka)
-    application = Application(config, f"orders-{drill}")
+    application = Application(config | refresh, f"orders-{drill}")
     with application.running():
-        result = messages(kafka, drill)
+        result = messages(kafka, drill, **refresh)
     assert (result["lost"], result["lost_as_configured"], result["undelivered"]) == (0, 0, 0)
-    # The drill's consumer is in a group, and can also have to wait for a new group coordinator.
-    for side, rejoining in (("producer", 0), ("consumer", TIMEOUTS["session.timeout.ms"] / 1000)):
-        (lo, hi), measured = result[f"{side}_stall"], application.longest_stall(side)
+    (described,) = read_journal((kafka.runs / "latest").resolve()).of(MessagingDescribed)
+    coordinator = offsets_partition(described.prefix + described.subscriptions[0])
+    stalls = {
+        n: round(application.longest_stall(name), 1) for n, name in application.groups.items()
+    }
+    print(f"consumer stalls by coordinator: {stalls}; the drill's is {coordinator}")  # noqa: T201
+    for side, client in (("producer", "producer"), ("consumer", application.groups[coordinator])):
+        (lo, hi), measured = result[f"{side}_stall"], application.longest_stall(client)
         print(f"{side}: {lo:.1f}-{hi:.1f} s, independently {measured:.1f} s")  # noqa: T201
         # The library looks for a new leader about once a second, with a random delay.
-        assert lo - rejoining - 2 < measured < hi + 2
+        assert lo - 2 < measured < hi + 2
     assert topics(config) == {"__consumer_offsets"}
+
+
+def test_clean_drills_raise_no_alarm(kafka: Fleet) -> None:
+    check_clean_drills(kafka, drills=CLEAN_DRILLS)
 
 
 def test_the_role_is_idempotent(kafka: Fleet) -> None:
