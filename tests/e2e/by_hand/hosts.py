@@ -121,6 +121,12 @@ class Hosts:
         assert (failover["victim"], failover["new_leader"]) == reported, (failover, reported)
         return summary
 
+    def validate(self) -> None:
+        """Run the default suite of `validate`, and check that it passes."""
+        output = self.fleet.run("validate", "-i", self.fleet.inventory, timeout=1800)
+        print(output.text)  # noqa: T201 - shown with `-s`
+        assert output.code == 0, output.text
+
 
 def only(hosts: Hosts, is_leader: Callable[[str], bool]) -> str:
     """Return the one host for which ``is_leader`` is true."""
