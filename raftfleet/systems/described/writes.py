@@ -7,6 +7,7 @@ import time
 from typing import TYPE_CHECKING
 
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown, UnsentError
+from raftfleet.systems.read_each import read_each
 
 from .client import UnexpectedResponseError
 
@@ -117,27 +118,25 @@ class DescribedWrites:
         that the batch query does not return is then read individually, so a failed batch is never
         mistaken for lost writes.
         """
-        until = time.monotonic() + timeout
         part, client = self._part.read, self._client_for(at)
-        values = self.read_many(at, keys, timeout=timeout)
-        for key in [key for key in keys if key not in values]:
-            left = until - time.monotonic()
-            if left <= 0:
-                raise AccessError(
-                    f"only {len(values)} of {len(keys)} keys were read in {timeout:g} s, "
-                    "and then the read timed out"
-                )
+
+        def read_one(key: str, left: float) -> str | None:
             result = client.send(part.ask, {"key": key}, timeout=left)
             if result.holds(part.missing):
-                values[key] = None
-                continue
+                return None
             if part.missing and result.value(part.value) is None:
                 raise AccessError(
                     "the response to a read matches neither `writes.read.value` nor `writes.read.missing` "
                     f"in the YAML system description: {result.text(_ANSWER)[:_SHOWN]!r}"
                 )
-            values[key] = result.text(part.value)
-        return values
+            return result.text(part.value)
+
+        return read_each(
+            keys,
+            read_one,
+            timeout=timeout,
+            read_batch=lambda: self.read_many(at, keys, timeout=timeout),
+        )
 
     def read_many(
         self, at: Access, keys: Sequence[str], *, timeout: float

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import time
 from base64 import b64decode, b64encode
 from typing import TYPE_CHECKING, TypeVar
 
 import msgspec
 
 from raftfleet.systems.protocol import AccessError, Ack, CasMismatch, Refused, Unknown, UnsentError
+from raftfleet.systems.read_each import read_each
 
 from .gateway import GatewayError, call
 
@@ -149,18 +149,12 @@ def read_keys(
     If ``serializable`` is true, the member reads its local data, which might be stale. Otherwise
     the read is linearizable.
     """
-    until = time.monotonic() + timeout
-    values: dict[str, str | None] = {}
-    for key in keys:
-        left = until - time.monotonic()
-        if left <= 0:
-            raise AccessError(
-                f"only {len(values)} of {len(keys)} keys were read in {timeout:g} s, "
-                "and then the read timed out"
-            )
+
+    def read_one(key: str, left: float) -> str | None:
         pairs = _range(at, {"key": _encoded(key)}, left, serializable=serializable)
-        values[key] = _decoded(pairs[0].value) if pairs else None
-    return values
+        return _decoded(pairs[0].value) if pairs else None
+
+    return read_each(keys, read_one, timeout=timeout)
 
 
 def stored_keys(at: Access, prefix: str, *, timeout: float) -> list[str]:

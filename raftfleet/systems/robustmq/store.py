@@ -9,10 +9,10 @@ real broker.
 from __future__ import annotations
 
 import re
-import time
 from typing import TYPE_CHECKING
 
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown, UnsentError
+from raftfleet.systems.read_each import read_each
 
 from .grpcweb import (
     HEADERS,
@@ -65,18 +65,12 @@ def _write(at: Access, method: str, message: bytes, timeout: float) -> WriteOutc
 
 def read_registers(at: Access, keys: Sequence[str], *, timeout: float) -> dict[str, str | None]:
     """Read keys from the node's local data. A missing key or an empty value maps to None."""
-    until = time.monotonic() + timeout
-    values: dict[str, str | None] = {}
-    for key in keys:
-        left = until - time.monotonic()
-        if left <= 0:
-            raise AccessError(
-                f"only {len(values)} of {len(keys)} keys were read in {timeout:g} s, "
-                "and then the read timed out"
-            )
+
+    def read_one(key: str, left: float) -> str | None:
         response = _call(at, "Get", encoded(key), left)
-        values[key] = (string_field(response[0], 1) if response else "") or None
-    return values
+        return (string_field(response[0], 1) if response else "") or None
+
+    return read_each(keys, read_one, timeout=timeout)
 
 
 def stored_tenants(at: Access, prefix: str, *, timeout: float) -> list[str]:
