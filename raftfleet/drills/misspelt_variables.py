@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING, Any, Final
 from raftfleet.errors import SourceError, UsageError, nearest
 from raftfleet.inventory import mark_of
 from raftfleet.shipped import shipped
-from raftfleet.workload import verification
 
+from . import known_variables
 from .time_limits import LIMITS
 
 if TYPE_CHECKING:
@@ -31,46 +31,10 @@ if TYPE_CHECKING:
 
 __all__ = ["check_settings", "refuse_misspelt"]
 
-_COMMON: Final = (
-    "accepted_failures",
-    "allow_host_reset",
-    "create_rate",
-    "keep_data",
-    "write_budget",
-    "write_key_count",
-    "write_rate",
-    "write_value_size",
-    *LIMITS.values(),
-    *verification.VARIABLES,
-)
+_COMMON: Final = (*known_variables.LIMITS, *known_variables.WORKLOAD)
 """Variables that every drill reads."""
 
-_CLUSTER: Final = (
-    "raft_address",
-    "raft_addresses",
-    "raft_peer_address",
-    "raft_cluster",
-    "raft_commands",
-    "raft_container",
-    "raft_container_engine",
-    "raft_endpoints",
-    "raft_group",
-    "raft_messaging",
-    "raft_messaging_clients",
-    "raft_node_id",
-    "raft_output_file",
-    "raft_port_offset",
-    "raft_probes",
-    "raft_process",
-    "raft_role",
-    "raft_service",
-    "raft_service_manager",
-    "raft_start_timeout",
-    "raft_static_pod",
-    "raft_system",
-    "raft_zone",
-    "store_group",
-)
+_CLUSTER: Final = (*known_variables.CLUSTER, *known_variables.SUPERVISION, *known_variables.CLIENTS)
 """Variables that describe the cluster."""
 
 _NOT_FROM_PLAYS: Final = (
