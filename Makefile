@@ -6,6 +6,7 @@ BIN     := $(VENV)/bin
 PYTHON  ?= $(shell for p in python3 python3.11 python3.12 python3.13; do \
 	$$p -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && echo $$p && break; done)
 INSTALL := sh tests/install_packages.sh
+PIP     := $(BIN)/python -m pip install --quiet --constraint constraints.txt
 # tests/conftest.py orders the files.
 PYTEST  := $(BIN)/python -m pytest --dist loadfile --no-loadscope-reorder
 # The tests in these directories and files start no cluster.
@@ -129,14 +130,14 @@ $(VENV)/.pip: | python
 	@$(BIN)/python -m pip install --quiet --upgrade "pip>=25.1"
 	@touch $@
 
-$(VENV)/.run: pyproject.toml | $(VENV)/.pip
-	@$(BIN)/python -m pip install --quiet --editable .
+$(VENV)/.run: pyproject.toml constraints.txt | $(VENV)/.pip
+	@$(PIP) --editable .
 	@touch $@
 
-$(VENV)/.dev: pyproject.toml | $(VENV)/.pip
-	@$(BIN)/python -m pip install --quiet --editable . --group dev
+$(VENV)/.dev: pyproject.toml constraints.txt | $(VENV)/.pip
+	@$(PIP) --editable . --group dev
 	@touch $@ $(VENV)/.run
 
-$(VENV)/.docs: pyproject.toml | $(VENV)/.pip
-	@$(BIN)/python -m pip install --quiet --group docs
+$(VENV)/.docs: pyproject.toml constraints.txt | $(VENV)/.pip
+	@$(PIP) --group docs
 	@touch $@

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 import msgspec
 
+from raftfleet import __version__
 from raftfleet.clock import SystemClock
 from raftfleet.debug_log import internal_error_text, run_log
 from raftfleet.drills import DrillExtension
@@ -83,7 +84,7 @@ __all__ = ["RunResult", "Session"]
 
 _STORE_PERIOD = 0.5
 """Seconds between status polls of the DCS. Only its leader matters, so this can be coarse."""
-_PACKAGES = ("raftfleet", "fabric", "paramiko", "jinja2", "msgspec", "pyyaml")
+_PACKAGES = ("fabric", "paramiko", "jinja2", "msgspec", "pyyaml")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -167,7 +168,7 @@ class Session:
             RunStarted(
                 run=self.run_name,
                 argv=without_secrets(sys.argv),
-                versions={name: metadata.version(name) for name in _PACKAGES},
+                versions={"raftfleet": __version__} | {n: metadata.version(n) for n in _PACKAGES},
                 seed=int.from_bytes(os.urandom(4), "big"),
                 inventory={
                     name: str(host.variables.get("ansible_host", name))

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from msgspec.structs import replace
 
+from raftfleet import __version__
 from raftfleet.checks import judge
 from raftfleet.errors import UsageError
 from raftfleet.journal import events as ev
@@ -138,7 +139,7 @@ def test_what_is_read_is_what_was_written(state: MetricsState) -> None:
     metric_values = record_run(state, journal_of_run("one"))
     again = MetricsState(state.path).metric_values()
     assert again == metric_values
-    assert again.value("raftfleet_build", "0.1.0") == 1
+    assert again.value("raftfleet_build", __version__) == 1
 
 
 def test_gauges_are_removed_if_the_latest_run_has_no_value(state: MetricsState) -> None:

@@ -46,7 +46,7 @@ def text_of(directory: Path, pattern: str) -> str:
 def test_the_page_is_up_to_date(path: Path) -> None:
     if path.read_text(encoding="utf-8") != render(path):
         pytest.fail(
-            f"docs/reference/{path.name} is outdated: run `python -m tests.reference`",
+            f"docs/reference/{path.name} is outdated: run `.venv/bin/python -m tests.reference`",
             pytrace=False,
         )
 
