@@ -1,0 +1,58 @@
+name: test
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  linux:
+    name: Linux, Python ${{ matrix.python }}, make ${{ matrix.targets }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.11", "3.12", "3.13"]
+        targets: [test]
+        include:
+          - {python: "3.11", targets: test-rest}
+          - {python: "3.11", targets: docs}
+    container:
+      # tests/packages.txt names the packages of Debian 12.
+      image: python:${{ matrix.python }}-bookworm
+      # Sandbox hosts are Linux namespaces, and their exited processes need an init to reap them.
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Let root use the checkout
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make ${{ matrix.targets }}
+
+  macos:
+    name: macOS, controller
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - run: make .venv/.dev
+      # Nodes run only on Linux, so this selects the tests that start none.
+      - name: Test the controller
+        run: >-
+          .venv/bin/python -m pytest -n 3 -m quick
+          tests/analysis tests/checks tests/compatibility tests/inventory tests/journal
+          tests/playbook/syntax tests/playbook/templating tests/reference tests/report
