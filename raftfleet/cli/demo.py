@@ -104,7 +104,7 @@ def command(
     demo = _chosen_demo(product, era, extra_vars)
     name = name or (f"demo-{product}" if product else "demo")
     steps = [
-        Step(shipped("playbooks", "up.yml")),
+        Step(shipped("playbooks", "start.yml" if demo.set_up_by_role else "up.yml")),
         *(full_run() if full else demo.steps),
         *([Step(shipped("playbooks", "start.yml"))] if keep else []),
     ]
@@ -127,7 +127,7 @@ def command(
             junit=output.junit,
             ansible=AnsibleSettings(),  # ignore ansible.cfg, so that the demo is reproducible
         )
-        code = _deploy_coordinators(demo, options, output) or run_and_show(
+        code = _prepare_hosts(demo, options, output) or run_and_show(
             options, steps, output, installs=True
         )
     if keep:
@@ -170,21 +170,23 @@ def _hosts(name: str, demo: Demo, *, keep: bool) -> Iterator[Sandbox]:
             sandbox.down(name)
 
 
-def _deploy_coordinators(demo: Demo, options: RunOptions, output: OutputOptions) -> int:
-    """Deploy and start the clusters that a demo's product depends on, such as a DCS.
+def _prepare_hosts(demo: Demo, options: RunOptions, output: OutputOptions) -> int:
+    """Start the clusters that a demo's product depends on, and apply the role that sets it up.
 
-    Returns the exit code of the first deployment that fails, or 0.
+    Each of these is a separate run, because a run finds the nodes' systemd units when it begins.
+    Returns the exit code of the first run that fails, or 0.
     """
     from raftfleet.session.shipped_drills import Step
     from raftfleet.shipped import shipped
 
     from .run_and_show import run_live
 
-    steps = [Step(shipped("playbooks", "up.yml"))]
-    for group in demo.groups:
-        if group != "raft" and (
-            code := run_live(options.for_group(group), steps, output, installs=True).exit_code
-        ):
+    runs = [(options.for_group(group), "up.yml") for group in demo.groups if group != "raft"]
+    if demo.set_up_by_role:
+        runs.append((options, "set-up.yml"))
+    for settings, playbook in runs:
+        steps = [Step(shipped("playbooks", playbook))]
+        if code := run_live(settings, steps, output, installs=True).exit_code:
             return code
     return ExitCode.PASSED
 

@@ -59,6 +59,11 @@ class Demo(msgspec.Struct, frozen=True, kw_only=True):
     systemd: bool = False
     disk_mb: int = 512
 
+    @property
+    def set_up_by_role(self) -> bool:
+        """Whether the role in the inventory variable `raft_role` installs the nodes' services."""
+        return "raft_role" in self.groups["raft"]["vars"]
+
     def inventory(self, sandbox: Sandbox) -> str:
         """Return a YAML inventory that places the cluster on a sandbox's hosts."""
         inventory = yaml.safe_load(sandbox.inventory())
