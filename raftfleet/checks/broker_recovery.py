@@ -16,6 +16,7 @@ from raftfleet.journal.values import Interval
 
 from .finding import Check, Finding, Severity
 from .logs_clean import about_lines
+from .message_findings import HINT_BROKEN_BEFORE
 from .missing_evidence import HINT_GAP
 
 if TYPE_CHECKING:
@@ -70,8 +71,8 @@ def _failure(
     """
     gaps, text = window.observation_gaps, f"{event.workload}: {text}"
     if not any(fault.start < event.t for fault in window.fault_periods):
-        hint = "check the cluster's configuration and the client options in `raft_messaging`"
-        return Finding(check, Severity.GAP, f"{text}, even before the first fault", hint=hint)
+        text += ", even before the first fault"
+        return Finding(check, Severity.GAP, text, hint=HINT_BROKEN_BEFORE)
     if within(gaps.late_ticks, event.since, event.t) or overlapping(gaps.hosts, event.t, event.t):
         text += ". The cluster could not be observed for part of that time"
         return Finding(check, Severity.GAP, text, t=event.t, hint=HINT_GAP)

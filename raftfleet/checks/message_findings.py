@@ -11,8 +11,19 @@ if TYPE_CHECKING:
 
     from .finding import Severity
 
-__all__ = ["INTEGRITY_CHECKS", "MESSAGING_CHECKS", "count_of", "messaging_finding"]
+__all__ = [
+    "HINT_BROKEN_BEFORE",
+    "INTEGRITY_CHECKS",
+    "MESSAGING_CHECKS",
+    "count_of",
+    "messaging_finding",
+]
 
+HINT_BROKEN_BEFORE: Final = (
+    "check the client options in `raft_messaging`, the cluster's configuration, and the known "
+    "defects on the product's page in docs/products/"
+)
+"""The next step if messages were not delivered even before a drill's first fault."""
 INTEGRITY_CHECKS: Final = (
     "message-offsets",
     "no-phantom-messages",

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.journal.messaging_events import MessagingOmitted, MessagingRemoved
 
 from .finding import Check, Finding, Severity
-from .message_findings import messaging_finding
+from .message_findings import HINT_BROKEN_BEFORE, messaging_finding
 from .missing_evidence import HINT_GAP
 
 if TYPE_CHECKING:
@@ -36,8 +36,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             yield _gap(result, text, "fix the client class, and run the drill again")
         elif result.broken_before:
             text = f"delivery did not work even before the first fault: {result.broken_before}"
-            hint = "check the cluster's configuration and the client options in `raft_messaging`"
-            yield _gap(result, text, hint)
+            yield _gap(result, text, HINT_BROKEN_BEFORE)
         else:
             yield from _recovery(window, result)
             yield from _outage(window, result)

@@ -123,7 +123,9 @@ def _losses(results: Sequence[MessagingResult]) -> str:
     if lost or allowed:
         return f"{'LOST' if lost else 'lost as configured:'} {_count_lost(results)}"
     if undelivered:
-        return f"{undelivered} of {acknowledged} acknowledged messages were not delivered"
+        count = max(len(result.described.subscriptions) for result in results)
+        what = "were not delivered" if count == 1 else f"did not reach all {count} subscriptions"
+        return f"{undelivered} of {acknowledged} acknowledged messages {what}"
     return f"lost {_count_lost(results)}" if acknowledged else "no message was acknowledged"
 
 

@@ -188,3 +188,13 @@ def test_a_client_that_the_user_left_out_is_not_a_finding() -> None:
     journal = MessagingStory(story).works().end()
     assert rows(journal)["measured"] == "with bus producers and consumers; not with other"
     assert not summarize_verdict(judge(journal), journal).whole.look_at
+
+
+def test_messages_that_only_some_subscriptions_received_are_not_called_undelivered() -> None:
+    bus = MessagingStory(drill(key_value=True), fan_out=True)
+    bus.readers = ("c1",)
+    bus.run(1).record(ev.DeliveryChecked, since=0.0, timeout=1.0, problem="c2 received nothing")
+    assert rows(bus.begin_drain().end_drain("timeout"))["messages"] == (
+        "bus: delivery did not work even before the first fault; 20 of 20 acknowledged messages "
+        "did not reach all 2 subscriptions"
+    )
