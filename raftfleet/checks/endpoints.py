@@ -63,7 +63,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 def _finding(
     endpoint: EndpointResult, severity: Severity, text: str, hint: str = "", *, stated: bool = True
 ) -> Finding:
-    message = f"{endpoint.name} {text}"
+    message = f"endpoint {endpoint.name} {text}"
     return Finding(_NAME, severity, message, stated=stated, hint=hint, endpoint=endpoint.name)
 
 

@@ -24,6 +24,7 @@ from raftfleet.analysis.takeover_stalls import expected_stall
 from raftfleet.journal import events as ev
 from raftfleet.journal import phrases
 from raftfleet.journal.cluster_state import FREEZING
+from raftfleet.journal.values import describe_group
 
 from .damaged_journal import HINT_COPY
 from .finding import Finding, Severity
@@ -503,7 +504,11 @@ def _unseen_groups(window: DrillFacts) -> Iterator[Finding]:
         return
     for group in window.after.fixed_groups:
         if group not in seen:
-            yield _gap(f"{group}: no node reported this Raft group", HINT_STATUS, group=group)
+            yield _gap(
+                f"{describe_group(group)}: no node reported this Raft group",
+                HINT_STATUS,
+                group=group,
+            )
 
 
 def _watch(window: DrillFacts) -> Iterator[Finding]:

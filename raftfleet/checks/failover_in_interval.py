@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from raftfleet.analysis.cpu_waits import describe_cpu_wait
 from raftfleet.analysis.failovers import Failover, Outcome
 from raftfleet.analysis.spans import longest_of
-from raftfleet.journal.values import Interval
+from raftfleet.journal.values import Interval, describe_group
 
 from .finding import Check, Finding, Severity
 from .leader_moves import not_exercised
@@ -59,14 +59,14 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
     if not failover.versus_expected:
         if failover.elected.hi > failover.predicted.hi:
             text = (
-                f"{failover.group}: {failover.new_leader} was elected {took} after the "
+                f"{describe_group(failover.group)}: {failover.new_leader} was elected {took} after the "
                 f"{failover.counts_from} of {failover.victim}. An observation gap hides whether "
                 f"that was within the expected {expected}"
             )
             yield replace(_finding(failover, Severity.GAP, text), hint=HINT_GAP)
     elif failover.versus_expected != "inside":
         text = (
-            f"{failover.group}: {failover.new_leader} was elected {took} after the {failover.counts_from} of {failover.victim}, "
+            f"{describe_group(failover.group)}: {failover.new_leader} was elected {took} after the {failover.counts_from} of {failover.victim}, "
             f"{failover.versus_expected} the expected range of {expected}"
         )
         severity = Severity.GAP if failover.unseen else Severity.VIOLATION
@@ -117,7 +117,9 @@ def _check_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
         severity, hint = Severity.GAP, HINT_GAP if failover.unobserved else "run the drill again"
     else:
         return
-    yield replace(_finding(failover, severity, f"{group}: {text}"), stated=True, hint=hint)
+    yield replace(
+        _finding(failover, severity, f"{describe_group(group)}: {text}"), stated=True, hint=hint
+    )
 
 
 def _excluded_time(window: DrillFacts, failover: Failover) -> Interval:
@@ -150,13 +152,13 @@ def _censored(failover: Failover) -> Finding:
     assert failover.elected is not None  # noqa: S101 - a censored failover has a lower bound
     waited = f"{failover.elected.lo:.2f} s"
     if failover.predicted is None:
-        text = f"{failover.group}: no leader was elected within {waited}, and the expected failover time of this cluster is unknown"
+        text = f"{describe_group(failover.group)}: no leader was elected within {waited}, and the expected failover time of this cluster is unknown"
         return _finding(failover, Severity.GAP, text)
     expected = f"{failover.predicted.lo:.2f}-{failover.predicted.hi:.2f} s"
     if failover.elected.lo > failover.predicted.hi:
-        text = f"{failover.group}: no leader was elected within {waited} (expected {expected})"
+        text = f"{describe_group(failover.group)}: no leader was elected within {waited} (expected {expected})"
         return _finding(failover, Severity.VIOLATION, text)
-    text = f"{failover.group}: no leader was elected in the {waited} that were observed, but a failover is expected to take {expected}"
+    text = f"{describe_group(failover.group)}: no leader was elected in the {waited} that were observed, but a failover is expected to take {expected}"
     return _finding(failover, Severity.GAP, text)
 
 

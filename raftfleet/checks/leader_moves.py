@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from raftfleet.analysis.failovers import DCS_LEADERLESS, LOST, Failover, Move, Outcome
 from raftfleet.analysis.operations import SWITCHOVER
-from raftfleet.journal.values import reaction_of
+from raftfleet.journal.values import describe_group, reaction_of
 
 from .finding import Check, Finding, Severity
 from .host_loss import host_loss_findings
@@ -34,7 +34,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             hint="add a task such as `raft_kill: {node: leader}` to the drill, or remove `leader-moves` from `expects:`",
         )
     for node, group in changes.unknown:
-        text = f"{group}: it is unknown whether {node} was leader when it was stopped, so the failover cannot be judged"
+        text = f"{describe_group(group)}: it is unknown whether {node} was leader when it was stopped, so the failover cannot be judged"
         yield Finding(_NAME, Severity.GAP, text, node, group, hint=HINT_RERUN)
     of_hosts = list(host_loss_findings(_NAME, window))
     yield from of_hosts
@@ -43,14 +43,14 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         if not (explained and failover.outcome is Outcome.NO_QUORUM):
             yield from _failover(window, failover)
     for node, group in dict.fromkeys(changes.stranded):
-        text = f"{group}: no failover was possible while {node} was unavailable, because the Raft group has too few replicas"
+        text = f"{describe_group(group)}: no failover was possible while {node} was unavailable, because the Raft group has too few replicas"
         hint = "give the Raft group three replicas if it must stay available when a node fails"
         yield Finding(_NAME, Severity.WARNING, text, node, group, hint=hint)
     for leader in changes.retained:
         why = "the coordinator that chooses the leader could still reach it"
         if leader.cause == "lose-store":
             why = "it could not reach the DCS, and no other node was elected"
-        text = f"{leader.group}: {leader.node} correctly remained leader: {why}"
+        text = f"{describe_group(leader.group)}: {leader.node} correctly remained leader: {why}"
         yield Finding(_NAME, Severity.NOTE, text, leader.node, leader.group, leader.t)
     for move in changes.moves:
         if not move.returned:
@@ -60,7 +60,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
     if failover.cause == LOST:
         text = (
-            f"{failover.group}: leadership moved from {failover.victim} to {failover.new_leader} "
+            f"{describe_group(failover.group)}: leadership moved from {failover.victim} to {failover.new_leader} "
             f"(term {failover.new_term}) while {failover.victim} was not responding. The cause is unknown"
         )
         yield Finding(_NAME, Severity.GAP, text, failover.victim, failover.group, failover.t)
@@ -101,10 +101,10 @@ def not_exercised(check: str, failover: Failover) -> Finding:
             f"{failover.victim} returned before another node was elected (term {failover.old_term})"
         )
         hint = "keep the node down until another node is elected: add the task `raft_wait: {for: failover}`"
-    text = f"{failover.group}: failover not exercised: {why}"
+    text = f"{describe_group(failover.group)}: failover not exercised: {why}"
     if failover.unobserved and failover.outcome is Outcome.NOT_EXERCISED:
         text = (
-            f"{failover.group}: {failover.victim} is leader again in a later term, and an "
+            f"{describe_group(failover.group)}: {failover.victim} is leader again in a later term, and an "
             "observation gap hides whether another node was leader in between"
         )
         hint = HINT_GAP
@@ -115,7 +115,7 @@ def not_exercised(check: str, failover: Failover) -> Finding:
 def _move(move: Move) -> Finding:
     # `leader-undisturbed` reports the elections that a returning node caused.
     text = (
-        f"{move.group}: leadership moved from {move.old} (term {move.old_term}) to {move.new} "
+        f"{describe_group(move.group)}: leadership moved from {move.old} (term {move.old_term}) to {move.new} "
         f"(term {move.new_term}), although {move.old} had not been stopped"
     )
     if move.unseen:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.journal.values import Role, majority
+from raftfleet.journal.values import Role, describe_group, majority
 
 from .finding import Check, Finding, Severity
 
@@ -45,7 +45,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             tested = tested or stepped_down or lasted > limit + _SLACK
             if lasted > limit + _SLACK:
                 text = (
-                    f"{leader.group}: {leader.node} still reported itself as leader {lasted:.1f} s "
+                    f"{describe_group(leader.group)}: {leader.node} still reported itself as leader {lasted:.1f} s "
                     f"after it was partitioned from the majority (expected at most {limit:g} s)"
                 )
                 yield Finding(_NAME, Severity.VIOLATION, text, leader.node, leader.group, last_seen)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.analysis.failovers import DCS_LEADERLESS
+from raftfleet.journal.values import describe_group
 
 from .finding import Check, Finding, Severity
 from .missing_evidence import HINT_STATUS
@@ -42,7 +43,7 @@ def _disturbed(window: DrillFacts, move: Move) -> Finding:
     last = max(returns, key=lambda absence: absence.back)
     what = "had to be re-elected" if move.old == move.new else f"was replaced by {move.new}"
     text = (
-        f"{move.group}: {move.old}, the leader in term {move.old_term}, {what} "
+        f"{describe_group(move.group)}: {move.old}, the leader in term {move.old_term}, {what} "
         f"(term {move.new_term}) {move.t - last.back:.1f} s after the {move.cause} ended"
     )
     if move.dcs_leaderless:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import SETTLES, describe_views, format_voters, minority
+from raftfleet.journal.values import describe_group
 
 from .finding import Check, Finding, Severity
 
@@ -56,7 +57,7 @@ class _Tracker:
                 yield _wrong(group, views, "when the drill ended", since)
         for group in self._window.after.fixed_groups or ("every group",):
             if group not in self._compared:
-                text = f"{group}: fewer than two live nodes reported their voters, so they cannot be compared"
+                text = f"{describe_group(group)}: fewer than two live nodes reported their voters, so they cannot be compared"
                 yield Finding("membership-agrees", Severity.GAP, text, group=group)
 
     def _look(self, cluster_state: ClusterState, groups: tuple[str, ...]) -> None:
@@ -105,7 +106,7 @@ def _counts(cluster_state: ClusterState, name: str, status: GroupStatus) -> bool
 def _wrong(group: str, views: dict[str, Voters], how_long: str, t: float) -> Finding:
     others = minority(views)
     node = others[0] if len(others) == 1 else None
-    text = f"{group}: {describe_views(views, format_voters)}, {how_long}"
+    text = f"{describe_group(group)}: {describe_views(views, format_voters)}, {how_long}"
     return Finding("membership-agrees", Severity.VIOLATION, text, node, group, t)
 
 

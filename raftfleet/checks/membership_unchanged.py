@@ -18,6 +18,7 @@ from raftfleet.analysis.member_changes import member_changes, replacements
 from raftfleet.journal import ProcessState
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import SETTLES, format_voters, minority
+from raftfleet.journal.values import describe_group
 
 from .finding import Check, Finding, Severity
 
@@ -74,7 +75,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     shown = {group for group, _ in expected}
     for group in window.after.fixed_groups or ("every group",):
         if group not in shown:
-            text = f"{group}: no node reported its voters, so membership changes cannot be detected"
+            text = f"{describe_group(group)}: no node reported its voters, so membership changes cannot be detected"
             yield Finding(_NAME, Severity.GAP, text, group=group)
 
 
@@ -144,7 +145,7 @@ def _lost_replicas(window: DrillFacts, replaced: set[str]) -> Iterator[Finding]:
     for group, known in sorted(window.after.dynamic.items()):
         before = first.get((group, known.created), known).replicas
         if len(known.replicas) < len(set(before) - replaced):
-            text = f"{group}: the replicas are {format_voters((known.replicas,))}, but were {format_voters((before,))}"
+            text = f"{describe_group(group)}: the replicas are {format_voters((known.replicas,))}, but were {format_voters((before,))}"
             yield Finding(_NAME, Severity.VIOLATION, text, group=group, t=window.end)
 
 
@@ -155,7 +156,7 @@ def _forgotten(window: DrillFacts) -> Iterator[Finding]:
             continue
         for group, observation in sorted(node.groups.items()):
             if observation.status.voters == ():
-                text = f"{group}: {name} no longer reports any voters"
+                text = f"{describe_group(group)}: {name} no longer reports any voters"
                 yield Finding(_NAME, Severity.VIOLATION, text, name, group, observation.t)
 
 

@@ -45,7 +45,7 @@ def messaging_finding(
     t: float | None = None,
 ) -> Finding:
     """Return a finding about a messaging workload. It counts even if `expects:` omits the check."""
-    message = f"{result.name}: {text}"
+    message = f"messaging client {result.name}: {text}"
     return Finding(check, severity, message, t=t, stated=True, hint=hint, workload=result.name)
 
 

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.analysis.member_changes import member_changes
 from raftfleet.journal import events as ev
-from raftfleet.journal.values import Role
+from raftfleet.journal.values import Role, describe_group
 
 from .finding import Check, Finding, Severity
 
@@ -61,7 +61,7 @@ def _never_caught_up(window: DrillFacts) -> Iterator[Finding]:
         if current and cluster_state.ready and processes[last] < before:
             unseen = window.cut or window.observation_gaps.at_end(node)
             severity = Severity.GAP if unseen else Severity.VIOLATION
-            text = f"{group}: {node} had applied index {before} before its restart, but afterwards reached only {processes[last]}"
+            text = f"{describe_group(group)}: {node} had applied index {before} before its restart, but afterwards reached only {processes[last]}"
             yield Finding("applied-monotonic", severity, text, node, group, window.end)
 
 
@@ -90,7 +90,7 @@ def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -
             and not (what == "term" and _is_outdated(window, view, before))
         ):
             reported.add(key)
-            text = f"{view.group}: {what} of {view.node} decreased from {before} to {number}"
+            text = f"{describe_group(view.group)}: {what} of {view.node} decreased from {before} to {number}"
             if what == "term" and (leader := _leads_again(window, view, number)):
                 text += f": {leader} became leader again, without the writes of term {before}"
             severity = Severity.VIOLATION
@@ -223,7 +223,7 @@ def _within(window: DrillFacts) -> Iterator[Finding]:
         seen = True
         if applied > last and (view.node, view.group) not in reported:
             reported.add((view.node, view.group))
-            text = f"{view.group}: {view.node} applied index {applied}, but its Raft log ends at {last}"
+            text = f"{describe_group(view.group)}: {view.node} applied index {applied}, but its Raft log ends at {last}"
             yield Finding(
                 "applied-within-log", Severity.VIOLATION, text, view.node, view.group, view.t
             )

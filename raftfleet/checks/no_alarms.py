@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.journal.values import describe_group
+
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
@@ -22,7 +24,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         for alarm in view.status.alarms:
             raised.setdefault((view.group, alarm), {}).setdefault(view.node, view.t)
     for (group, alarm), nodes in raised.items():
-        text = f"{group}: {' and '.join(sorted(nodes))} raised the alarm {alarm}"
+        text = f"{describe_group(group)}: {' and '.join(sorted(nodes))} raised the alarm {alarm}"
         yield Finding(_NAME, Severity.WARNING, text, group=group, t=min(nodes.values()))
 
 

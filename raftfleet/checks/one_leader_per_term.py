@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
-from raftfleet.journal.values import Role
+from raftfleet.journal.values import Role, describe_group
 
 from .finding import Check, Finding, Severity
 from .missing_evidence import HINT_STATUS
@@ -46,7 +46,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                     yield finding
     for group in window.after.fixed_groups or ("every group",):
         if group not in watched:
-            text = f"{group}: no node reported its role, so the leaders of each term are unknown"
+            text = f"{describe_group(group)}: no node reported its role, so the leaders of each term are unknown"
             yield Finding(_NAME, Severity.GAP, text, group=group)
 
 
@@ -59,7 +59,10 @@ def _leaders_of_one_term(
     nodes = after.claims.get(group, {}).get(term, ())
     if len(nodes) > 1:
         who = " and ".join(sorted(nodes))
-        text, severity = f"{group}: {who} were both leader in term {term}", Severity.VIOLATION
+        text, severity = (
+            f"{describe_group(group)}: {who} were both leader in term {term}",
+            Severity.VIOLATION,
+        )
         votes = {_vote(after, name, group, term) for name in nodes}
         if len(votes) == len(nodes):
             text += ", with different votes, which this system allows"
@@ -84,7 +87,7 @@ def _leaders_of_several_terms(
     }
     if len(set(leading.values())) > 1:
         who = " and ".join(f"{name} (term {term})" for name, term in sorted(leading.items()))
-        text = f"{group}: {who} were leaders at the same time, which Raft allows in different terms"
+        text = f"{describe_group(group)}: {who} were leaders at the same time, which Raft allows in different terms"
         yield (
             (group, tuple(sorted(leading.items()))),
             Finding(_NAME, Severity.NOTE, text, group=group, t=event.t),

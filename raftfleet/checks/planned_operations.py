@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
 from raftfleet.analysis.spans import overlapping, within
 from raftfleet.journal import events as ev
-from raftfleet.journal.values import reaction_of
+from raftfleet.journal.values import describe_group, reaction_of
 
 from .finding import Check, Finding, Severity
 from .missing_evidence import HINT_GAP
@@ -57,7 +57,7 @@ def _judge_maintenance(window: DrillFacts) -> Iterator[Finding]:
     for move in window.leadership_changes.moves:
         if recent := [each for each in operations if each.lo <= move.t <= each.hi + reaction]:
             text = (
-                f"{move.group}: an election made {move.new} leader in term {move.new_term}, "
+                f"{describe_group(move.group)}: an election made {move.new} leader in term {move.new_term}, "
                 f"during or shortly after `{recent[-1].name}` on {recent[-1].node}"
             )
             hint = "move the leadership to another node before you run maintenance on a leader"

@@ -37,7 +37,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 def _findings(probe: ProbeResult) -> Iterator[Finding]:
     if trip := probe.tripped:
         what = "could not run" if trip.unknown else "failed"
-        text = f"{probe.name} {what} for longer than its limit of {probe.limit:g} s: {trip.reason}"
+        text = f"health probe {probe.name} {what} for longer than its limit of {probe.limit:g} s: {trip.reason}"
         severity = Severity.GAP if trip.unknown else Severity.VIOLATION
         hint = "make the probe's host or Prometheus reachable, and run the drill again"
         yield Finding(_NAME, severity, text, t=trip.t, stated=True, hint=hint * trip.unknown)
@@ -45,12 +45,12 @@ def _findings(probe: ProbeResult) -> Iterator[Finding]:
     if probe.longest:
         lo, hi = probe.longest.lo, probe.longest.hi
         lasted = f"for {lo:.1f}-{hi:.1f} s" if probe.recovered else "when the drill ended"
-        text = f"{probe.name} failed {lasted} (limit {probe.limit:g} s): {probe.error}"
+        text = f"health probe {probe.name} failed {lasted} (limit {probe.limit:g} s): {probe.error}"
         yield Finding(
             _NAME, Severity.NOTE if probe.recovered else Severity.WARNING, text, stated=True
         )
     if probe.why_unknown:
-        text = f"{probe.name} could not run for {probe.unknown:.1f} s: {probe.why_unknown}"
+        text = f"health probe {probe.name} could not run for {probe.unknown:.1f} s: {probe.why_unknown}"
         yield Finding(_NAME, Severity.NOTE, text, stated=True)
 
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 __all__ = ["merge_similar"]
 
 _FEW: Final = 2
-_COMPARED: Final = 30
+_COMPARED: Final = 40
 """Two messages are similar if this many initial characters are equal, apart from names and numbers."""
 
 

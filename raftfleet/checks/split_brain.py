@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.analysis.failovers import Outcome
 from raftfleet.journal import events as ev
+from raftfleet.journal.values import describe_group
 
 from .finding import Check, Finding, Severity
 
@@ -51,7 +52,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         late = [answered for _, answered in requests[first:] if may < answered < until]
         if late:
             text = (
-                f"{group}: {victim} acknowledged {len(late)} writes after {failover.new_leader} had"
+                f"{describe_group(group)}: {victim} acknowledged {len(late)} writes after {failover.new_leader} had"
                 f" replaced it as leader, the last {late[-1] - replaced:.1f} s later"
                 + (f", as the configuration allows: {allowed}" if allowed else "")
             )

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.journal.values import describe_group
+
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
@@ -21,7 +23,7 @@ __all__ = ["SPLIT_VOTES"]
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     for failover in window.leadership_changes.failovers:
         if failover.elections > 1:
-            text = f"{failover.group}: it took {failover.elections} elections to elect {failover.new_leader}"
+            text = f"{describe_group(failover.group)}: it took {failover.elections} elections to elect {failover.new_leader}"
             yield Finding(
                 "split-votes", Severity.WARNING, text, failover.victim, failover.group, failover.t
             )

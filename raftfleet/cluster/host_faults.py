@@ -236,8 +236,10 @@ class HostFaults:
         try:
             replies = self._on_each(plan, "inject", fault, moments)
             if not_set := [node for node, reply in replies.items() if "set" not in reply]:
+                missing = " and ".join(replies[not_set[0]].all("missing"))
+                reason = f"it now lacks {missing}" if missing else "it did not confirm the request"
                 raise NodeError(
-                    f"{', '.join(not_set)}: the drill could not force a reboot of the node's host, because a prerequisite that was met at the start is now missing",
+                    f"cannot force a reboot of the host of {not_set[0]}: {reason}",
                     hint="a forced reboot needs root privileges, a writable /proc/sysrq-trigger, and a systemd unit that starts the node at boot",
                 )
             return await_boots(self._cluster, scheduled)

@@ -11,7 +11,7 @@ from raftfleet.errors import InterruptedRun
 from raftfleet.journal import ProcessState, behind, disagreement, lag, watermarks
 from raftfleet.journal.agreement import SETTLES, describe_status, unmarked
 from raftfleet.journal.dynamic_groups import has_no_successor, is_out_of_service, some_of
-from raftfleet.journal.values import Role
+from raftfleet.journal.values import Role, describe_group
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -78,7 +78,7 @@ def failover(
                 f"{n} {describe_status(s)}" for n, s in cluster_state.views(group, now).items()
             )
             waiting[group] = (
-                f"{group} has no leader after term {term}: {shown or 'no node answers'}"
+                f"{describe_group(group)} has no leader after term {term}: {shown or 'no node answers'}"
             )
     return Failover(moved, tuple(back), waiting)
 
@@ -153,7 +153,10 @@ class Waits:
             timeout,
         )
         progress = failover(self._recorder.cluster_state, victim, led)
-        back = [f"{group} is led by {victim} as before, in its old term" for group in progress.back]
+        back = [
+            f"{describe_group(group)} is led by {victim} as before, in its old term"
+            for group in progress.back
+        ]
         return some_of([*back, *progress.waiting.values()], 3, "; ") or None
 
     def converged(

@@ -21,7 +21,11 @@ fault_check() {
 }
 
 fault_inject() {
-  [ -z "$(fault_check)" ] || return # the host may have changed since the prerequisite check
+  lacking=$(fault_check) # the host may have changed since the prerequisite check
+  if [ -n "$lacking" ]; then
+    echo "$lacking"
+    return 1
+  fi
   now
   left=$((${moment%.*}${moment#*.} / 10000 - now))
   [ "$left" -gt 0 ] || left=0

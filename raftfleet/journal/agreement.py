@@ -13,7 +13,7 @@ from raftfleet.record import Record
 from . import phrases
 from .cluster_state import SETTLES, Mark, ProcessState
 from .dynamic_groups import is_changing, is_out_of_service, newest_status, some_of
-from .values import Role
+from .values import Role, describe_group
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
@@ -136,7 +136,7 @@ def _unseen(
         if observation is None or observation.status.sees is None:
             continue
         if unseen := sorted(candidates - {observation.status.leader, *observation.status.sees}):
-            text = f"{group}: {name} does not see {' and '.join(unseen)} as a failover candidate"
+            text = f"{describe_group(group)}: {name} does not see {' and '.join(unseen)} as a failover candidate"
             yield Disagreement(text, observation.t, group, (name,))
 
 
@@ -212,9 +212,9 @@ def group_disagreements(
         if status is None or not _follows(status, leader)
     }
     if disagreeing:
-        who = f"{group}: not all follow {leader.node} in term {leader.term}"
+        who = f"{describe_group(group)}: not all follow {leader.node} in term {leader.term}"
         if leaderless:
-            who = f"{group}: not all nodes accept writes"
+            who = f"{describe_group(group)}: not all nodes accept writes"
         return [
             Disagreement(f"{who}: {_describe_all(disagreeing)}", since, group, tuple(disagreeing))
         ]
@@ -224,11 +224,11 @@ def group_disagreements(
         if status and (status.voters is not None or status.role is not Role.LEARNER)
     }
     if len(set(seen.values())) > 1:
-        text = f"{group}: the nodes see different voters: {describe_views(seen, format_voters)}"
+        text = f"{describe_group(group)}: the nodes see different voters: {describe_views(seen, format_voters)}"
         return [Disagreement(text, since, group, minority(seen))]
     if copying := {name for name in nodes if _awaits_resync(cluster_state, name, group)}:
         who = " and ".join(sorted(copying))
-        text = f"{group}: waiting for {who} to resynchronise from the leader {leader.node}"
+        text = f"{describe_group(group)}: waiting for {who} to resynchronise from the leader {leader.node}"
         return [Disagreement(text, since, group, tuple(copying))]
     reached = max(
         (
@@ -247,7 +247,7 @@ def group_disagreements(
         )
         due = None if counts_anew else Mark(reached, due.t)  # The cluster was recreated.
     return [
-        Disagreement(f"{group}: {name} {text}", since, group, (name,))
+        Disagreement(f"{describe_group(group)}: {name} {text}", since, group, (name,))
         for name, observation in observations.items()
         if observation and not observation.status.witness
         for text, since in _overdue(observation, due, now, settles)
@@ -283,7 +283,7 @@ def _why_no_leader(
         problem = f"has no responding leader (last known: {', '.join(silent_leaders)})"
     else:
         problem = "has no leader"
-    return f"{group} {problem}: {details}"
+    return f"{describe_group(group)} {problem}: {details}"
 
 
 def _describe_silence(cluster_state: ClusterState, name: str, now: float) -> str:

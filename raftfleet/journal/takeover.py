@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from .cluster_state import ProcessState
 from .dynamic_groups import some_of
-from .values import Role
+from .values import Role, describe_group
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -28,12 +28,12 @@ def failover_obstacles(cluster_state: ClusterState) -> Iterator[str]:
         yield f"these Raft groups have no leader: {some_of(sorted(without))}"
     for group in cluster_state.fixed_groups:
         if cluster_state.leader(group) is None and (why := _missing_quorum(cluster_state, group)):
-            yield f"{group} has no leader: {why}"
+            yield f"{describe_group(group)} has no leader: {why}"
         elif cluster_state.leader(group) is None and (
             cannot := dict(_ineligible(cluster_state, group, None))
         ):
             who = ", ".join(f"{name} ({why})" for name, why in cannot.items())
-            yield f"{group} has no leader, and these nodes cannot be elected: {who}"
+            yield f"{describe_group(group)} has no leader, and these nodes cannot be elected: {who}"
 
 
 def describe_arbitrators(count: int) -> str:

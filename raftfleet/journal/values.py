@@ -30,6 +30,7 @@ __all__ = [
     "VoteOrder",
     "Votes",
     "WriteRequest",
+    "describe_group",
     "majority",
     "reaction_of",
 ]
@@ -424,3 +425,8 @@ def reaction_of(timing: Timing | None) -> float:
 def majority(size: int) -> int:
     """Return the size of a majority of ``size`` voters."""
     return size // 2 + 1
+
+
+def describe_group(name: str) -> str:
+    """Return how a message refers to a Raft group. A bare name would read like a log prefix."""
+    return f"Raft group {name}"

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.clock import Deadline
 from raftfleet.errors import CommandFailedError, TaskError, UnreachableError
+from raftfleet.transport.capture import CAP
 from raftfleet.transport.protocol import Command, Exited, Lost, Signalled, TimedOut
 from raftfleet.transport.retry import CONNECTION_HINT, attempts, interrupted
 
@@ -163,7 +164,7 @@ class OnHost:
             raise failure(outcome, f"cannot {what}: {failure_reason(outcome)}")
         if outcome.truncated:
             raise TaskError(
-                f"cannot {what}: the output is too large for raftfleet to capture from the host",
+                f"cannot {what}: the output is larger than {CAP // 2**20} MiB, the most that raftfleet captures from a command",
                 hint="reduce the amount of data on the host, or do this step with the `shell` module and redirect its output",
             )
         return outcome.stdout

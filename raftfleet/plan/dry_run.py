@@ -262,7 +262,7 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
 
     def record(event: Event) -> None:
         if isinstance(event, TaskStarted):
-            names[event.task] = event.name
+            names[event.task] = cluster.task = event.name
         elif isinstance(event, TaskResult) and event.status == "skipped":
             why = str(event.result.get("msg", ""))
             if any(given.endswith(f": {why}") for given in cluster.inconclusive_reasons):

@@ -141,6 +141,7 @@ class DryRunCluster:
         unsupported: The reasons why faults cannot be injected, keyed by fault kind and node.
         refused: The error for the first fault that a safety check would refuse.
         inconclusive_reasons: The reasons why the drill's verdict would be inconclusive.
+        task: The name of the playbook task that is being predicted.
     """
 
     def __init__(
@@ -163,6 +164,7 @@ class DryRunCluster:
         self.unsupported = unsupported or {}
         self.watchdogs: Mapping[str, Watchdog] = {}
         self.inconclusive_reasons: list[str] = []
+        self.task = ""
         self.refused: TaskError | None = None
         self.steps: list[PlanStep] = []
         self._votes = system.votes(self.nodes[0])
@@ -296,7 +298,7 @@ class DryRunCluster:
     def transport(self, name: str) -> Transport:
         """Raise `UnreachableError`, because a dry run does not connect to hosts."""
         raise UnreachableError(
-            f"`--plan` cannot predict a task that needs a connection to {name}, because it does not connect to hosts",
+            f"`--plan` cannot predict the task {self.task!r}, which needs a connection to {name}: `--plan` does not connect to hosts",
             hint="the task needs no change, and runs normally without `--plan`",
         )
 

@@ -11,6 +11,7 @@ from raftfleet.checks import Severity, Verdict
 from raftfleet.record import Record
 
 from .endpoint_lines import scope_of
+from .finding_labels import FINDING_LABELS, check_tag
 from .text import aligned, one_line, seconds, wrapped
 
 if TYPE_CHECKING:
@@ -63,10 +64,10 @@ def show_series(series: Series, folder: Path, out: Terminal) -> None:
     for number, line in enumerate(wrapped(scope_of(series.judgement()), _TEXT, most=2)):
         out.parts((f"{'' if number else 'measured':<10}", "dim"), (line, ""))
     findings = problems(series)
-    for number, (severity, text) in enumerate(findings[:_SHOWN]):
+    for severity, text in findings[:_SHOWN]:
         colour = "red" if severity is Severity.VIOLATION else "yellow"
         for more, line in enumerate(wrapped(text, _TEXT, most=4)):
-            out.parts((f"{'' if number + more else 'look at':<10}", "dim"), (line, colour))
+            out.parts((f"{'' if more else FINDING_LABELS[severity]:<10}", "dim"), (line, colour))
     if len(findings) > _SHOWN:
         out.line(f"{'':<10}and {len(findings) - _SHOWN} more: {folder / 'summary.json'}")
     page = folder / "report.html"
@@ -163,4 +164,4 @@ def problems(series: Series) -> list[tuple[Severity, str]]:
 
 def _in_words(finding: Finding) -> str:
     hint = f"; {finding.hint}" if finding.hint else ""
-    return one_line(f"{finding.check}: {finding.message}{hint}")
+    return one_line(f"{finding.message} {check_tag(finding)}{hint}")

@@ -11,6 +11,7 @@ from raftfleet.journal.events import RunStarted
 from raftfleet.journal.values import Interval
 
 from .endpoint_lines import endpoint_text, scope_of
+from .finding_labels import check_tag
 from .latency_text import latency_table
 from .many_failovers import describe_dynamic, notable
 from .messaging_lines import messaging_details
@@ -238,7 +239,7 @@ def _show_findings(out: Terminal, findings: Sequence[Finding]) -> None:
         out.line(f"  {heading}", colour)
         reported: set[str] = set()
         for finding in shown[:_MOST]:
-            out.line(f"    {finding.check}: {one_line(finding.message)}", colour)
+            out.line(f"    {one_line(finding.message)} {check_tag(finding)}", colour)
             hint = "" if severity is Severity.NOTE else finding.hint
             if hint and hint not in reported:
                 reported.add(hint)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.checks import Severity, Verdict
 
+from .finding_labels import FINDING_LABELS, check_tag
 from .summary import show_judgement
 from .terminal import Terminal
 from .text import aligned, cells, one_line, shortened, wrapped
@@ -157,7 +158,7 @@ def _lines(answer: ResultRow, *, most: int = 2) -> list[ResultRow]:
 def _look_at(findings: Sequence[Finding], room: int) -> list[ResultRow]:
     """Return the lines that show the most important findings, at most ``room`` of them.
 
-    The screen labels these lines "look at". At most one finding per check is shown.
+    The label of a finding states its effect on the verdict. At most one finding per check is shown.
     """
     firsts = {finding.check: finding for finding in reversed(findings)}
     chosen = [finding for finding in findings if finding is firsts[finding.check]][:_FINDINGS]
@@ -168,7 +169,7 @@ def _look_at(findings: Sequence[Finding], room: int) -> list[ResultRow]:
         verdict = Verdict.FAIL if finding.severity is Severity.VIOLATION else Verdict.INCONCLUSIVE
         hint = _lines(ResultRow("", f"next: {finding.hint}")) if finding.hint else []
         most = 2 if shown else max(1, min(3, left - len(hint)))
-        text = ResultRow("" if shown else "look at", _shorten_finding(finding, most), verdict)
+        text = ResultRow(FINDING_LABELS[finding.severity], _shorten_finding(finding, most), verdict)
         more = _lines(text, most=most) + hint
         if shown and len(more) > left:
             break
@@ -200,13 +201,17 @@ def _recommended(recommendations: Sequence[Recommendation], room: int) -> list[R
 
 
 def _shorten_finding(finding: Finding, most: int) -> str:
-    """Shorten a finding's message to ``most`` lines, keeping an ending like "while n1 was paused"."""
-    text = one_line(f"{finding.check}: {finding.message}")
-    ending = one_line(finding.during)
-    begin, room = text.removesuffix(ending), most * _TEXT - cells(ending)
-    while ending and room > _TEXT // 2 and len(wrapped(text, _TEXT, most=most + 1)) > most:
-        text = f"{shortened(begin, room)} {ending}"
-        room -= 1
+    """Return a finding's message and the name of its check, shortened to ``most`` lines.
+
+    An ending such as "while n1 was paused" is kept if it leaves enough room for the beginning.
+    """
+    message = one_line(finding.message)
+    text = f"{message} {check_tag(finding)}"
+    for kept, least in ((one_line(finding.during), _TEXT // 2), ("", 1)):
+        for room in range(most * _TEXT, least, -1):
+            if len(wrapped(text, _TEXT, most=most + 1)) <= most:
+                return text
+            text = f"{shortened(message.removesuffix(kept), room)} {kept} {check_tag(finding)}"
     return text
 
 

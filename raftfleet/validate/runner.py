@@ -341,9 +341,9 @@ class _Run:
         )
         for problem in self._evaluate(activity.attempt).problems:
             if problem.check == PROBES.name and problem.severity is Severity.VIOLATION:
-                return "" if accepted else f"the health probe {problem.message}"
+                return "" if accepted else f"the {problem.message}"
             if problem.check == PROBES.name and problem.severity is Severity.GAP:
-                return f"the health probe {problem.message}"
+                return f"the {problem.message}"
             if phrases.PROBE_FAILING in problem.message or phrases.PROBE_TRIPPED in problem.message:
                 return problem.message
         return ""

@@ -122,7 +122,10 @@ def test_a_replica_that_stays_out_of_sync_has_not_rejoined() -> None:
 def test_a_queue_can_move_to_other_nodes_but_must_not_lose_a_replica() -> None:
     story = crash(started()).change("queue-0", voters=(("n1", "n2", "n5"),))
     (problem,) = problems(story.change("queue-5", voters=(("n1", "n2"),)).poll().judged())
-    assert problem == "membership-unchanged: queue-5: the replicas are [n1 n2], but were [n1 n2 n3]"
+    assert (
+        problem
+        == "membership-unchanged: Raft group queue-5: the replicas are [n1 n2], but were [n1 n2 n3]"
+    )
 
 
 def test_the_quorum_guard_counts_the_replicas_of_each_queue() -> None:

@@ -64,7 +64,7 @@ def test_a_stuck_long_lived_connection_fails_the_drill_in_every_output(ask: Ask)
     journal = started().wait("pooled").end()
     (finding,) = ask("endpoints", journal)
     assert finding.message == (
-        f"app did not recover within 3 s after the faults; last error: {ERROR} "
+        f"endpoint app did not recover within 3 s after the faults; last error: {ERROR} "
         "(30 of 30 operations on long-lived connections failed)"
     )
     judgement = judge(journal)
@@ -125,7 +125,7 @@ def test_a_pause_of_the_writers_is_no_outage(ask: Ask) -> None:
 def test_a_missing_write_is_a_violation_and_a_failed_read_back_is_not(ask: Ask) -> None:
     (lost,) = ask("endpoints", started().wait().end(missing=("p-new-00003",)))
     assert lost.severity is Severity.VIOLATION
-    assert lost.message == "app lost 1 of 100 acknowledged writes"
+    assert lost.message == "endpoint app lost 1 of 100 acknowledged writes"
     (unread,) = ask("endpoints", started().wait().end(reason="timed out"))
     assert unread.severity is Severity.GAP
 
@@ -158,7 +158,7 @@ def test_a_bug_in_the_client_is_no_verdict_against_the_cluster(ask: Ask) -> None
     assert finding.severity is Severity.GAP
     assert (
         finding.message
-        == "app was not measured, because its client class has a bug: a bug (orders.py:7)"
+        == "endpoint app was not measured, because its client class has a bug: a bug (orders.py:7)"
     )
 
 
@@ -187,7 +187,10 @@ def test_keys_that_could_not_be_deleted_are_reported(ask: Ask) -> None:
     drill.record(ev.EndpointKeysRemoved, prefix="p-", reason="timed out")
     (finding,) = ask("endpoints", drill.story.journal())
     assert finding.severity is Severity.WARNING
-    assert finding.message == "app could not delete the drill's keys with the prefix p-: timed out"
+    assert (
+        finding.message
+        == "endpoint app could not delete the drill's keys with the prefix p-: timed out"
+    )
 
 
 def test_many_endpoints_fit_the_screen_and_the_failed_one_is_shown() -> None:
@@ -200,4 +203,4 @@ def test_many_endpoints_fit_the_screen_and_the_failed_one_is_shown() -> None:
     assert len(screen.getvalue().splitlines()) <= 23
     assert "app: did NOT recover" in screen.getvalue()
     assert "and 19 more" in screen.getvalue()
-    assert f"last error: {ERROR}" in " ".join(screen.getvalue().partition("look at")[0].split())
+    assert f"last error: {ERROR}" in " ".join(screen.getvalue().partition("\nfailed  ")[0].split())

@@ -64,7 +64,7 @@ def test_a_product_whose_only_workload_could_not_run_is_inconclusive() -> None:
 def test_an_acknowledged_message_that_is_never_delivered_fails() -> None:
     journal = MessagingStory().works().run(1, losing={"p1"}).end("exhausted")
     assert only(journal, "messages-delivered") == (
-        "bus: 10 of 100 acknowledged messages were lost (the first is p1 #21 in orders-0), "
+        "messaging client bus: 10 of 100 acknowledged messages were lost (the first is p1 #21 in orders-0), "
         "although the settings guarantee delivery: acks=all"
     )
 
@@ -136,7 +136,7 @@ def test_delivery_that_never_worked_is_not_blamed_on_the_fault() -> None:
     bus.story.fault("partition", "n3").undo("partition", "n3")
     journal = bus.wait(problem="s received nothing").begin_drain().end_drain("exhausted")
     assert only(journal, "message-flow", Severity.GAP) == (
-        "bus: delivery did not work even before the first fault: s received nothing"
+        "messaging client bus: delivery did not work even before the first fault: s received nothing"
     )
 
 
@@ -153,7 +153,7 @@ def test_a_delivered_message_that_is_overwritten_is_lost() -> None:
     found = problems(truncated())
     assert found["message-offsets"] == (
         Severity.VIOLATION,
-        "bus: 1 offset held more than one message: offset 40 of orders-0 held p1 #21 and then p1 #22",
+        "messaging client bus: 1 offset held more than one message: offset 40 of orders-0 held p1 #21 and then p1 #22",
     )
     assert "1 had been delivered before the log was truncated" in found["messages-delivered"][1]
     assert "truncated" in only(truncated(**ACKS_1), "messages-delivered", Severity.WARNING)
@@ -263,7 +263,7 @@ def test_stalls_are_measured_per_partition() -> None:
 def test_a_producer_stall_beyond_the_limit_fails() -> None:
     journal = MessagingStory(drill(outage=1)).works().run(2, "p1").end()
     assert only(journal, "message-flow") == (
-        "bus: the producer p1 had no message acknowledged in orders-0 for at least 1.9 s, "
+        "messaging client bus: the producer p1 had no message acknowledged in orders-0 for at least 1.9 s, "
         f"over the limit (max_outage 1s); last error: {ERROR}"
     )
 
@@ -333,7 +333,7 @@ def test_time_without_a_quorum_does_not_count_against_the_limit() -> None:
 def test_clients_that_never_recover_fail() -> None:
     bus = MessagingStory().works().wait("p1", problem="p1 had no message acknowledged")
     assert only(bus.begin_drain().end_drain(), "message-flow") == (
-        "bus: delivery did not recover within 2 s after the faults: p1 had no message acknowledged"
+        "messaging client bus: delivery did not recover within 2 s after the faults: p1 had no message acknowledged"
     )
 
 

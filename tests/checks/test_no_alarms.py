@@ -19,4 +19,4 @@ def test_an_alarm_is_named_once_with_the_nodes_that_raised_it(ask: Ask) -> None:
         story.say(node, alarms=("NOSPACE",)).let(0.5)
     (finding,) = ask("no-alarms", story.end().journal())
     assert finding.severity is Severity.WARNING
-    assert finding.message == "data: n1 and n2 raised the alarm NOSPACE"
+    assert finding.message == "Raft group data: n1 and n2 raised the alarm NOSPACE"

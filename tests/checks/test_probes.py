@@ -75,7 +75,9 @@ def test_a_probe_beyond_its_limit_is_the_only_finding_and_is_in_every_output() -
     (drill,) = judgement.drills
     (finding,) = (f for f in drill.findings if f.severity is not Severity.NOTE)
     assert (drill.verdict, finding.check) == (Verdict.FAIL, "probes")
-    assert finding.message.startswith("shop failed for longer than its limit of 3 s: HTTP 503")
+    assert finding.message.startswith(
+        "health probe shop failed for longer than its limit of 3 s: HTTP 503"
+    )
     (probe,) = judgement_json(judgement)["drills"][0]["probes"]
     assert probe["failed"] == [pytest.approx(3.1), None]
     assert (probe["exceeded_limit"], probe["recovered"]) == (True, False)

@@ -286,10 +286,10 @@ def test_two_leaders_after_a_cluster_was_emptied_are_found(ask: Ask) -> None:
     cluster = all_emptied(concurrently=True)
     cluster.say("n3", role=Role.LEADER, leader="n3", term=1)
     (found,) = ask("one-leader-per-term", cluster.let(9).end().journal(), Severity.VIOLATION)
-    assert re.fullmatch(r"data: n2 and n3 .*term 1", found.message)
+    assert re.fullmatch(r"Raft group data: n2 and n3 .*term 1", found.message)
 
 
 def test_nodes_that_were_emptied_one_after_the_other_are_still_the_same_cluster(ask: Ask) -> None:
     journal = all_emptied(concurrently=False).let(9).end().journal()
     (found,) = ask("one-leader-per-term", journal, Severity.VIOLATION)
-    assert re.fullmatch(r"data: n1 and n2 .*term 1", found.message)
+    assert re.fullmatch(r"Raft group data: n1 and n2 .*term 1", found.message)

@@ -326,7 +326,7 @@ def test_a_group_that_no_node_shows_any_more_is_a_gap() -> None:
         cluster.stop(name).start(name)
     cluster.drill("terms-monotonic").let(2).say("n1")
     journal = hidden(cluster.end().journal(), "meta", lost)
-    assert gaps(journal) == ["meta: no node reported this Raft group"]
+    assert gaps(journal) == ["Raft group meta: no node reported this Raft group"]
 
 
 def test_the_groups_are_those_that_nodes_show_not_those_that_a_system_has_as_shipped() -> None:

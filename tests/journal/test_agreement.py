@@ -40,7 +40,9 @@ def test_a_group_that_lags_on_one_node_is_named_once_it_had_the_time() -> None:
     cluster = grown(two_groups(), 40, "n1", "n2")
     assert problems(cluster) == "", "an entry needs a moment to get everywhere"
     cluster.let(SETTLES + 1)
-    assert re.fullmatch(r"meta: n3 [^;]*applied 10 of 40 [^;]* 6 s ago\)", problems(cluster))
+    assert re.fullmatch(
+        r"Raft group meta: n3 [^;]*applied 10 of 40 [^;]* 6 s ago\)", problems(cluster)
+    )
     assert problems(grown(cluster, 40, "n3")) == ""
 
 
@@ -64,7 +66,7 @@ def test_a_former_leader_that_must_resynchronise_has_not_caught_up() -> None:
     for node in cluster.nodes:
         cluster.say(node, last_log=20, last_applied=20, history="new")
     cluster.say("n3", last_log=90, last_applied=90, history="old")
-    assert re.fullmatch(r"data: [^;]*n3 to resynchronise [^;]*n1", problems(cluster))
+    assert re.fullmatch(r"Raft group data: [^;]*n3 to resynchronise [^;]*n1", problems(cluster))
     assert behind(cluster_state(cluster), {"data": 20}, cluster.nodes).keys() == {"n3"}
     cluster.say("n3", last_log=20, last_applied=20, history="new")
     assert problems(cluster) == ""
@@ -103,7 +105,9 @@ def test_a_node_that_keeps_moving_but_always_six_seconds_behind_is_named() -> No
 
 def test_a_leader_whose_log_grows_while_nothing_is_committed_is_named() -> None:
     cluster = two_groups().say("n1", "meta", last_log=15).let(SETTLES)
-    assert re.fullmatch(r"meta: n1 [^;]*10 of the 15 [^;]*no progress for 6 s\)", problems(cluster))
+    assert re.fullmatch(
+        r"Raft group meta: n1 [^;]*10 of the 15 [^;]*no progress for 6 s\)", problems(cluster)
+    )
 
 
 def test_a_restarted_node_has_to_catch_up_before_all_agree_again() -> None:
@@ -133,19 +137,19 @@ def test_every_group_that_disagrees_is_named() -> None:
 def test_the_node_that_sees_other_voters_is_named_beside_what_the_others_see() -> None:
     for odd, others in (("n1", "n2 and n3"), ("n3", "n1 and n2")):
         cluster = Story().running().say(odd, voters=((odd,),))
-        text = f"data: the nodes see different voters: {odd} sees [{odd}], {others} see [n1 n2 n3]"
+        text = f"Raft group data: the nodes see different voters: {odd} sees [{odd}], {others} see [n1 n2 n3]"
         assert problems(cluster) == text
 
 
 def test_a_follower_that_is_not_yet_a_failover_candidate_is_reported() -> None:
     cluster = Story().running().say("n2", sees=("n3",)).say("n3", sees=("n2", "n3"))
     (problem,) = problems(cluster).split("; ")  # The leader need not be seen.
-    assert re.fullmatch(r"data: n2 does not see n2 as .*candidate", problem)
+    assert re.fullmatch(r"Raft group data: n2 does not see n2 as .*candidate", problem)
     assert problems(cluster.say("n2", sees=("n2", "n3"))) == ""
     cluster.say("n1", sees=()).say("n2", sees=("n2",))
     of_n1, of_n2 = problems(cluster).split("; ")
-    assert of_n1.startswith("data: n1 does not see n2 and n3 as")
-    assert of_n2.startswith("data: n2 does not see n3 as")
+    assert of_n1.startswith("Raft group data: n1 does not see n2 and n3 as")
+    assert of_n2.startswith("Raft group data: n2 does not see n3 as")
     assert disagreement(cluster_state(cluster.say("n1", sees=("n2",))), nodes=["n1", "n2"]) is None
 
 

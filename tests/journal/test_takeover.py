@@ -80,4 +80,6 @@ def test_the_nodes_needed_for_an_election_are_reported() -> None:
     story.stop("n1")
     story.stop("n2")
     (obstacle,) = failover_obstacles(story.recorder.cluster_state)
-    assert re.fullmatch(r"data has no leader: .* 2 of n1, n2, n3, .*start n1 or n2", obstacle)
+    assert re.fullmatch(
+        r"Raft group data has no leader: .* 2 of n1, n2, n3, .*start n1 or n2", obstacle
+    )

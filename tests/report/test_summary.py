@@ -123,7 +123,7 @@ def test_a_drill_on_a_cluster_that_is_down_names_the_command_that_helps_and_no_m
     drill = text[text.index("DRILL [told]") : text.index("verdict: ")].split("\n", 1)[1]
     assert drill.split("\n") == [
         "  missing evidence",
-        f"    evidence: the drill did not start: {why}",
+        f"    the drill did not start: {why} [check: evidence]",
         "      next: start the cluster with `raftfleet up -i INVENTORY`",
         "",
         "",

@@ -85,7 +85,7 @@ def test_the_verdict_of_a_drill_that_passed(show: Show) -> None:
     assert answer(screen, "exits") == "n1 exited cleanly in 0.20 s"
     assert answer(screen, "report") == str(FOLDER)
     assert answer(screen, "again") == "raftfleet drill a-remove -e victim=leader -i 'my hosts.yml'"
-    assert "look at" not in screen
+    assert "[check:" not in screen
 
 
 def test_the_verdict_of_a_drill_that_failed(show: Show) -> None:
@@ -101,8 +101,9 @@ def test_the_verdict_of_a_drill_that_failed(show: Show) -> None:
     assert "your limit of 8 s is EXCEEDED" in answer(screen, "outage")
     assert answer(screen, "lost") == "YES: n3 is missing 1 of 32 acknowledged writes"
     assert answer(screen, "exits") == "n1 crashed: status 7"
-    assert answer(screen, "look at").startswith("writes-survive: the local data of n3 is missing")
-    assert "next: copy the nodes' data directories" in answer(screen, "look at")
+    assert answer(screen, "failed").startswith("the local data of n3 is missing")
+    assert "[check: writes-survive] next: " in answer(screen, "failed")
+    assert "next: copy the nodes' data directories" in answer(screen, "failed")
 
 
 def test_unknown_results_are_shown_as_unknown(show: Show) -> None:
@@ -113,14 +114,15 @@ def test_unknown_results_are_shown_as_unknown(show: Show) -> None:
     assert answer(screen, "expected").endswith("because observation ended first")
     assert answer(screen, "outage").startswith("not known")
     assert answer(screen, "exits").startswith("n1 exited, but it is not known whether cleanly: ")
-    assert answer(screen, "look at").startswith("evidence: too few stops: 1 ")
+    assert answer(screen, "missing").startswith("too few stops: 1 ")
+    assert "[check: evidence]" in answer(screen, "missing")
 
 
 def test_a_leader_that_was_back_too_early_is_named(show: Show) -> None:
     story = Story().running().drill("leader-moves").stop("n1").let(1).start("n1").let(1)
     screen = show(story.end())
     assert answer(screen, "failover") == "none: n1 came back before another node was elected"
-    assert "failover not exercised" in answer(screen, "look at")
+    assert "failover not exercised" in " ".join(screen.partition("\nmissing   ")[2].split())
 
 
 def test_the_page_of_a_run_is_named_once_it_is_there(show: Show, tmp_path: Path) -> None:
@@ -177,7 +179,7 @@ def test_long_names_seven_nodes_and_many_groups_fit(show: Show, drills: int) -> 
     for argv in ((), ("raftfleet", "drill", *extra), ("raftfleet", "drill", "x" * 150)):
         screen = show(story, *argv, folder=folder)
         assert str(folder) in screen
-        assert "look at   writes-survive: " in screen
+        assert "[check: writes-survive]" in answer(screen, "failed")
         assert ("prints it" in screen) == (len(argv) > 3)
     assert (" more: raftfleet analyze" in screen) or drills == 1
 
@@ -198,6 +200,6 @@ def test_a_shortened_finding_keeps_the_fault_that_explains_it(show: Show) -> Non
     nodes = [f"n{number}-{'replica' * 7}" for number in range(3)]
     story = Story(nodes).running().everybody_listed().drill("node-list-complete")
     story.fault("clock-jump", nodes[0], clock_ahead=3600).peers(nodes[1], *nodes[1:]).let(60)
-    screen = answer(show(story.undo("clock-jump", nodes[0]).end()), "look at")
+    screen = answer(show(story.undo("clock-jump", nodes[0]).end()), "failed")
     assert "…" in screen
     assert f"while the clock of {nodes[0]} was an hour ahead" in screen

@@ -103,8 +103,14 @@ def _local_path(arguments: Mapping[str, Any], source: str, context: ModuleContex
         )
     target = dest.joinpath(*parts)
     if not target.parent.resolve().is_relative_to(dest.resolve()):
+        link = next(
+            directory
+            for directory in reversed(target.parents)
+            if directory.is_relative_to(dest)
+            and not directory.resolve().is_relative_to(dest.resolve())
+        )
         raise TaskError(
-            f"cannot save {target}: a symlink in that path points outside of {dest}",
+            f"cannot save {target}: the symlink {link} points outside of {dest}",
             hint="fetch does not write outside `dest`. Remove the symlink on the controller, or "
             "choose another `dest`",
         )

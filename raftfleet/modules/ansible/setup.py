@@ -11,6 +11,7 @@ from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.modules.on_host import OnHost, failure_reason
 from raftfleet.playbook.module import Argument, Result
 from raftfleet.transport import CONNECTION_VARIABLES
+from raftfleet.transport.capture import CAP
 
 from .facts import choose_snippets, read_facts, script
 
@@ -68,7 +69,10 @@ class Setup(TaskModule):
         )
         outcome = OnHost(context).run(line)
         if not outcome.ok or outcome.truncated:
-            reason = "the output is too large" if outcome.truncated else failure_reason(outcome)
+            too_large = (
+                f"the output is larger than {CAP // 2**20} MiB, the most that raftfleet captures"
+            )
+            reason = too_large if outcome.truncated else failure_reason(outcome)
             raise TaskError(
                 f"cannot gather facts: {reason}",
                 hint="check the error on the host, or gather fewer facts with "

@@ -56,7 +56,7 @@ class JetstreamClient(MessagingClient):
     def _in_range(self, name: str, *, default: int, most: int) -> int:
         if not 1 <= (value := self._settings.number(name, default)) <= most:
             hint = f"use a number from 1 to {most}"
-            raise invalid(self.target, f"the option `{name}` is {value}", hint)
+            raise invalid(self.target, f"the option `{name}` cannot be {value}", hint)
         return value
 
     def guarantees(self) -> Guarantees:

@@ -89,7 +89,7 @@ class KafkaClient(MessagingClient):
         )
         self._acks = settings.text("acks", "all").replace("-1", "all")
         if self._acks not in {"0", "1", "all"}:
-            raise invalid(target, f"the option `acks` is {self._acks!r}", "use 0, 1 or all")
+            raise invalid(target, f"the option `acks` cannot be {self._acks!r}", "use 0, 1 or all")
         self._idempotence = settings.flag("idempotence", default=self._acks == "all")
         if self._idempotence and self._acks != "all":
             raise invalid(
@@ -118,7 +118,7 @@ class KafkaClient(MessagingClient):
 
     def _count(self, name: str, default: int) -> int:
         if not (count := self._settings.number(name, default)):
-            raise invalid(self.target, f"the option `{name}` is 0", "use 1 or more")
+            raise invalid(self.target, f"the option `{name}` cannot be 0", "use 1 or more")
         return count
 
     def _count_or_inherited(self, name: str, default: int) -> int | None:

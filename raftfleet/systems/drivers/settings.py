@@ -136,14 +136,18 @@ class Settings:
         """Return the value of an option that is either true or false."""
         value = self.text(name, str(default)).lower()
         if value not in {"true", "yes", "1", "false", "no", "0"}:
-            raise invalid(self._target, f"the option `{name}` is {value!r}", "use true or false")
+            raise invalid(
+                self._target, f"the option `{name}` cannot be {value!r}", "use true or false"
+            )
         return value in {"true", "yes", "1"}
 
     def number(self, name: str, default: int) -> int:
         """Return the value of an option that is a non-negative integer."""
         value = self.text(name, str(default))
         if not value.isdecimal():
-            raise invalid(self._target, f"the option `{name}` is {value!r}", "use a whole number")
+            raise invalid(
+                self._target, f"the option `{name}` cannot be {value!r}", "use a whole number"
+            )
         return int(value)
 
     def server_name(self, host: str) -> str:

@@ -47,6 +47,22 @@ _FLEXIBLE: Final = (_FETCH, _DESCRIBE_QUORUM)
 
 _NOT_LEADER_OR_FOLLOWER: Final = 6
 _CLUSTER_AUTHORIZATION_FAILED: Final = 31
+_ERROR_NAMES: Final = {
+    -1: "UNKNOWN_SERVER_ERROR",
+    3: "UNKNOWN_TOPIC_OR_PARTITION",
+    5: "LEADER_NOT_AVAILABLE",
+    7: "REQUEST_TIMED_OUT",
+    8: "BROKER_NOT_AVAILABLE",
+    35: "UNSUPPORTED_VERSION",
+    41: "NOT_CONTROLLER",
+    42: "INVALID_REQUEST",
+    74: "FENCED_LEADER_EPOCH",
+    75: "UNKNOWN_LEADER_EPOCH",
+    94: "INCONSISTENT_VOTER_SET",
+    100: "UNKNOWN_TOPIC_ID",
+    104: "INCONSISTENT_CLUSTER_ID",
+}
+"""Kafka's names for the error codes that a request for the state of the quorum can return."""
 _METADATA_TOPIC: Final = b"__cluster_metadata"
 _METADATA_TOPIC_ID: Final = pack("qq", 0, 1)
 _ONE, _NONE, _NO_TAGS = b"\x02", b"\x01", b"\x00"  # flexible lengths are stored plus one
@@ -223,8 +239,9 @@ def _check(error: int, request: str, *, only_denial: bool = False) -> None:
             hint="allow the operations Describe and ClusterAction on the cluster for the user in `kafka_user`",
         )
     if error and not only_denial:
+        name = _ERROR_NAMES.get(error, "see the error codes in Kafka's protocol guide")
         raise AccessError(
-            f"the controller returned Kafka error {error} for a {request} request. See the controller's log, and the error codes in Kafka's protocol guide"
+            f"the Kafka controller returned error {error} ({name}) for a {request} request. Check the Kafka controller's log"
         )
 
 

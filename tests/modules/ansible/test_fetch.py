@@ -93,7 +93,8 @@ def test_links_out_of_the_destination_are_refused(
     (tmp_path / "got").mkdir()
     (tmp_path / "elsewhere").mkdir()
     (tmp_path / "got/h1").symlink_to(tmp_path / "elsewhere")
-    assert "points outside" in bench.failure("fetch", src=str(source), dest=f"{tmp_path}/got")
+    failure = bench.failure("fetch", src=str(source), dest=f"{tmp_path}/got")
+    assert f"the symlink {tmp_path}/got/h1 points outside" in failure
     assert list((tmp_path / "elsewhere").iterdir()) == []
 
 

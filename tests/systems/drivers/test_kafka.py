@@ -77,10 +77,10 @@ def test_the_defaults_are_safe() -> None:
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ({"acks": 2}, "`acks` is '2'"),
+        ({"acks": 2}, "`acks` cannot be '2'"),
         ({"acks": 1, "idempotence": True}, "cannot use `acks: 1`"),
-        ({"partitions": 0}, "`partitions` is 0"),
-        ({"replicas": "many"}, "`replicas` is 'many'"),
+        ({"partitions": 0}, "`partitions` cannot be 0"),
+        ({"replicas": "many"}, "`replicas` cannot be 'many'"),
         ({"replicas": 2, "min_insync_replicas": 3}, "only 2 `replicas`"),
         ({"ack": 1}, "no option `ack`"),
         ({"topic": "orders"}, "`topic` is not a mapping"),

@@ -331,7 +331,7 @@ def _ipsubnet(value: Any, query: Any = "", index: Any = None) -> Any:
     if prefix < current_prefix:
         if index is None:
             raise ValueError(
-                rf"`ipsubnet`: {parsed.network} has no subnets of size \. A "
+                f"`ipsubnet`: {parsed.network} has no subnets of size /{prefix}. A "
                 f"subnet's prefix length must be at least {current_prefix}"
             )
         return str(parsed.network.supernet(new_prefix=prefix)) if int(index) == 0 else False
