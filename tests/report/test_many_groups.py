@@ -43,7 +43,8 @@ def test_the_verdict_counts_the_failovers_and_names_the_failed_ones(run: Run) ->
 
 def test_a_finding_for_many_groups_is_reported_once(run: Run) -> None:
     (finding,) = (f for f in run[0].drills[0].of(Severity.VIOLATION) if f.check == "leader-moves")
-    assert finding.message.startswith("in 3 Raft groups, for example: queue-11: no leader")
+    assert finding.message.startswith("in 3 Raft groups, for example: no leader was elected")
+    assert "(Raft group `queue-11`, " in finding.message
     assert finding.message.endswith("The others are queue-21, queue-31")
 
 
