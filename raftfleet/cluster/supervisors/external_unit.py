@@ -38,6 +38,9 @@ class ExternalUnit(ExternalSupervisor):
 
     variable = "raft_service"
     only_root = True
+    # A start waits until the unit has stopped. After a kill, its ExecStop= command or a remaining
+    # process can last until systemd's stop timeout of 90 s.
+    starts_within = 120.0
     no_output = "add the login user to the Unix group systemd-journal on the host: usermod -aG systemd-journal USER"
     functions = Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
 

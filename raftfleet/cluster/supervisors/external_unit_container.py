@@ -22,8 +22,6 @@ __all__ = ["ExternalUnitContainer"]
 class ExternalUnitContainer(ExternalUnit):
     """Controls a node that runs in a container, which in turn is started by a systemd unit."""
 
-    # The previous container's client can last until systemd's stop timeout of 90 s.
-    starts_within = 120.0
     functions = (
         ExternalContainer.functions
         + ExternalUnit.functions
