@@ -50,9 +50,9 @@ jobs:
         with:
           python-version: "3.13"
       - run: make .venv/.dev
-      # Nodes run only on Linux, so this selects the tests that start none.
+      # Nodes run only on Linux, so this selects tests that start none. On macOS, raftfleet does not fork.
       - name: Test the controller
         run: >-
-          .venv/bin/python -m pytest -n 3 -m quick
+          .venv/bin/python -m pytest -n 3 -m quick --ignore tests/checks/test_parallel.py
           tests/analysis tests/checks tests/compatibility tests/inventory tests/journal
           tests/playbook/syntax tests/playbook/templating tests/reference tests/report

@@ -115,6 +115,9 @@ def _describe(value: Any) -> dict[str, Any]:
     """Return the parts of a class or function that calling code depends on."""
     description: dict[str, Any] = {"members": _members(value), "parameters": _parameters(value)}
     if inspect.isclass(value) and issubclass(value, enum.Enum):
+        description[
+            "parameters"
+        ] = []  # they are those of the standard library, and vary by version
         description["values"] = {name: member.value for name, member in value.__members__.items()}
     # Adapters and modules override methods, so they repeat the keyword-only parameter names.
     keywords = [
