@@ -112,7 +112,7 @@ def _reset_glibc_signals() -> None:
     refuses to change them, so this uses the system call directly.
     """
     number = _RT_SIGACTION.get(os.uname().machine)
-    if number is None:
+    if number is None or sys.platform != "linux":
         return
     default = ctypes.create_string_buffer(64)  # a struct sigaction of zeros is SIG_DFL
     libc = ctypes.CDLL(None, use_errno=True)
