@@ -14,5 +14,6 @@ recommendations:
       host then loses power
     trade_off: a partition with only one in-sync replica refuses messages with acks=all, so topics need three replicas
     how: >-
-      set it in server.properties or with kafka-configs.sh. Try that on a test cluster first: after a change at run time, nodes
-      of Kafka 4.1.0 can fail to restart (see docs/products/kafka.md)
+      set it in server.properties, and restart one broker at a time. A cluster that was created with Kafka 4.1 or later ignores
+      that change and needs `kafka-configs.sh --entity-type brokers --entity-default`. Try that command on a test cluster
+      first, because nodes of Kafka 4.1.0 can fail to restart afterwards (see docs/products/kafka.md)
