@@ -184,11 +184,12 @@ def _epochs(window: DrillFacts, *, of_terms: bool) -> Iterator[tuple[View, _Epoc
 
 
 def _late_rollbacks(window: DrillFacts) -> dict[tuple[str, str], list[float]]:
-    """Return the times at which followers legitimately undid applied entries after a failover.
+    """Map each (node, Raft group) to the times at which its applied index was allowed to decrease.
 
-    The keys are (node, Raft group). In some products, a follower learns the new term first and only
-    then discards the old leader's entries. It is allowed one such rollback in each term that began
-    during the drill. A rollback can take several steps, and ends when the applied index increases.
+    Products with asynchronous replication discard entries of the old leader after a failover, and
+    can do so some time after they report the new term. A follower is allowed one such rollback in
+    each term that began during the drill. A rollback can take several steps, and ends when the
+    applied index increases.
     """
     rollbacks: dict[tuple[str, str], list[float]] = {}
     if not (window.cluster and window.cluster.discards_late):

@@ -44,5 +44,7 @@ def describe_write_rate(rate: WriteRate) -> str:
         return f"{text}; {rate.reason}" if rate.reason else text
     text = f"SHORTFALL: {text}; {_BOTTLENECKS[rate.bottleneck]}{rate.reason}"
     if rate.unavailable:
-        return f"{text}; each write took a thread, because {rate.unavailable}"
+        return (
+            f"{text}; raftfleet could not use its faster way to write, because {rate.unavailable}"
+        )
     return text + _NEXT_STEPS.get(rate.bottleneck, "")

@@ -88,7 +88,7 @@ def _tenant_name(message: bytes) -> str:
     size = int.from_bytes(content[:8], "little")
     if len(content) < 8 + size or size > _LONGEST_NAME:
         raise AccessError(
-            f"cannot read back the drill's writes, which are stored as tenants: RobustMQ's ListTenant returned a malformed tenant: {content[:40]!r}"
+            f"the drill's writes cannot be read back, because RobustMQ's ListTenant call returned a malformed tenant ({content[:40]!r})"
         )
     return content[8 : 8 + size].decode("utf-8", "replace")
 
