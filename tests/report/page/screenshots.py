@@ -1,4 +1,4 @@
-"""Generate the screenshots of the HTML report and the terminal for the docs.
+"""Generate the pictures in docs/images from drills on real etcd. This needs root.
 
 make screenshots
 """
@@ -6,81 +6,82 @@ make screenshots
 from __future__ import annotations
 
 import html
-import io
 import re
 import tempfile
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from msgspec.structs import replace
-
-from raftfleet.checks import judge
-from raftfleet.journal import Journal, read_journal
-from raftfleet.journal.events import ClusterDescribed, Event
-from raftfleet.report.page import run_page
-from raftfleet.report.terminal import Terminal
-from raftfleet.report.verdict_screen import show_verdict_screen
-from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.errors import ExitCode
+from tests.e2e.conftest import REPOSITORY, Fleet, shipped_fleet
 
 from .browser import offline_browser
 
-REPOSITORY = Path(__file__).parents[3]
-RUN = REPOSITORY / "tests" / "compatibility" / "run"
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
 IMAGES = REPOSITORY / "docs" / "images"
-
-
-SCREEN = """<meta charset="utf-8"><pre style="margin: 0; padding: 20px 24px; width: max-content;
-font: 15px/1.45 'DejaVu Sans Mono', monospace; background: #16191d; color: #e4e6e8">%s</pre>"""
+COLUMNS, CELL, LINE, MARGIN = 80, 8.4, 19, 18
 STYLES = {
-    "1": "font-weight: bold",
-    "2": "opacity: .6",
-    "31": "color: #ff7b72",
-    "32": "color: #56d364",
-    "33": "color: #e3b341",
+    "1": 'font-weight="bold"',
+    "2": 'fill="#8b949e"',
+    "31": 'fill="#ff7b72"',
+    "32": 'fill="#56d364"',
+    "33": 'fill="#e3b341"',
 }
+_STYLED = re.compile(r"((?:\x1b\[[1-9]\d*m)+)(.*?)\x1b\[0m")
 
 
-def screen(text: str) -> str:
-    """Return what a terminal shows as a page."""
+def terminal_svg(text: str) -> str:
+    """Return an SVG picture of a terminal that shows a text with ANSI colours."""
 
     def styled(found: re.Match[str]) -> str:
-        codes = re.findall(r"\d+", found[1])
-        return f'<span style="{"; ".join(STYLES[code] for code in codes)}">{found[2]}</span>'
+        attributes = " ".join(STYLES[code] for code in re.findall(r"\d+", found[1]))
+        return f"<tspan {attributes}>{found[2]}</tspan>"
 
-    shown = html.escape(text.strip("\n"))
-    return SCREEN % re.sub(r"((?:\x1b\[[1-9]\d*m)+)(.*?)\x1b\[0m", styled, shown)
+    lines = html.escape(text.strip("\n")).splitlines()
+    rows = "".join(
+        f'<text x="{MARGIN}" y="{MARGIN + LINE * number - 5}" xml:space="preserve">'
+        f"{_STYLED.sub(styled, line)}</text>\n"
+        for number, line in enumerate(lines, 1)
+    )
+    width, height = round(COLUMNS * CELL) + 2 * MARGIN + 8, LINE * len(lines) + 2 * MARGIN
+    return (
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
+        f'viewBox="0 0 {width} {height}" font-size="14" fill="#e4e6e8" '
+        "font-family=\"Menlo, Consolas, 'DejaVu Sans Mono', monospace\">\n"
+        f'<rect width="100%" height="100%" rx="8" fill="#16191d"/>\n{rows}</svg>\n'
+    )
 
 
-def marked_as_simulated(event: Event) -> Event:
-    """The run used the simulator, which the release that stored it did not record."""
-    if isinstance(event, ClusterDescribed):
-        return replace(event, simulated=tuple(node.name for node in event.nodes))
-    return event
+def demo_output(folder: Path) -> str:
+    output = Fleet("demo-etcd", folder, folder).run("demo", "etcd", "--color", "always")
+    assert output.code == ExitCode.PASSED, output.text
+    return "\x1b[2m$\x1b[0m \x1b[1mraftfleet demo etcd\x1b[0m\n" + output.text
+
+
+def reports(folder: Path) -> Iterator[tuple[str, Path]]:
+    """Run the tutorial's passing and failing drill. Yield each picture's name and its report."""
+    for name, timeout, code in (
+        ("report-light", 1000, ExitCode.PASSED),
+        ("report-failed", 5000, ExitCode.DRILL_FAILED),
+    ):
+        with shipped_fleet(folder, "etcd", systemd=False, etcd_election_timeout=timeout) as etcd:
+            output = etcd.run("drill", "crash", "-i", "hosts.yml", "--max-failover", "4s")
+        assert output.code == code, output.text
+        yield name, (etcd.runs / "latest/report.html").resolve()
 
 
 def main() -> None:
-    """Write a picture of the same run: on the terminal, and its page for light and dark screens."""
-    IMAGES.mkdir(exist_ok=True)
-    journal = Journal(tuple(map(marked_as_simulated, read_journal(RUN).events)))
-    glance = summarize_verdict(judge(journal), journal)
-    shown = io.StringIO()
-    show_verdict_screen(
-        Terminal(shown, colour=True), glance, Path("runs", glance.run, "report.html")
-    )
-    with tempfile.TemporaryDirectory() as folder, offline_browser() as browser:
-        page = Path(folder) / "report.html"
-        page.write_text(run_page(judge(journal), journal))
-        tab = browser.new_page(device_scale_factor=1.5)
-        tab.set_content(screen(shown.getvalue()))
-        tab.locator("pre").screenshot(path=IMAGES / "terminal.png")
-        for scheme in ("light", "dark"):
-            tab = browser.new_page(
-                viewport={"width": 1200, "height": 1200},
-                color_scheme=scheme,
-                device_scale_factor=1.5,
-            )
-            tab.goto(page.as_uri())
-            tab.locator(".plot .leaderless").first.hover()
-            tab.screenshot(path=IMAGES / f"report-{scheme}.png")
+    with tempfile.TemporaryDirectory() as folder:
+        (IMAGES / "demo.svg").write_text(terminal_svg(demo_output(Path(folder))))
+        pages = dict(reports(Path(folder)))
+        with offline_browser() as browser:
+            for name, page in pages.items():
+                size = {"width": 1200, "height": 1130 if name == "report-failed" else 900}
+                tab = browser.new_page(viewport=size, color_scheme="light", device_scale_factor=1.5)
+                tab.goto(page.as_uri())
+                tab.locator(".plot .leaderless").first.hover()
+                tab.screenshot(path=IMAGES / f"{name}.png")
 
 
 if __name__ == "__main__":
