@@ -1,0 +1,56 @@
+"""The commands of the README work, as they are read from that page."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from tests.requirements import need
+
+from .conftest import REPOSITORY, SOAK, only_in_soak
+from .daemon import Serving
+from .pages import commands, execute, start, with_options
+from .test_attach import allow, documented_rights, members  # noqa: F401 - a fixture
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from .conftest import Fleet
+
+MAKE_DEMO, MAKE_TEST, INSTALL, DEMO, INIT, PLAN, DRILL, VALIDATE, SERVE = commands("README.md")
+
+
+def test_the_make_targets_run_the_demo_and_the_tests() -> None:
+    """The commands are only printed: `make test` would run this test again."""
+    assert "raftfleet demo etcd" in execute(with_options(MAKE_DEMO, "-n"), REPOSITORY).text
+    assert "pytest" in execute(with_options(MAKE_TEST, "-n"), REPOSITORY).text
+
+
+@only_in_soak
+def test_the_installed_package_has_the_files_of_the_demo(tmp_path: Path) -> None:
+    """The demo ends after it has read its inventory. test_tutorial.py runs its drills."""
+    need("pipx")
+    binaries = tmp_path / "bin"
+    execute(INSTALL, REPOSITORY, PIPX_HOME=str(tmp_path / "pipx"), PIPX_BIN_DIR=str(binaries))
+    demo = with_options(f"{binaries}/{DEMO}", "-e etcd_binary=./missing  # exits with 5")
+    assert "this machine is missing `./missing`" in execute(demo, tmp_path).text
+
+
+@pytest.mark.hosts
+def test_an_existing_cluster_is_drilled_validated_and_monitored(members: Fleet) -> None:  # noqa: F811
+    """Only the soak runs the drills of `validate`. Otherwise that command runs with `--plan`."""
+    allow(members, documented_rights())
+    folder = members.folder
+    execute(INIT.replace("node", "n"), folder)
+    execute(PLAN, folder)
+    assert "verdict: PASS  crash on etcd" in execute(DRILL, folder).text
+    validation = execute(VALIDATE if SOAK else with_options(VALIDATE, "--plan"), folder)
+    assert "isolate-leader" in validation.text
+    with start(with_options(SERVE, "--listen 127.0.0.1:0"), folder) as process:
+        try:
+            server = Serving(process)
+            assert "raftfleet_" in server.get("/metrics")[1]
+            server.end()
+        finally:
+            process.kill()

@@ -1,0 +1,111 @@
+"""The commands of docs/tutorial.md work, as they are read from that page."""
+
+from __future__ import annotations
+
+import math
+import os
+import re
+from typing import TYPE_CHECKING
+
+import pytest
+
+from raftfleet import sandbox
+from raftfleet.journal import read_journal
+from tests.grafana.test_dashboard import FILLED, QUERIES, silent
+from tests.metrics.servers import prometheus, promtool
+from tests.requirements import PACKAGES, need, need_hosts
+from tests.simulator.processes import free_ports
+
+from .pages import commands, execute
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from .pages import Result
+
+pytestmark = pytest.mark.hosts
+
+NAME = f"tutorial-{os.getpid()}"
+NOT_IN_A_DEMO = {
+    "Writes: Outages: C",  # the tutorial sets no outage limit
+    "Writes: Write latency: B",  # and no latency limit
+    "Writes: Outage through client endpoints: A",  # the demo has no endpoint
+    "Writes: Stalls of producers and consumers: A",  # and sends no messages
+    "Writes: Lost, duplicated and reordered messages: A",
+    "annotation Faults",  # the demo pauses and partitions nothing
+    "annotation Simulated",
+}
+
+APT, INSTALL, *TUTORIAL = (
+    command.replace("tutorial", NAME) for command in commands("docs/tutorial.md")
+)
+
+
+@pytest.fixture(scope="module")
+def tutorial(tmp_path_factory: pytest.TempPathFactory) -> list[Result]:
+    """The results of the tutorial's commands after the installation."""
+    need_hosts()
+    need("etcd")
+    folder = tmp_path_factory.mktemp("tutorial")
+    try:
+        results = [execute(command, folder) for command in TUTORIAL]
+        assert not sandbox.exists(NAME)
+    finally:
+        sandbox.down(NAME)
+    return results
+
+
+def test_the_demo_is_compact_names_its_targets_and_suggests_commands(
+    tutorial: list[Result],
+) -> None:
+    demo = tutorial[0]
+    assert "verdict: PASS  7 drills (7 pass) on etcd" in demo.text
+    assert re.findall(r"^\[(\d)/7\] (?:Crash|Drill)", demo.text, re.MULTILINE) == list("1234567")
+    assert "TASK" not in demo.text
+    rows = re.findall(r"^(\S+) +(leader|follower|all) n\w+ +pass ", demo.text, re.MULTILINE)
+    assert rows[:4] == [  # on a busy machine, longer results can displace the last rows
+        ("crash", "leader"),
+        ("a-remove", "leader"),
+        ("b-rejoin", "follower"),
+        ("d-rolling", "all"),
+    ]
+    assert f"raftfleet drill crash -i .raftfleet/{NAME}.yml\n" in demo.text
+
+
+def test_the_drill_fails_with_a_recommendation_and_passes_after_the_fix(
+    tutorial: list[Result],
+) -> None:
+    failed, fixed = (result for result in tutorial if "--max-failover" in result.command)
+    assert "your limit of 4 s is EXCEEDED" in failed.unwrapped
+    assert "recommend change `--election-timeout`" in failed.unwrapped
+    assert "--election-timeout" in (failed.run / "report.html").read_text()
+    assert "your limit of 4 s is met" in fixed.unwrapped
+
+
+def test_the_dashboard_has_data_after_the_demo_and_the_failed_drill(
+    tutorial: list[Result], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    demo, failed = (
+        tutorial[0],
+        next(result for result in tutorial if "exits with" in result.command),
+    )
+    for run in (demo.run, failed.run):
+        promtool("tsdb", "create-blocks-from", "openmetrics", run / "metrics.om", tmp_path / "data")
+    for name, value in {"$cluster": NAME, "$drill": ".+", "$group": ".+"}.items():
+        monkeypatch.setitem(FILLED, name, value)
+    start, end = read_journal(demo.run).events[0].wall, read_journal(failed.run).events[-1].wall
+    with prometheus(tmp_path, free_ports(1)) as server:
+
+        def has_data(expression: str) -> bool:
+            found = server.range(expression, start, end + 1)
+            return any(
+                not math.isnan(value) for series in found.values() for value in series.values()
+            )
+
+        assert set(silent(has_data, QUERIES)) == NOT_IN_A_DEMO
+
+
+def test_the_tutorial_installs_the_packages_that_the_demo_needs() -> None:
+    needed = {package for program in ("etcd", "sshd", "ip", "nft") for package in PACKAGES[program]}
+    assert needed <= set(APT.split())
+    assert INSTALL in commands("README.md"), "test_readme.py runs this command"
