@@ -1,4 +1,4 @@
-"""Sandbox clusters of RabbitMQ from conda-forge."""
+"""Sandbox clusters of RabbitMQ from conda-forge, and command lines for RabbitMQ's own tools."""
 
 from __future__ import annotations
 
@@ -34,3 +34,12 @@ def rabbitmq_fleet(folder: Path, **variables: object) -> Iterator[Fleet]:
     variables = {"rabbitmq_prefix": rabbitmq_prefix(), **variables}
     with shipped_fleet(folder, "rabbitmq", systemd=True, **variables) as fleet:
         yield fleet
+
+
+def command_line(command: str) -> str:
+    """Return the shell command that runs a CLI tool, such as `rabbitmqctl status`, on a host."""
+    prefix = rabbitmq_prefix()
+    return (
+        f"HOME=/var/lib/rabbitmq PATH={prefix}/lib/rabbitmq/sbin:{prefix}/bin:$PATH LANG=C.UTF-8 "
+        f"RABBITMQ_CONF_ENV_FILE=/etc/rabbitmq/rabbitmq-env.conf {command}"
+    )
