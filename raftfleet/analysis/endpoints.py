@@ -42,6 +42,8 @@ IN_A_ROW: Final = 10
 
 A single success proves little, because a load balancer may still use a bad server for some requests.
 """
+_STILL_FAILING: Final = 50
+"""This many failed writes in a row show that an endpoint is down, despite earlier observation gaps."""
 _SHORTEST: Final = 0.3
 """A shorter gap between acknowledged writes counts as an outage only if a write failed in it."""
 _LATE: Final = 0.1
@@ -81,7 +83,8 @@ class FailedRecovery(Record, frozen=True):
         failed: The number of their writes and reads that failed during the wait.
         sent: The number of writes that they sent during the wait.
         observed: False if, for much of the wait, the controller was stalled or disconnected, or
-            the drill had taken down the host from which the clients connect (`via`).
+            the drill had taken down the host from which the clients connect (`via`). It is true
+            regardless if the endpoint was seen to keep failing at the end of the wait.
     """
 
     t: float
@@ -360,6 +363,7 @@ class _Endpoint:
 
         failures = list(filter(is_counted, self._failures))
         unobserved = total(within(self._unobserved, wait.since, wait.t))
+        still_failing = any(self._still_failing(connection, wait) for connection in failing)
         return FailedRecovery(
             t=wait.t,
             timeout=wait.timeout,
@@ -368,8 +372,18 @@ class _Endpoint:
             failed=len(failures),
             sent=sum(map(is_counted, self._writes)),
             error=failures[-1].reason if failures else "",
-            observed=unobserved < wait.timeout / 2 and not self._window.holes,
+            observed=(unobserved < wait.timeout / 2 or still_failing) and not self._window.holes,
         )
+
+    def _still_failing(self, connection: str, wait: ev.EndpointAwaited) -> bool:
+        """Return whether a writer's last observed writes in the second half of a wait all failed."""
+        outcomes = [
+            write.outcome
+            for write in self._of(ev.EndpointWrite, connection)
+            if (wait.since + wait.t) / 2 <= write.sent <= wait.t
+            and (write.outcome == "ok" or not within(self._unobserved, write.sent, write.t))
+        ][-_STILL_FAILING:]
+        return len(outcomes) == _STILL_FAILING and "ok" not in outcomes
 
     def _losses(self, missing: Iterable[str], allowed: AllowedLosses) -> tuple[int, int, float]:
         """Split an endpoint's ``missing`` keys into forbidden losses and allowed losses.

@@ -114,6 +114,19 @@ def test_a_stalled_controller_is_not_blamed_on_the_endpoint(ask: Ask) -> None:
     assert finding.severity is Severity.GAP
 
 
+@pytest.mark.parametrize(("seconds", "severity"), [(6, Severity.VIOLATION), (2, Severity.GAP)])
+def test_a_stalled_controller_does_not_excuse_an_endpoint_that_keeps_failing(
+    ask: Ask, seconds: int, severity: Severity
+) -> None:
+    drill = started()
+    since = drill.story.now
+    drill.story.let(10)
+    drill.run(0.1, late=10).run(seconds, *BOTH)
+    drill.record(ev.EndpointAwaited, since=since, timeout=10.0 + seconds)
+    (finding,) = ask("endpoints", drill.end())
+    assert finding.severity is severity
+
+
 def test_a_pause_of_the_writers_is_no_outage(ask: Ask) -> None:
     drill = started(outage=1).writers(ev.EndpointWriterStopped)
     drill.story.let(5)
