@@ -183,9 +183,10 @@ class Daemon:
         self._stopping = True
         self._wake()
 
-    def run(self) -> ExitCode:
+    def run(self, on_ready: Callable[[], None] = lambda: None) -> ExitCode:
         """Run drills as they come due until a signal arrives, and return the exit code.
 
+        ``on_ready`` is called first, as soon as the daemon handles signals.
         The exit code is 130 if the signal interrupted a drill, and 0 if it arrived between drills.
         """
         previous_handlers = {
@@ -193,6 +194,7 @@ class Daemon:
         }
         previous_handlers[signal.SIGHUP] = signal.signal(signal.SIGHUP, self._on_hangup)
         try:
+            on_ready()
             while not self._stopping:
                 wall = self._clock.wall()
                 self._queue_due(wall)

@@ -253,13 +253,16 @@ class _Server:
         """Serve until a signal arrives, and return the exit code."""
         host, port, *_ = self._listener.getsockname()
         scheme = "https" if self._files.web.tls else "http"
+
+        def start() -> None:
+            _log.info("listening", extra={"url": f"{scheme}://{Address(host, port)}/metrics"})
+            self._monitor.start()
+            for name, at in self._daemon.timetable.due.items():
+                _log.info("schedule", extra={"schedule": name, "next": _utc(at)})
+
         try:
             with self._http:
-                _log.info("listening", extra={"url": f"{scheme}://{Address(host, port)}/metrics"})
-                self._monitor.start()
-                for name, at in self._daemon.timetable.due.items():
-                    _log.info("schedule", extra={"schedule": name, "next": _utc(at)})
-                code = self._daemon.run()
+                code = self._daemon.run(start)
         finally:
             self._monitor.stop()
         _log.info("ended", extra={"exit_code": int(code)})

@@ -51,6 +51,6 @@ def test_an_existing_cluster_is_drilled_validated_and_monitored(members: Fleet) 
         try:
             server = Serving(process)
             assert "raftfleet_" in server.get("/metrics")[1]
-            server.end()
+            assert server.end() == 0
         finally:
             process.kill()

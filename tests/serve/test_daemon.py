@@ -126,6 +126,12 @@ def watched(scene: Scene, hours: int) -> None:
     assert scene.daemon.run() is ExitCode.PASSED
 
 
+def test_signals_are_handled_once_the_daemon_is_ready() -> None:
+    scene = Scene()
+    assert scene.daemon.run(lambda: signal.raise_signal(signal.SIGTERM)) is ExitCode.PASSED
+    assert not scene.ran
+
+
 def test_a_schedule_runs_at_its_slots(lines: io.StringIO) -> None:
     scene = Scene()
     assert scene.daemon.run() is ExitCode.PASSED
