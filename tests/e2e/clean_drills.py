@@ -8,14 +8,14 @@ from __future__ import annotations
 import os
 from collections import Counter
 from itertools import cycle, islice
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from raftfleet.errors import ExitCode
 from raftfleet.journal import read_journal
 from raftfleet.journal.messaging_events import DrainEnded
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Sequence
 
     from .conftest import Fleet
 
@@ -27,16 +27,10 @@ _VERDICTS: dict[int, str] = {
 }
 
 
-def check_clean_drills(
-    fleet: Fleet,
-    *options: str,
-    drills: Sequence[str] = DRILLS,
-    is_known_defect: Callable[[dict[str, Any]], bool] = lambda _finding: False,
-) -> None:
+def check_clean_drills(fleet: Fleet, *options: str, drills: Sequence[str] = DRILLS) -> None:
     """Run the drills in turn, print the count of each verdict, and fail unless all of them pass.
 
-    ``options`` are added to each command line. A drill may fail with findings for which
-    ``is_known_defect`` returns true, because they report a real defect of the product.
+    ``options`` are added to each command line.
     """
     count = int(os.environ.get("RAFTFLEET_CLEAN_DRILLS", len(drills)))
     verdicts: Counter[str] = Counter()
@@ -47,12 +41,7 @@ def check_clean_drills(
         verdict = _VERDICTS.get(output.code, f"exit code {output.code}")
         run = (fleet.runs / "latest").resolve()
         if output.code:
-            findings = fleet.summary()["findings"] if output.code in _VERDICTS else []
-            findings = [each for each in findings if each["severity"] in {"violation", "gap"}]
-            if findings and all(map(is_known_defect, findings)):
-                verdict += " (known defect)"
-            else:
-                alarms.append(f"{run}:\n{output.text[-3000:]}")
+            alarms.append(f"{run}:\n{output.text[-3000:]}")
         else:
             assert read_journal(run).of(DrainEnded), "the drill sent no messages"
         verdicts[verdict] += 1

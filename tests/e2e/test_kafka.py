@@ -40,6 +40,8 @@ CLEAN_DRILLS = (
     "isolate-follower -e seconds=8",
     "b-rejoin",
 )
+FAST_REFRESH = {"topic.metadata.refresh.interval.ms": 500, "metadata.max.age.ms": 900_000}
+"""Without this, the time of each consumer's next refresh decides when it leaves a deposed leader."""
 
 
 def messages(
@@ -84,10 +86,10 @@ def test_lost_messages_are_those_that_an_independent_consumer_misses(kafka: Flee
     assert (result["lost"], result["lost_as_configured"]) == (0, len(missing))
 
 
-@pytest.mark.parametrize("drill", ["crash", "isolate-leader"])
-def test_stalls_agree_with_an_independent_client(kafka: Fleet, drill: str) -> None:
-    # Otherwise the time of each consumer's next refresh decides when it leaves a deposed leader.
-    refresh = {"topic.metadata.refresh.interval.ms": 500, "metadata.max.age.ms": 900_000}
+@pytest.mark.parametrize(("drill", "refresh"), [("crash", {}), ("isolate-leader", FAST_REFRESH)])
+def test_stalls_agree_with_an_independent_client(
+    kafka: Fleet, drill: str, refresh: dict[str, int]
+) -> None:
     config = client_config(kafka)
     application = Application(config | refresh, f"orders-{drill}")
     with application.running():
