@@ -2,8 +2,8 @@
 
 A failover starts when the leader's process exits, or at the last contact with a paused or
 partitioned leader. It ends at the first poll in which a surviving node reports itself as leader
-in a higher term. Each Raft group is measured separately. A planned switchover is measured as a
-failover that starts with its request.
+in a higher term, unless that node steps down again before a majority follows it. Each Raft group
+is measured separately. A planned switchover is measured as a failover that starts with its request.
 """
 
 from __future__ import annotations
@@ -286,6 +286,7 @@ class _Tracker:
         self._coming = list(departures(window))
         self._pending: list[_PendingFailover] = []
         self._agreeing: list[int] = []
+        self._last_decided: dict[str, _PendingFailover] = {}
         self._leaders: dict[str, tuple[str, int]] = {}
         self._left: set[tuple[str, str]] = set()
         self._holes = [(hole.lo, hole.hi) for hole in window.holes]
@@ -364,6 +365,27 @@ class _Tracker:
                     pending.note(event.node, status)
             if status.role is Role.LEADER and status.term is not None:
                 self._claim(event, group, status.term, before)
+            elif status.role is not None and status.term is not None:
+                self._reopen(event, group, status.term)
+
+    def _reopen(self, event: ev.StatusSeen, group: str, term: int) -> None:
+        """Continue a failover if the successor stepped down at once, before a majority agreed on it."""
+        pending = self._last_decided.get(group)
+        for position in self._agreeing:
+            failover = self._changes.failovers[position]
+            if (
+                pending
+                and (failover.group, failover.old_term) == (group, pending.term)
+                and failover.new_leader == event.node
+                and term > (failover.new_term or 0)
+                and event.t - (failover.t or 0.0) < _POLL_GAP
+            ):
+                del self._changes.failovers[position]
+                self._agreeing = [n - (n > position) for n in self._agreeing if n != position]
+                self._pending.append(pending)
+                self._leaders[group] = (failover.victim, failover.old_term)
+                self._left.add((failover.victim, group))
+                return
 
     def _claim(self, event: ev.StatusSeen, group: str, term: int, before: ClusterState) -> None:
         old, old_term = self._leaders.get(group, ("", -1))
@@ -374,6 +396,7 @@ class _Tracker:
         for pending in [other for other in self._pending if other.group == group]:
             if self._decided(pending, event, term, before):
                 self._pending.remove(pending)
+                self._last_decided[group] = pending
         if vote < old_vote or (vote == old_vote and event.node != old):
             return
         untouched = (old, group) not in self._left and (

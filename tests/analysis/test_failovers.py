@@ -56,6 +56,16 @@ def test_each_group_has_its_own_time_and_its_own_leader(ask: Ask) -> None:
     assert [ask(name, journal) for name in EXPECTS] == [[], []]
 
 
+def test_a_successor_that_steps_down_at_once_does_not_end_the_failover(ask: Ask) -> None:
+    cluster = Story().running().drill(*EXPECTS).stop("n1").let(4)
+    cluster.say("n2", role=Role.LEADER, leader="n2", term=2).let(0.1)
+    cluster.say("n2", role=Role.FOLLOWER, leader=None, term=3).let(4)
+    journal = cluster.elect("n2", term=4).let(1).end().journal()
+    measured = failovers(journal)
+    assert {(failover.new_term, int(failover.elected.hi)) for failover in measured} == {(4, 8)}
+    assert ask("leader-moves", journal) == []
+
+
 def test_agreement_comes_after_the_election_and_needs_a_majority() -> None:
     cluster = story().stop("n1").let(4)
     cluster.say("n2", "data", role=Role.LEADER, leader="n2", term=2).let(0.5)
