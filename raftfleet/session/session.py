@@ -23,7 +23,6 @@ from raftfleet import __version__
 from raftfleet.clock import SystemClock
 from raftfleet.debug_log import internal_error_text, run_log
 from raftfleet.drills import DrillExtension
-from raftfleet.drills.misspelt_variables import check_settings, refuse_misspelt
 from raftfleet.drills.time_limits import LIMITS, named_limit
 from raftfleet.errors import (
     ExitCode,
@@ -665,9 +664,11 @@ class Session:
         """Reject or warn about misspelt variable names, if the playbooks act on the cluster."""
         if not any(map(_acts_on_cluster, playbooks)):
             return
+        from raftfleet.drills import misspelt_variables  # noqa: PLC0415 - only for clusters
+
         folders = [*self.options.ansible.role_paths, *project_settings(Path()).modules]
         hosts = self.fleet.hosts or self.inventory.hosts
-        for warning in check_settings(
+        for warning in misspelt_variables.check_settings(
             given, [host.variables for host in hosts.values()], playbooks, folders
         ):
             warn(warning)
@@ -677,7 +678,7 @@ class Session:
         self.probes.check()
         endpoints_of(self.fleet, self.connections)  # rejects invalid settings early
         self.messaging.selection()
-        warnings = refuse_misspelt(
+        warnings = misspelt_variables.refuse_misspelt(
             given,
             drills,
             system=self.fleet.system.name,

@@ -244,7 +244,7 @@ def test_the_pattern_may_be_a_template_over_extra_and_play_variables(stage: Stag
 
 
 def test_a_pattern_that_comes_out_empty_is_refused_with_its_place(stage: Stage) -> None:
-    with pytest.raises(SourceError, match=r"play.yml:1:3: hosts: must be a pattern"):
+    with pytest.raises(SourceError, match=r"play.yml:1:3: `hosts` must be a pattern"):
         stage.run("""
             - {hosts: "{{ nothing }}", vars: {nothing: ""}, tasks: [{say: never}]}
         """)
