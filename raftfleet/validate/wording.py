@@ -115,14 +115,24 @@ def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
         yield str(drill.outcome), drill.reason
         if drill.hint and not drill.accepted:
             yield "next", drill.hint
+        for message in _first_per_check(drill, Severity.VIOLATION):
+            if message != drill.reason:
+                yield "also failed", message
     for entry in drill.accepted:
         yield "accepted", f"until {entry.expires}: {entry.reason}"
     if drill.note:
         yield "note", drill.note
-    if drill.outcome is Outcome.PASSED and drill.final:
-        warnings = [p for p in drill.final.problems if p.severity is Severity.WARNING]
-        first = {problem.check: problem.message for problem in reversed(warnings)}
-        yield from (("warning", message) for message in reversed(first.values()))
+    if drill.outcome is Outcome.PASSED:
+        yield from (("warning", message) for message in _first_per_check(drill, Severity.WARNING))
+
+
+def _first_per_check(drill: DrillResult, severity: Severity) -> list[str]:
+    """Return each check's first message of this severity in the drill's final attempt."""
+    messages: dict[str, str] = {}
+    for problem in drill.final.problems if drill.final else ():
+        if problem.severity is severity:
+            messages.setdefault(problem.check, problem.message)
+    return list(messages.values())
 
 
 def scope(cluster: ClusterResult) -> str:

@@ -11,12 +11,14 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.checks import judge, judgement_json
+from raftfleet.checks import Severity, judge, judgement_json
 from raftfleet.journal import read_journal, write_summary
 from raftfleet.report import Terminal
 from raftfleet.report.page.all_runs import all_runs_page
+from raftfleet.validate.outcomes import AttemptResult, DrillResult, Outcome, Problem
 from raftfleet.validate.runner import Progress
 from raftfleet.validate.screen import ProgressDisplay
+from raftfleet.validate.wording import remarks
 
 if TYPE_CHECKING:
     from .conftest import Project
@@ -55,6 +57,23 @@ def test_the_plan_shows_drills_reasons_and_duration_and_runs_nothing(project: Pr
 def test_the_summary_fits_into_80_columns(mixed: Project) -> None:
     assert [line for line in mixed.text.splitlines() if len(line) > 80] == []
     assert re.search(r"crash +failed +\d\.\d-\d\.\d s +.* 1\n", mixed.text)
+
+
+def test_a_failed_drill_shows_one_violation_of_every_check() -> None:
+    problems = (
+        Problem("progress", Severity.VIOLATION, "the outage was too long"),
+        Problem("writes-survive", Severity.VIOLATION, "n1 lost a write"),
+        Problem("writes-survive", Severity.VIOLATION, "n2 lost a write"),
+        Problem("clean-log", Severity.WARNING, "n1 logged an error"),
+    )
+    attempt = AttemptResult(outcome=Outcome.FAILED, problems=problems)
+    drill = DrillResult(
+        drill="crash", outcome=Outcome.FAILED, reason=problems[0].message, attempts=(attempt,)
+    )
+    assert list(remarks(drill)) == [
+        ("failed", "the outage was too long"),
+        ("also failed", "n1 lost a write"),
+    ]
 
 
 def test_junit_has_a_case_for_each_drill_of_each_cluster(mixed: Project) -> None:
