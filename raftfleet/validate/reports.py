@@ -109,7 +109,8 @@ def _markdown_lines(result: Result) -> Iterator[str]:
             yield f"- {kind}: {escaped(wording.change_text(change))}"
         yield ""
     for cluster in result.clusters:
-        yield f"#### {escaped(f'{cluster.name} ({cluster.product})')}: {cluster.verdict.upper()}\n"
+        title = escaped(f"{cluster.name} ({cluster.product})")
+        yield f"#### {title}: {wording.cluster_verdict(cluster)}\n"
         yield from (f"- {escaped(text)}" for text in _details(cluster))
         yield ""
     yield from (f"{escaped(line)}\n" for line in wording.opt_in_lines(result.needs_opt_in))

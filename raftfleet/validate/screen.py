@@ -17,6 +17,7 @@ from .record import blocker
 from .wording import (
     OBJECTIVES,
     change_text,
+    cluster_verdict,
     duration,
     figures,
     headline,
@@ -215,7 +216,7 @@ def show_result(terminal: Terminal, result: Result, folder: Path) -> None:
 def _show_cluster(terminal: Terminal, cluster: ClusterResult) -> None:
     terminal.parts(
         (one_line(f"{cluster.name} ({cluster.product}):") + " ", "bold"),
-        (cluster.verdict.upper(), f"bold {_STYLES[cluster.verdict]}"),
+        (cluster_verdict(cluster), f"bold {_STYLES[cluster.verdict]}"),
     )
     ran = [drill for drill in cluster.drills if drill.final]
     rows = [(drill.drill, drill.label, *figures(drill.final)) for drill in ran]

@@ -6,7 +6,7 @@ import math
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.analysis.messaging.scope import MessagingScope, combined_scope
-from raftfleet.checks import Severity
+from raftfleet.checks import Severity, Verdict
 from raftfleet.journal.values import Interval
 from raftfleet.report.endpoint_lines import scope_text
 from raftfleet.report.text import duration_range
@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 __all__ = [
     "OBJECTIVES",
     "change_text",
+    "cluster_verdict",
     "duration",
     "figures",
     "headline",
@@ -133,6 +134,16 @@ def _first_per_check(drill: DrillResult, severity: Severity) -> list[str]:
         if problem.severity is severity:
             messages.setdefault(problem.check, problem.message)
     return list(messages.values())
+
+
+def cluster_verdict(cluster: ClusterResult) -> str:
+    """Return a cluster's verdict for reports, or "NOT DRILLED" if it passes without any drill.
+
+    That is the case for Sentinels, which hold no data and need no drill of their own.
+    """
+    if cluster.verdict is Verdict.PASS and not any(drill.final for drill in cluster.drills):
+        return "NOT DRILLED"
+    return cluster.verdict.upper()
 
 
 def scope(cluster: ClusterResult) -> str:

@@ -58,6 +58,7 @@ def test_a_coordinator_without_data_needs_no_drill_of_its_own(
     project.workers.change_plan = east_coordinates_west
     project.workers.inapplicable = {f"east {drill}" for drill in QUICK}
     assert project.validate("--plan", *words) == project.validate(*words) == code
+    assert f"east (toy 1.0): {'INCONCLUSIVE' if code else 'NOT DRILLED'}" in project.text
 
 
 @pytest.mark.parametrize(
