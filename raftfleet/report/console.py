@@ -160,6 +160,13 @@ class LiveConsole:
     def _settings(self, event: ev.SettingsDiffer | ev.UndoIncomplete) -> None:
         self._warning(event.text)
 
+    def _keys_removed(self, event: ev.WritesRemoved) -> None:
+        if event.left.count:
+            self._warning(
+                f"could not delete all test keys named {event.prefix}* ({event.left.count} left): "
+                "run `raftfleet heal` when the cluster accepts writes again"
+            )
+
     def _warning(self, text: str) -> None:
         if text not in self._warned:
             self._warned.add(text)
@@ -220,6 +227,7 @@ _VIEWS: dict[type[ev.Event], Callable[[LiveConsole, Any], None]] = {
     ev.TaskResult: LiveConsole._result,  # noqa: SLF001
     ev.SettingsDiffer: LiveConsole._settings,  # noqa: SLF001
     ev.UndoIncomplete: LiveConsole._settings,  # noqa: SLF001
+    ev.WritesRemoved: LiveConsole._keys_removed,  # noqa: SLF001
 }
 
 

@@ -31,6 +31,8 @@ class QuietConsole(LiveConsole):
             self._result(event)
         elif isinstance(event, ev.SettingsDiffer | ev.UndoIncomplete):
             self._settings(event)
+        elif isinstance(event, ev.WritesRemoved):
+            self._keys_removed(event)
 
     def recap(self) -> None:
         """Print the play recap, but only if a host failed or was unreachable."""

@@ -22,6 +22,8 @@ __all__ = ["WriteClient", "WriteResult", "write_timeout"]
 
 _MAX_REQUESTS = 3
 _REMOVERS = 6
+_STALLED_AFTER = 1.0
+"""A node counts as stalled if a deletion through it takes this many seconds and then fails."""
 
 
 def write_timeout(kind: str) -> float:
@@ -93,12 +95,20 @@ class WriteClient:
 
         ``keys`` maps each key to the kind of write that created it. Pass a different ``turn``
         number on a retry, so that each key is sent to a different node than before.
+
+        A node that stalls gets no further keys, because every key would wait for its own timeout.
         """
+        stalled: set[str] = set()
 
         def remove_key(item: tuple[str, str]) -> str | None:
             key, kind = item
-            via = vias[(crc32(key.encode()) + turn) % len(vias)]
+            usable = [via for via in vias if via not in stalled]
+            if not usable:
+                return None
+            via = usable[(crc32(key.encode()) + turn) % len(usable)]
             result = self.remove(via, kind, key, timeout=write_timeout(kind))
+            if result.outcome != "ok" and result.ended - result.sent >= _STALLED_AFTER:
+                stalled.add(via)
             return key if result.outcome == "ok" else None
 
         with ThreadPoolExecutor(_REMOVERS, "remove") as pool:

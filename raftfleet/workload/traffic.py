@@ -341,9 +341,12 @@ class Traffic:
         for _ in range(_REMOVE_ATTEMPTS):
             left = self.written.left
             live = self._live_vias()
-            if not left or not live or (self._stop.is_set() and not live):
+            if not left or not live:
                 break
-            self.written.forget(self._client.remove_all(left, live))
+            deleted = self._client.remove_all(left, live)
+            self.written.forget(deleted)
+            if self._stop.is_set() and not deleted:
+                break
         keys = sorted(self.written.left)
         if self.written.total:
             gone = self.written.total - len(keys)

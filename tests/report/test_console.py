@@ -7,7 +7,9 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from raftfleet.journal import events as ev
+from raftfleet.journal.values import MissingKeys
 from raftfleet.report import LiveConsole, Terminal
+from raftfleet.report.quiet_console import QuietConsole
 from raftfleet.testing.journal import Story
 
 if TYPE_CHECKING:
@@ -413,3 +415,14 @@ def test_a_diff_stands_before_its_result_and_not_in_it(
         "+new",
         'changed: [n1] => {"dest": "/etc/x"}',
     ]
+
+
+@pytest.mark.parametrize("kind", [LiveConsole, QuietConsole])
+def test_keys_that_stay_in_the_cluster_cause_a_warning(
+    paper: io.StringIO, terminal: Terminal, kind: type[LiveConsole]
+) -> None:
+    console = kind(terminal)
+    console(ev.WritesRemoved(prefix="raftfleet-a-", count=9))
+    console(ev.WritesRemoved(prefix="raftfleet-b-", count=2, left=MissingKeys(7)))
+    (warning,) = lines(paper)
+    assert all(part in warning for part in ("raftfleet-b-*", "7 left", "raftfleet heal"))

@@ -90,3 +90,24 @@ def test_no_redirect_is_followed_after_the_deadline(scene: Scene) -> None:
     done = scene.write("n3", timeout=5.0)
     assert (done.outcome, done.legs) == ("refused", ())
     assert done.ended - done.sent == 6.0
+
+
+@pytest.mark.parametrize(("hung", "deleted"), [({"n3"}, True), ({"n1", "n2", "n3"}, False)])
+def test_deletions_do_not_wait_for_a_hung_node_once_per_key(
+    scene: Scene, monkeypatch: pytest.MonkeyPatch, hung: set[str], *, deleted: bool
+) -> None:
+    timeouts = []
+
+    def remove(_: object, at: NodeAccess, *__: str, timeout: float) -> WriteOutcome:
+        if at.node.name not in hung:
+            return Ack()
+        timeouts.append(at.node.name)
+        scene.clock.advance(timeout)
+        return Unknown("no response")
+
+    monkeypatch.setattr(type(scene.system.writes), "remove", remove)
+    keys = {f"key-{number}": "register" for number in range(600)}
+    removed = scene.entries.remove_all(keys, ["n1", "n2", "n3"])
+    assert set(timeouts) == hung
+    assert len(timeouts) < 20  # only the deletions that were already in flight
+    assert len(removed) == (len(keys) - len(timeouts) if deleted else 0)
