@@ -235,6 +235,24 @@ def test_keys_that_cannot_be_removed_are_named(scene: Scene) -> None:
     assert (removed.count, removed.left.count) == (0, 2)
 
 
+@pytest.mark.parametrize(("interrupted", "attempts"), [(False, 3), (True, 1)])
+def test_an_interrupted_run_does_not_retry_deletions_that_all_failed(
+    scene: Scene, monkeypatch: pytest.MonkeyPatch, attempts: int, *, interrupted: bool
+) -> None:
+    deletions = []
+
+    def remove(*arguments: object, **_: float) -> WriteOutcome:
+        deletions.append(arguments)
+        return Unknown("no response")
+
+    assert scene.traffic.burst("create", 1, ("n1",)) == 1
+    monkeypatch.setattr(type(scene.system.writes), "remove", remove)
+    if interrupted:
+        scene.stop.set()
+    assert scene.traffic.remove() == 1
+    assert len(deletions) == attempts
+
+
 def test_writers_slow_down_and_stop_when_a_node_misses_too_much() -> None:
     scene = Scene(Rates(total=300.0, creates=60.0, entries=100))
     scene.traffic.start()
