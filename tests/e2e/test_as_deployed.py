@@ -23,7 +23,7 @@ ONE_MORE = ("-e", json.dumps({"robustmq_config": {"meta_runtime": {"offset_raft_
 def test_a_drill_restarts_a_node_with_variables_that_only_up_was_given(cluster: Fleet) -> None:
     assert cluster.run("up", "-i", cluster.inventory, *BLUE).code == 0
     try:
-        output = cluster.run("drill", "fast-restart", "-i", cluster.inventory)
+        output = cluster.run("drill", "b-rejoin", "-i", cluster.inventory)
         assert output.code == 0, output.text
         warning = "n1, n2, n3 run with COLOUR blue, the inventory leaves it out: `raftfleet up` to apply it"
         assert warning in " ".join(output.text.split())
@@ -34,7 +34,7 @@ def test_a_drill_restarts_a_node_with_variables_that_only_up_was_given(cluster: 
         assert "COLOUR=blue" in shown.text.splitlines()
     finally:
         cluster.up()
-    output = cluster.run("drill", "fast-restart", "-i", cluster.inventory)
+    output = cluster.run("drill", "b-rejoin", "-i", cluster.inventory)
     assert "COLOUR" not in output.text
 
 

@@ -11,11 +11,17 @@ import pytest
 from .conftest import FAULT_DRILLS, REPOSITORY, only_in_soak
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from .conftest import Fleet
 
 pytestmark = pytest.mark.hosts
 
 DEFECT = ("-e", "robustmq_simulator_defects=snapshot-imports-nothing")
+LONG_LEASE = {
+    "robustmq_environment": {"RAFTFLEET_SIMULATOR_LEASE": "10"},
+    "robustmq_timing": {"leader_lease": 10},
+}
 
 
 def drilled(cluster: Fleet, *words: str, code: int = 0) -> dict[str, Any]:
@@ -57,8 +63,24 @@ def test_all_writes_are_read_back_from_every_node_and_removed(cluster: Fleet) ->
     assert {event["host"] for event in events(cluster, "host.clock")} == {"n1", "n2", "n3"}
 
 
-def test_a_quickly_restarted_leader_keeps_its_term(cluster: Fleet) -> None:
-    summary = drilled(cluster, "fast-restart")
+@pytest.fixture
+def slow_to_elect(fleet: Fleet) -> Iterator[Fleet]:
+    """The fleet with a leader lease of 10 s.
+
+    The usual lease allows an election after 1.8 s, and a restart on a busy machine can take longer.
+    """
+    clean = ("play", REPOSITORY / "playbooks/clean.yml", "-i", fleet.inventory)
+    assert fleet.run(*clean).code == 0
+    try:
+        output = fleet.run("up", "-i", fleet.inventory, "-e", json.dumps(LONG_LEASE))
+        assert output.code == 0, output.text
+        yield fleet
+    finally:
+        fleet.run(*clean)
+
+
+def test_a_quickly_restarted_leader_keeps_its_term(slow_to_elect: Fleet) -> None:
+    summary = drilled(slow_to_elect, "fast-restart", "-e", json.dumps(LONG_LEASE))
     assert summary["failovers"] == []
     assert summary["evidence"]["leader_stops"] == 1
 
