@@ -37,14 +37,6 @@ _COMMON: Final = (*known_variables.LIMITS, *known_variables.WORKLOAD)
 _CLUSTER: Final = (*known_variables.CLUSTER, *known_variables.SUPERVISION, *known_variables.CLIENTS)
 """Variables that describe the cluster."""
 
-_NOT_FROM_PLAYS: Final = (
-    "raft_endpoints",
-    "raft_messaging",
-    "raft_messaging_clients",
-    "raft_probes",
-)
-"""The settings of a drill's clients and probes, which are read from the inventory and `-e` only."""
-
 _SIMILARITY: Final = 0.88
 """The minimum similarity of a typo to a known name: about one wrong letter in ten.
 
@@ -125,11 +117,8 @@ def check_settings(
     `raft_*` variable on the command line. Other names only get a warning, because they may belong
     to another tool.
 
-    A name that the user's playbooks, roles or templates use is not considered a typo. A setting
-    such as `raft_messaging` in a play's `vars:`, where it would be ignored, raises `SourceError`.
+    A name that the user's playbooks, roles or templates use is not considered a typo.
     """
-    playbooks = list(playbooks)
-    _refuse_in_plays(playbooks)
     known = (*_COMMON, *_CLUSTER)
     extra = {name: value for name, value in given.items() if name.startswith("raft_")}
     variables = {name: value for host in (*inventory, extra) for name, value in host.items()}
@@ -152,18 +141,6 @@ def check_settings(
         if close in LIMITS.values() or (name in extra and mark is None):
             raise SourceError(problem, mark, hint=hint) if mark else UsageError(problem, hint=hint)
         yield f"{mark}: {problem}; {hint}" if mark else f"{problem}; {hint}"
-
-
-def _refuse_in_plays(playbooks: Iterable[Playbook]) -> None:
-    """Raise `SourceError` if a play's `vars:` sets a variable that drills would ignore there."""
-    for play in (play for playbook in playbooks for play in playbook.plays):
-        for name in play.settings.variables:
-            if name in _NOT_FROM_PLAYS:
-                raise SourceError(
-                    f"`{name}` has no effect in a play's `vars:`",
-                    mark_of(name) or play.mark,
-                    hint="set it on the cluster's inventory group, or pass it with `-e @FILE`",
-                )
 
 
 @cache

@@ -661,16 +661,19 @@ class Session:
         )
 
     def check_variables(self, given: Mapping[str, Any], playbooks: Sequence[Playbook]) -> None:
-        """Reject or warn about misspelt variable names, if the playbooks act on the cluster."""
+        """Reject or warn about misspelt and misplaced variables, if the playbooks act on the cluster."""
         if not any(map(_acts_on_cluster, playbooks)):
             return
-        from raftfleet.drills import misspelt_variables  # noqa: PLC0415 - only for clusters
+        from raftfleet.drills import (  # noqa: PLC0415 - only for clusters
+            misplaced_settings,
+            misspelt_variables,
+        )
 
         folders = [*self.options.ansible.role_paths, *project_settings(Path()).modules]
         hosts = self.fleet.hosts or self.inventory.hosts
-        for warning in misspelt_variables.check_settings(
-            given, [host.variables for host in hosts.values()], playbooks, folders
-        ):
+        inventory = [host.variables for host in hosts.values()]
+        misplaced_settings.refuse_misplaced(playbooks, [given, *inventory])
+        for warning in misspelt_variables.check_settings(given, inventory, playbooks, folders):
             warn(warning)
         drills = list(filter(_is_drill, playbooks))
         if not (drills and self.fleet.hosts):

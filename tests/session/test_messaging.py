@@ -161,3 +161,31 @@ def test_a_cluster_setting_in_a_plays_vars_is_refused(tmp_path: Path, name: str)
     with session_with(tmp_path) as session, pytest.raises(SourceError) as raised:
         session.prepare([Step(drill)])
     assert f"drill.yml:4:5: `{name}` has no effect in a play's `vars:`" in str(raised.value)
+
+
+@pytest.mark.parametrize(
+    ("keyword", "file", "place"),
+    [
+        ("vars_files: [clients.yml]", "vars/clients.yml", "`vars_files`"),
+        ("roles: [app]", "roles/app/vars/main.yml", "a role"),
+        ("roles: [app]", "roles/app/defaults/main.yml", "a role"),
+        ("roles: [app]", "roles/base/vars/main.yml", "a role"),
+    ],
+)
+def test_a_cluster_setting_in_a_file_is_refused_unless_the_inventory_has_it(
+    tmp_path: Path, keyword: str, file: str, place: str
+) -> None:
+    files = {
+        "drill.yml": f"- {{hosts: raft, drill: {{id: d, expects: [starts]}}, {keyword}}}",
+        "roles/app/meta/main.yml": "dependencies: [base]",
+        "roles/base/tasks/main.yml": "[]",
+        file: "other: 1\nraft_messaging: {}",
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    with session_with(tmp_path) as session, pytest.raises(SourceError) as raised:
+        session.prepare([Step(tmp_path / "drill.yml")])
+    assert f"{file}:2:1: `raft_messaging` has no effect in {place}" in str(raised.value)
+    with session_with(tmp_path, raft_messaging={}) as session:
+        assert session.prepare([Step(tmp_path / "drill.yml")])

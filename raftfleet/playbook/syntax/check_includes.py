@@ -37,6 +37,7 @@ __all__ = [
     "RunCertainty",
     "check_includes",
     "check_vars_files",
+    "load_static_vars_files",
 ]
 
 
@@ -134,28 +135,41 @@ def check_vars_files(play: Play, warnings: PlaybookWarnings) -> None:
     The content is read again when the play starts, because an earlier play can change it. Raises
     `SourceError` for an invalid file.
     """
-    for name in play.vars_files:
-        if not isinstance(name, str) or has_template(name):
-            continue
-        places = vars_file_places(play.file.parent, name)
-        path = next((candidate for candidate in places if exists(candidate, Path.is_file)), None)
-        if path is None:
+    for name, variables in load_static_vars_files(play).items():
+        if variables is None:
             warning = (
                 f"vars_files: {name} was not found in vars/ or in the playbook's directory. "
                 "The play runs without it unless it exists by then"
             )
             warnings.add(warning, find_mark(name, play.mark))
         else:
-            value = load_variables_file(path, short_path(path))
-            if value is not None and not isinstance(value, MarkedDict):
-                message = "a variables file must contain a mapping"
-                raise SourceError(
-                    message,
-                    find_mark(value) or start_of_file(path),
-                    hint="write `name: value` lines at the top level of this file, which the play "
-                    "loads with `vars_files`",
-                )
-            _warn_of_broken_templates(value or {}, warnings)
+            _warn_of_broken_templates(variables, warnings)
+
+
+def load_static_vars_files(play: Play) -> dict[str, Mapping[str, Any] | None]:
+    """Return the content of each `vars_files` entry whose name is not a template.
+
+    The content of a missing file is None. Raises `SourceError` for an invalid file.
+    """
+    names = (name for name in play.vars_files if isinstance(name, str) and not has_template(name))
+    return {name: _load_vars_file(play, name) for name in names}
+
+
+def _load_vars_file(play: Play, name: str) -> Mapping[str, Any] | None:
+    places = vars_file_places(play.file.parent, name)
+    path = next((candidate for candidate in places if exists(candidate, Path.is_file)), None)
+    if path is None:
+        return None
+    value = load_variables_file(path, short_path(path))
+    if value is not None and not isinstance(value, MarkedDict):
+        message = "a variables file must contain a mapping"
+        raise SourceError(
+            message,
+            find_mark(value) or start_of_file(path),
+            hint="write `name: value` lines at the top level of this file, which the play "
+            "loads with `vars_files`",
+        )
+    return value or {}
 
 
 class _Place(Record, frozen=True):
