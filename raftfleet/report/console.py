@@ -9,6 +9,7 @@ from raftfleet.journal.probe_events import ProbeTripped
 from raftfleet.journal.values import Role
 
 from .diffs import diff_lines
+from .event_warnings import warning_of
 from .live_nodes import LiveNodes
 from .results import STYLES, failure_handling_lines, outcome, result_lines
 from .terminal import Terminal
@@ -157,15 +158,9 @@ class LiveConsole:
         for warning in warnings if isinstance(warnings, list) else []:
             self._warning(str(warning))
 
-    def _settings(self, event: ev.SettingsDiffer | ev.UndoIncomplete) -> None:
-        self._warning(event.text)
-
-    def _keys_removed(self, event: ev.WritesRemoved) -> None:
-        if event.left.count:
-            self._warning(
-                f"could not delete all test keys named {event.prefix}* ({event.left.count} left): "
-                "run `raftfleet heal` when the cluster accepts writes again"
-            )
+    def _event_warning(self, event: ev.Event) -> None:
+        if text := warning_of(event):
+            self._warning(text)
 
     def _warning(self, text: str) -> None:
         if text not in self._warned:
@@ -225,9 +220,9 @@ _VIEWS: dict[type[ev.Event], Callable[[LiveConsole, Any], None]] = {
     ev.TaskStarted: LiveConsole._task,  # noqa: SLF001
     ev.TaskProgress: LiveConsole._progress,  # noqa: SLF001
     ev.TaskResult: LiveConsole._result,  # noqa: SLF001
-    ev.SettingsDiffer: LiveConsole._settings,  # noqa: SLF001
-    ev.UndoIncomplete: LiveConsole._settings,  # noqa: SLF001
-    ev.WritesRemoved: LiveConsole._keys_removed,  # noqa: SLF001
+    ev.SettingsDiffer: LiveConsole._event_warning,  # noqa: SLF001
+    ev.UndoIncomplete: LiveConsole._event_warning,  # noqa: SLF001
+    ev.WritesRemoved: LiveConsole._event_warning,  # noqa: SLF001
 }
 
 

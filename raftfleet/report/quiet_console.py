@@ -29,10 +29,8 @@ class QuietConsole(LiveConsole):
                 self._headed = event.task
                 self._task(self._tasks[event.task])
             self._result(event)
-        elif isinstance(event, ev.SettingsDiffer | ev.UndoIncomplete):
-            self._settings(event)
-        elif isinstance(event, ev.WritesRemoved):
-            self._keys_removed(event)
+        else:
+            self._event_warning(event)
 
     def recap(self) -> None:
         """Print the play recap, but only if a host failed or was unreachable."""

@@ -16,6 +16,7 @@ from raftfleet.journal.messaging_events import MessagingDescribed, MessagingOmit
 from raftfleet.record import Record
 from raftfleet.redaction import mask_concealed
 from raftfleet.report import LiveConsole, Terminal
+from raftfleet.report.event_warnings import warning_of
 from raftfleet.session import ExportOptions, Session, Step
 from raftfleet.session.applicability import assess
 from raftfleet.session.heal import heal
@@ -30,11 +31,20 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from raftfleet.journal import Journal
+    from raftfleet.journal.events import Event
     from raftfleet.session import InventoryCluster, RunOptions
 
     from .suite import SuiteDrill
 
-__all__ = ["Context", "Drill", "Job", "Recover", "Survey", "warn_of_unusable_clients"]
+__all__ = [
+    "Context",
+    "Drill",
+    "Job",
+    "Recover",
+    "Survey",
+    "print_warning",
+    "warn_of_unusable_clients",
+]
 
 _OVERHEAD: Final = 2.0
 """The seconds that a drill takes to connect to the hosts and to evaluate its journal."""
@@ -143,10 +153,18 @@ class Drill(Record, frozen=True):
             if options.verbose:
                 console = LiveConsole(Terminal(colour=False), verbose=session.options.verbose)
                 session.recorder.subscribe(stack.enter_context(console))
+            else:
+                session.recorder.subscribe(print_warning)
             result = session.run(session.prepare([self.drill.step(options.extra_vars)]))
         warn_of_unusable_clients(name, result.journal)
         left_down = any(drill.leaves == "down" for drill in result.journal.of(DrillStarted))
         return result.exit_code is ExitCode.PASSED and not left_down
+
+
+def print_warning(event: Event) -> None:
+    """Print an event's warning, if it has one. Without `-v`, a worker prints no other event."""
+    if text := warning_of(event):
+        warn(text)
 
 
 def warn_of_unusable_clients(run: str, journal: Journal) -> None:

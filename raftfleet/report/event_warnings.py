@@ -1,0 +1,19 @@
+"""The warnings that events in a run's journal carry for the user."""
+
+from __future__ import annotations
+
+from raftfleet.journal import events as ev
+
+__all__ = ["warning_of"]
+
+
+def warning_of(event: ev.Event) -> str:
+    """Return the warning that an event carries, or "" if it carries none."""
+    if isinstance(event, ev.SettingsDiffer | ev.UndoIncomplete):
+        return event.text
+    if isinstance(event, ev.WritesRemoved) and event.left.count:
+        return (
+            f"could not delete all test keys named {event.prefix}* ({event.left.count} left): "
+            "run `raftfleet heal` when the cluster accepts writes again"
+        )
+    return ""
