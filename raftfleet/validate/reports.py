@@ -169,11 +169,13 @@ def _junit_case(drill: DrillResult, where: str) -> Case:
     if drill.accepted:
         entry = drill.accepted[0]
         kind, message = "skipped", f"accepted until {entry.expires} ({entry.reason}); {message}"
-    lines = [f"{label}: {text}" for label, text in wording.remarks(drill)]
+    problems = drill.final.problems if drill.final else ()
+    violations = {p.message: p.check for p in problems if p.severity is Severity.VIOLATION}
+    lines = [f"{check}: {text}" for text, check in violations.items()]
+    lines += [
+        f"{label}: {text}" for label, text in wording.remarks(drill) if text not in violations
+    ]
     if final := drill.final:
-        lines += [
-            f"{p.check}: {p.message}" for p in final.problems if p.severity is Severity.VIOLATION
-        ]
         lines.append("failover {}, outage {}, lost writes {}".format(*wording.figures(final)))
         lines += [recommendation.sentence for recommendation in final.recommendations]
         lines += [f"run: {final.run}"] if final.run else []

@@ -214,9 +214,10 @@ def show_result(terminal: Terminal, result: Result, folder: Path) -> None:
 
 
 def _show_cluster(terminal: Terminal, cluster: ClusterResult) -> None:
+    verdict = cluster_verdict(cluster)
     terminal.parts(
         (one_line(f"{cluster.name} ({cluster.product}):") + " ", "bold"),
-        (cluster_verdict(cluster), f"bold {_STYLES[cluster.verdict]}"),
+        (verdict, f"bold {_STYLES.get(verdict.lower(), 'dim')}"),
     )
     ran = [drill for drill in cluster.drills if drill.final]
     rows = [(drill.drill, drill.label, *figures(drill.final)) for drill in ran]

@@ -59,6 +59,9 @@ def test_a_coordinator_without_data_needs_no_drill_of_its_own(
     project.workers.inapplicable = {f"east {drill}" for drill in QUICK}
     assert project.validate("--plan", *words) == project.validate(*words) == code
     assert f"east (toy 1.0): {'INCONCLUSIVE' if code else 'NOT DRILLED'}" in project.text
+    if not code:
+        page = (project.folder / "runs/latest/report.html").read_text()
+        assert page.count('<span class="not-drilled">NOT DRILLED') == 2
 
 
 @pytest.mark.parametrize(

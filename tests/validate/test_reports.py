@@ -84,6 +84,12 @@ def test_junit_has_a_case_for_each_drill_of_each_cluster(mixed: Project) -> None
     assert (root.get("tests"), root.get("failures"), root.get("errors")) == ("6", "1", "1")
 
 
+def test_junit_lists_each_violation_once(mixed: Project) -> None:
+    (failure,) = ET.parse(mixed.folder / "out/r.xml").getroot().iter("failure")
+    reason = failure.get("message").removeprefix("failed: ")
+    assert failure.text.count(reason) == 1
+
+
 def test_markdown_has_the_matrix(mixed: Project) -> None:
     text = (mixed.folder / "out/r.md").read_text()
     assert "| drill | east | west |" in text
