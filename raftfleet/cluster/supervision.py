@@ -1,6 +1,7 @@
 """Reads how systemd or the kubelet would react if a node stopped, crashed or hung.
 
-That covers dependent units, the start rate limit, `WatchdogSec=` and liveness probes.
+That covers dependent units, the start rate limit, `WatchdogSec=`, liveness probes and logind's
+`KillUserProcesses=`.
 """
 
 from __future__ import annotations
@@ -19,12 +20,14 @@ from .stop import signal_number
 from .supervisors import ExternalCommands, unit_of
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from raftfleet.systems.protocol import System
 
     from .host_shell import HostShell
     from .supervisors import Supervisor
 
-__all__ = ["Supervision", "is_supervised", "read_supervision"]
+__all__ = ["Supervision", "is_supervised", "logout_warning", "read_supervision"]
 
 _TIMEOUT: Final = 20.0
 
@@ -50,6 +53,8 @@ class Supervision(Record, frozen=True):
     killer: str = ""
     kills_after: float = 0.0
     """The seconds that a node can hang before its systemd watchdog or liveness probe kills it."""
+    killed_at_logout: bool = False
+    """Whether logind kills the process that would undo a fault when the SSH session ends."""
     refusal: str = ""
     """Why the node must not be stopped; empty if it can be."""
     hint: str = ""
@@ -68,6 +73,18 @@ def is_supervised(supervisor: Supervisor) -> bool:
     """Return whether systemd, a container engine or a kubelet runs the node."""
     known_to_us = supervisor.externally_managed and not isinstance(supervisor, ExternalCommands)
     return known_to_us or bool(unit_of(supervisor))
+
+
+def logout_warning(nodes: Mapping[str, Supervision]) -> str:
+    """Return a warning if logind keeps hosts from undoing faults by themselves, or "" if not."""
+    names = [name for name, supervision in nodes.items() if supervision.killed_at_logout]
+    if not names:
+        return ""
+    return (
+        f"if raftfleet is killed or loses contact, a fault on {', '.join(names)} stays until you run "
+        "`raftfleet heal`, because systemd-logind kills the login user's processes at logout. "
+        "Add that user to `KillExcludeUsers=` in logind.conf, or log in as root"
+    )
 
 
 def read_supervision(shell: HostShell, system: System) -> Supervision:
@@ -97,6 +114,7 @@ def read_supervision(shell: HostShell, system: System) -> Supervision:
         start_interval=number(reply.last("interval")),
         killer=killer,
         kills_after=kills_after if killer else 0.0,
+        killed_at_logout="killed_at_logout" in reply,
         refusal=plain(reply.last("refused")),
         hint=plain(reply.last("hint")),
     )

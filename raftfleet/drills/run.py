@@ -7,10 +7,11 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster import check_access, using_api_servers
+from raftfleet.cluster.supervision import logout_warning
 from raftfleet.errors import InterruptedRun, RaftfleetError, try_all
 from raftfleet.faults import injected, undo, undo_first
 from raftfleet.journal import phrases
-from raftfleet.journal.events import DrillEnded, DrillStarted
+from raftfleet.journal.events import DrillEnded, DrillStarted, UndoIncomplete
 
 from .setup import set_up
 
@@ -59,7 +60,8 @@ def run_drill(
     control.acquire_lock()
     control.cluster.describe()
     undo_first(control)
-    control.cluster.supervision(fresh=True)
+    if warning := logout_warning(control.cluster.supervision(fresh=True)):
+        control.recorder.record(UndoIncomplete(text=warning))
     with set_up(control, keep=declaration.keep_data), control.cluster.observing():
         control.inconclusive_reason = ""
         unsteady = control.await_steady(precheck)

@@ -6,7 +6,7 @@ from functools import cache, partial
 from typing import TYPE_CHECKING, Any, Protocol, cast
 
 from raftfleet.cluster import missing_timing_hint, supervisor_of
-from raftfleet.cluster.supervision import is_supervised
+from raftfleet.cluster.supervision import is_supervised, logout_warning
 from raftfleet.errors import ExitCode, TaskError, worst
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.events import Event, TaskResult, TaskStarted
@@ -251,6 +251,8 @@ def _add_supervision(cluster: DryRunCluster, control: Control) -> None:
 
     cluster.supervision.nodes = control.cluster.supervision()
     cluster.supervision.neighbour = neighbour
+    if warning := logout_warning(cluster.supervision.nodes):
+        cluster.supervision.warn(warning)
 
 
 def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRun:

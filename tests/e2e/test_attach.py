@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -300,6 +301,47 @@ def test_the_host_restarts_its_node_after_an_unprivileged_controller_was_killed(
     for host in HOSTS:
         on(attached, host, "sed -i 's/^holds .*/holds 0/' /home/ops/.raftfleet/locks/raft/held")
     on(attached, victim, "timeout 20 sh -c 'until systemctl is-active -q etcd; do sleep 0.1; done'")
+
+
+LOGIND = """
+mkdir -p /etc/systemd/logind.conf.d
+printf '[Login]\\n{settings}\\n' >/etc/systemd/logind.conf.d/test.conf
+printf 'account required pam_permit.so\\nauth required pam_permit.so\\nsession required pam_systemd.so\\n' >/etc/pam.d/sshd
+systemctl reset-failed; systemctl restart systemd-logind
+"""
+USE_PAM = """
+sed -i 's/^UsePAM .*/UsePAM {}/' /etc/ssh/sshd_config && systemctl restart ssh
+timeout 10 sh -c 'until ss -Hltn sport = :22 | grep -q .; do sleep 0.05; done'
+"""
+
+
+@pytest.mark.parametrize(
+    ("settings", "killed"),
+    [
+        ("KillUserProcesses=yes", True),
+        pytest.param("KillUserProcesses=no", False, marks=only_in_soak),
+        pytest.param(
+            "KillUserProcesses=yes\\nKillExcludeUsers=root ops", False, marks=only_in_soak
+        ),
+        pytest.param("KillUserProcesses=yes\\nKillOnlyUsers=ops2", False, marks=only_in_soak),
+        pytest.param("KillUserProcesses=no\\nKillOnlyUsers=ops", True, marks=only_in_soak),
+    ],
+)
+def test_a_host_that_would_kill_the_undo_at_logout_causes_a_warning(
+    attached: Fleet, settings: str, *, killed: bool
+) -> None:
+    # make does not install this package, because it would replace the machine's init system.
+    if not any(Path("/lib").glob("*/security/pam_systemd.so")):
+        pytest.skip("needs the package libpam-systemd")
+    warning = "a fault on n2 stays until you run `raftfleet heal`"
+    on(attached, "n2", LOGIND.format(settings=settings) + USE_PAM.format("yes"))
+    try:
+        for words in (("drill", "crash", "--plan"), ("validate", "--drill", "crash")):
+            output = attached.run(*words, "-i", attached.inventory)
+            assert output.code == 0, output.text
+            assert (warning in output.unwrapped) == killed, output.text
+    finally:
+        on(attached, "n2", USE_PAM.format("no"))
 
 
 def test_a_unit_that_does_not_exist_is_refused_with_the_nearest_name(attached: Fleet) -> None:
