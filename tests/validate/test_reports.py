@@ -9,15 +9,16 @@ import shutil
 import xml.etree.ElementTree as ET
 from typing import TYPE_CHECKING
 
+import click
 import pytest
 
-from raftfleet.checks import Severity, judge, judgement_json
+from raftfleet.checks import Severity, Verdict, judge, judgement_json
 from raftfleet.journal import read_journal, write_summary
 from raftfleet.report import Terminal
 from raftfleet.report.page.all_runs import all_runs_page
-from raftfleet.validate.outcomes import AttemptResult, DrillResult, Outcome, Problem
+from raftfleet.validate.outcomes import AttemptResult, ClusterResult, DrillResult, Outcome, Problem
 from raftfleet.validate.runner import Progress
-from raftfleet.validate.screen import ProgressDisplay
+from raftfleet.validate.screen import ProgressDisplay, _show_cluster
 from raftfleet.validate.wording import remarks
 
 if TYPE_CHECKING:
@@ -74,6 +75,13 @@ def test_a_failed_drill_shows_one_violation_of_every_check() -> None:
         ("failed", "the outage was too long"),
         ("also failed", "n1 lost a write"),
     ]
+
+
+def test_a_cluster_that_was_not_drilled_is_not_shown_in_green() -> None:
+    screen = io.StringIO()
+    cluster = ClusterResult(name="sentinels", product="redis", verdict=Verdict.PASS, drills=())
+    _show_cluster(Terminal(screen, colour=True), cluster)
+    assert click.style("NOT DRILLED", bold=True, dim=True) in screen.getvalue()
 
 
 def test_junit_has_a_case_for_each_drill_of_each_cluster(mixed: Project) -> None:
