@@ -26,10 +26,10 @@ _SETTINGS: Final = frozenset(
 
 
 def refuse_misplaced(playbooks: Iterable[Playbook], effective: Iterable[Mapping[str, Any]]) -> None:
-    """Raise `SourceError` if a play, its `vars_files` or its roles set a variable in vain.
+    """Raise `SourceError` if a play, its `vars_files` or its roles contain an ignored setting.
 
     ``effective`` holds the variables of the inventory and `-e`. A file or role is allowed to repeat
-    one of those, because a play can load the same file as the inventory does.
+    one of these variables, because a play can load the same file as the inventory does.
     """
     unset = _SETTINGS.difference(*effective)
     for play in (play for playbook in playbooks for play in playbook.plays):

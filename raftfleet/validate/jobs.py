@@ -36,15 +36,7 @@ if TYPE_CHECKING:
 
     from .suite import SuiteDrill
 
-__all__ = [
-    "Context",
-    "Drill",
-    "Job",
-    "Recover",
-    "Survey",
-    "print_warning",
-    "warn_of_unusable_clients",
-]
+__all__ = ["Context", "Drill", "Job", "Recover", "Survey", "warn_of_unusable_clients"]
 
 _OVERHEAD: Final = 2.0
 """The seconds that a drill takes to connect to the hosts and to evaluate its journal."""
@@ -154,14 +146,14 @@ class Drill(Record, frozen=True):
                 console = LiveConsole(Terminal(colour=False), verbose=session.options.verbose)
                 session.recorder.subscribe(stack.enter_context(console))
             else:
-                session.recorder.subscribe(print_warning)
+                session.recorder.subscribe(_print_warning)
             result = session.run(session.prepare([self.drill.step(options.extra_vars)]))
         warn_of_unusable_clients(name, result.journal)
         left_down = any(drill.leaves == "down" for drill in result.journal.of(DrillStarted))
         return result.exit_code is ExitCode.PASSED and not left_down
 
 
-def print_warning(event: Event) -> None:
+def _print_warning(event: Event) -> None:
     """Print an event's warning, if it has one. Without `-v`, a worker prints no other event."""
     if text := warning_of(event):
         warn(text)
