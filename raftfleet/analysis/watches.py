@@ -39,7 +39,7 @@ class WatchSummary(Record, frozen=True):
         resumed: How often a client reconnected and continued from its last revision.
         restarted: How often a client had to skip changes, for example after a compaction.
         longest_stall: The longest time in seconds from the acknowledgement of a write to its
-            delivery to a client.
+            delivery to a client. Pinned clients do not count, because they wait for their node.
         stalled_on: The node that delivered that write.
     """
 
@@ -52,7 +52,7 @@ class WatchSummary(Record, frozen=True):
 
 
 class WatchResult(Record, frozen=True):
-    """The defects that a drill's watch clients found, with the first of each kind per client.
+    """The defects that a drill's watch clients found, with the first of each kind per node.
 
     ``summary`` is None if no client received anything. ``undelivered`` counts the final writes that
     some client did not receive, without evidence that they were lost.
@@ -104,8 +104,8 @@ def check_watches(window: Window) -> WatchResult:
             *_disagreements(session, history),
             *_skipped(session, history, writes, missing),
         ):
-            defects.setdefault((session.first.watcher, defect.kind), defect)
-        if session is latest[session.first.watcher]:
+            defects.setdefault((defect.via, defect.kind), defect)
+        if session is latest[session.first.watcher] and not session.first.pinned:
             undelivered.update((write.key, write.value) for write in missing)
     ordered = tuple(sorted(defects.values(), key=lambda defect: defect.t))
     return WatchResult(_summary(window, sessions, writes), ordered, len(undelivered))
@@ -224,7 +224,7 @@ def _summary(
         (max(0.0, arrival.t - writes[arrival.content].t), arrival.via)
         for session in sessions
         for arrival in session.arrivals
-        if arrival.content in writes
+        if arrival.content in writes and not session.first.pinned
     ]
     if not stalls:
         return None

@@ -18,7 +18,8 @@ class WatchOpened(Event, frozen=True, kw_only=True, tag="watch.opened"):
 
     It expects every change with a revision above ``after``. ``resumed`` is true if it continues
     from the last change that it received. Otherwise it starts at the node's current revision: at
-    the start of a drill, or because the older revisions no longer exist.
+    the start of a drill, or because the older revisions no longer exist. A ``pinned`` client uses
+    only this node, and keeps its subscription while the node has no leader.
     """
 
     watcher: str
@@ -26,6 +27,7 @@ class WatchOpened(Event, frozen=True, kw_only=True, tag="watch.opened"):
     prefix: str
     after: int
     resumed: bool = False
+    pinned: bool = False
 
 
 class Delivery(msgspec.Struct, frozen=True, array_like=True, gc=False):

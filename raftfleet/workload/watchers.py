@@ -1,7 +1,9 @@
 """Watch clients, which subscribe to the changes of a drill's keys and record what they receive.
 
-There is one client per node. While its node is unavailable, a client continues on another node from
-the last revision that it received. It switches back once its own node is available again.
+Each node has two clients. While the node is unavailable or has no leader, the first client continues
+on another node from the last revision that it received, and later switches back. The second client is
+pinned to the node. It keeps its subscription during a partition or a pause, as a client with default
+settings does, and so receives whatever the node delivers while it catches up.
 """
 
 from __future__ import annotations
@@ -15,15 +17,16 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.values import Role
 from raftfleet.journal.watch_events import Delivery, WatchClosed, WatchOpened, WatchReceived
 from raftfleet.systems.protocol import AccessError, CompactedError, StreamingAccess
+from raftfleet.systems.watches import LeaderlessWatches
 
 from .load.padding import PaddedSystem
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
-    from raftfleet.systems.protocol import Access, System, Watches
+    from raftfleet.systems.protocol import Access, System
     from raftfleet.systems.watches import Change, Subscription
 
 __all__ = ["Watchers"]
@@ -47,7 +50,7 @@ _ROLLED_BACK: Final = 5.0
 
 
 class Watchers:
-    """Runs one watch client per node, on the keys that begin with ``prefix``.
+    """Runs the watch clients of every node, on the keys that begin with ``prefix``.
 
     It does nothing if the system has no watches.
     """
@@ -64,10 +67,13 @@ class Watchers:
         streaming = {name: at for name, at in accesses.items() if isinstance(at, StreamingAccess)}
         watches, proxy = system.watches, cast("object", system)
         padding = proxy if isinstance(proxy, PaddedSystem) else None
+        kinds = {} if watches is None else {False: watches.open}
+        if isinstance(watches, LeaderlessWatches):
+            kinds[True] = watches.open_leaderless
         self._watchers = [
-            _Watcher(name, watches, streaming, recorder, clock, prefix, padding)
-            for name in streaming
-            if watches is not None
+            _Watcher(node, open_watch, streaming, recorder, clock, prefix, padding, pinned=pinned)
+            for pinned, open_watch in kinds.items()
+            for node in streaming
         ]
 
     def begin(self) -> None:
@@ -104,26 +110,31 @@ class Watchers:
                 watcher.leave(event.node, "the node is about to be stopped")
         elif isinstance(event, ev.StatusMissed):
             for watcher in self._watchers:
-                watcher.leave(event.node, "the node does not respond to status polls")
+                watcher.status_missed(event.node)
 
 
 class _Watcher:
-    """One watch client, which runs in its own thread and prefers the node ``name``."""
+    """One watch client, which runs in its own thread and prefers or is pinned to ``node``."""
 
     def __init__(
         self,
-        name: str,
-        watches: Watches,
+        node: str,
+        open_watch: Callable[..., Subscription],
         accesses: Mapping[str, StreamingAccess],
         recorder: Recorder,
         clock: Clock,
         prefix: str,
         padding: PaddedSystem | None,
+        *,
+        pinned: bool,
     ) -> None:
+        name = f"{node} (pinned)" if pinned else node
         self.thread = threading.Thread(target=self._run, name=f"watch: {name}", daemon=True)
         self.error: Exception | None = None
         self._name = name
-        self._watches = watches
+        self._node = node
+        self._pinned = pinned
+        self._open_watch = open_watch
         self._accesses = accesses
         self._recorder = recorder
         self._clock = clock
@@ -133,6 +144,7 @@ class _Watcher:
         self._draining = threading.Event()
         self._open: tuple[str, Subscription] | None = None
         self._why_left = ""
+        self._may_be_broken = False
         self._revision: int | None = None
         self._behind_since: float | None = None
         self._refusals: dict[str, str] = {}
@@ -156,6 +168,13 @@ class _Watcher:
         if subscription is not None and via == node:
             self._why_left = reason
             subscription.close()
+
+    def status_missed(self, node: str) -> None:
+        """Leave a node that does not respond to status polls, unless this client is pinned."""
+        if not self._pinned:
+            self.leave(node, "the node does not respond to status polls")
+        elif node == self._node:
+            self._may_be_broken = True
 
     def drain(self) -> None:
         """Make this watch client stop once it has been notified of every acknowledged write."""
@@ -184,8 +203,9 @@ class _Watcher:
         them has timed out, or the remaining connection attempts are used up.
         """
         names = [*self._accesses]
-        first = names.index(self._name)
-        order, attempts_left = names[first:] + names[:first], len(names)
+        first = names.index(self._node)
+        order = [self._node] if self._pinned else names[first:] + names[:first]
+        attempts_left = len(names) + self._pinned
         while attempts_left and not self._is_done():
             attempts_left -= self._draining.is_set()
             opened = next(filter(None, map(self._subscribe, filter(self._is_usable, order))), None)
@@ -209,9 +229,9 @@ class _Watcher:
 
     def _subscribe(self, via: str) -> tuple[str, Subscription] | None:
         """Open a watch through one node. Return None if the node cannot serve it."""
-        after = self._revision
+        after, self._may_be_broken = self._revision, False
         try:
-            subscription = self._watches.open(
+            subscription = self._open_watch(
                 self._accesses[via], self._prefix, after, timeout=_OPEN_TIMEOUT
             )
         except (AccessError, UnreachableError) as error:
@@ -237,6 +257,7 @@ class _Watcher:
                 prefix=self._prefix,
                 after=subscription.revision if after is None else after,
                 resumed=after is not None,
+                pinned=self._pinned,
             )
         )
         return via, subscription
@@ -293,12 +314,15 @@ class _Watcher:
             self._received(changes, now)
             if was_draining and not self._is_usable(via):
                 self._why_left = "the node is unavailable"
+            elif was_draining and self._may_be_broken and not changes:
+                # A host that is reset closes no connection, so silence does not prove a defect.
+                self._why_left = "the connection may have broken while the node did not respond"
             elif was_draining:
                 waited += min(now - previous, _RECEIVE_TIMEOUT)  # a stalled controller did not wait
                 if waited >= _DRAIN and self._outstanding:
                     return round(waited, 3)
-            elif via != self._name and now - opened > _STAY and self._is_usable(self._name):
-                self._why_left = f"the client returns to {self._name}"
+            elif via != self._node and now - opened > _STAY and self._is_usable(self._node):
+                self._why_left = f"the client returns to {self._node}"
             elif now - previous < _BUSY or len(changes) > 2:
                 self._draining.wait(_BATCH)
             previous = self._clock.monotonic()

@@ -32,6 +32,7 @@ class Member(http.server.ThreadingHTTPServer):
         resume_error: Is added to the revision from which a client asks to resume.
         applied: The latest revision that this member has. None means that it does not lag.
         denies: Whether it refuses watches for lack of permission.
+        has_leader: Without a leader, it ends the watches that require one.
         generation: Incrementing it breaks the open watches.
     """
 
@@ -42,6 +43,7 @@ class Member(http.server.ThreadingHTTPServer):
         self.resume_error = 0
         self.applied: int | None = None
         self.denies = False
+        self.has_leader = True
         self.generation = 0
 
     @property
@@ -73,7 +75,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             if start < store.compacted:
                 self._send(canceled=True, compact_revision=str(store.compacted))
                 return
-            while member.generation == generation:
+            requires_leader = "Grpc-Metadata-hasleader" in self.headers
+            while member.generation == generation and (member.has_leader or not requires_leader):
                 due = store.events[start - 1 : member.revision]
                 start += len(due)
                 if events := member.tamper(due):

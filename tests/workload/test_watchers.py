@@ -47,7 +47,7 @@ class RunningClock(FakeClock):
 
 
 class Scene:
-    """Three members, with a watch client for each, during a drill."""
+    """Three members, with two watch clients for each, during a drill."""
 
     def __init__(self, stack: ExitStack) -> None:
         self.stack = stack
@@ -79,11 +79,16 @@ class Scene:
         self.stack.callback(self.watchers.end)
         self.watchers.begin()
         self.opened(connected)
+        self.opened(connected, pinned=True)
 
-    def opened(self, count: int) -> list[WatchOpened]:
-        """Wait until the clients have opened ``count`` watches in total."""
-        until(lambda: len(self.story.recorder.journal().of(WatchOpened)) >= count, "watches open")
-        return [*self.story.recorder.journal().of(WatchOpened)]
+    def opened(self, count: int, *, pinned: bool = False) -> list[WatchOpened]:
+        """Wait until the clients of one kind have opened ``count`` watches in total."""
+
+        def events() -> list[WatchOpened]:
+            return [e for e in self.story.recorder.journal().of(WatchOpened) if e.pinned is pinned]
+
+        until(lambda: len(events()) >= count, "watches open")
+        return events()
 
     @contextmanager
     def atomically(self) -> Iterator[None]:
@@ -141,7 +146,7 @@ def short_drain(monkeypatch: pytest.MonkeyPatch, scene: Scene) -> None:
 
 def arrived(scene: Scene, revision: int, *names: str) -> None:
     """Wait until the named clients, or all, have received a revision."""
-    clients = [w for w in scene.watchers._watchers if not names or w._name in names]
+    clients = [w for w in scene.watchers._watchers if not names or w._node in names]
     until(lambda: all((w._revision or 0) >= revision for w in clients), "the revision arrives")
 
 
@@ -153,11 +158,12 @@ def test_correct_watches_pass_across_a_reconnect(scene: Scene, relayed: str) -> 
     with scene.atomically():
         scene.disconnect("n2")
         scene.write(3)
+    scene.opened(4, pinned=True)
     assert (scene.opened(4)[-1].after, scene.opened(4)[-1].resumed) == (3, True)
     assert scene.findings() == []
     summary = judge(scene.story.journal()).drills[0].watches
     assert summary is not None
-    assert (summary.clients, summary.received, summary.resumed, summary.restarted) == (3, 18, 1, 0)
+    assert (summary.clients, summary.received, summary.resumed, summary.restarted) == (6, 36, 2, 0)
 
 
 @pytest.mark.usefixtures("short_drain")
@@ -279,6 +285,47 @@ def test_a_client_returns_to_its_node(scene: Scene, monkeypatch: pytest.MonkeyPa
     scene.write()
     assert scene.opened(5)[-1].via == "n2"
     assert scene.findings() == []
+
+
+@pytest.mark.parametrize("fault", ["partition", "pause"])
+@pytest.mark.parametrize("repeats", [False, True])
+def test_a_pinned_client_receives_what_a_returning_member_delivers(
+    scene: Scene, fault: str, repeats: bool
+) -> None:
+    member = scene.members["n2"]
+    scene.begin()
+    scene.write(2)
+    scene.delivered()
+    scene.story.fault(fault, "n2")
+    with scene.atomically():
+        member.has_leader, member.applied = False, 2
+    scene.story.record(ev.StatusMissed(node="n2", since=scene.story.now, reason="timed out"))
+    assert scene.opened(4)[-1].via == "n3"
+    scene.write(2)
+    until(lambda: not any(w._outstanding for w in scene.watchers._watchers[:3]), "delivery")
+    scene.story.clock.advance(600)
+    with scene.atomically():  # as etcd does before 3.4.25 and 3.5.8 when it receives a snapshot
+        member.has_leader, member.applied = True, None
+        member.tamper = lambda events: events and scene.store.events[0 if repeats else 2 :]
+    scene.delivered()
+    repeated = "a watch on n2 delivered revision 1 (raftfleet-test-1-r-1) a second time"
+    assert scene.violations() == (repeated if repeats else "")
+    assert len(scene.opened(3, pinned=True)) == 3
+    summary = judge(scene.story.journal()).drills[0].watches
+    assert summary is not None
+    assert summary.longest_stall < 600, "a pinned client's wait for its node is not a stall"
+
+
+def test_a_pinned_client_replaces_a_connection_that_broke_silently(scene: Scene) -> None:
+    scene.begin()
+    scene.members["n2"].tamper = lambda events: [] if threading.current_thread() in old else events
+    old = threading.enumerate()
+    scene.story.record(ev.StatusMissed(node="n2", since=scene.story.now, reason="timed out"))
+    scene.opened(4)
+    scene.story.say("n2")
+    scene.write(2, via="n2")
+    assert scene.findings() == []
+    assert scene.opened(4, pinned=True)[-1].resumed
 
 
 def test_a_denied_watch_leaves_the_verdict_alone(scene: Scene) -> None:

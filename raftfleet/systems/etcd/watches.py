@@ -63,22 +63,34 @@ class Watches:
         self, at: StreamingAccess, prefix: str, after: int | None, *, timeout: float
     ) -> _Subscription:
         """Watch the keys that begin with ``prefix``, from the revision that follows ``after``."""
-        until, keys = time.monotonic() + timeout, prefix_range(prefix)
-        if at.node.variables.get(USER):
-            # A watch reports an expired token as a denied permission. A read needs the same
-            # permission, tells the two apart and renews the token.
-            read = {**keys, "count_only": True, "serializable": True}
-            call(at, "kv/range", read, msgspec.Raw, timeout=timeout)
-        token = current_token(at)
-        headers = {**_REQUIRE_LEADER, **({"Authorization": token} if token else {})}
-        start = 0 if after is None else after + 1
-        body = json.dumps({"create_request": {**keys, "start_revision": str(start)}}).encode()
-        stream = at.stream("client", "/v3/watch", body, headers, timeout=_left(until))
-        try:
-            return _Subscription(stream, until)
-        except BaseException:
-            stream.close()
-            raise
+        return _open(at, prefix, after, _REQUIRE_LEADER, timeout)
+
+    def open_leaderless(
+        self, at: StreamingAccess, prefix: str, after: int | None, *, timeout: float
+    ) -> _Subscription:
+        """Open a watch that does not require a leader, which is the default of etcd's clients."""
+        return _open(at, prefix, after, {}, timeout)
+
+
+def _open(
+    at: StreamingAccess, prefix: str, after: int | None, headers: dict[str, str], timeout: float
+) -> _Subscription:
+    until, keys = time.monotonic() + timeout, prefix_range(prefix)
+    if at.node.variables.get(USER):
+        # A watch reports an expired token as a denied permission. A read needs the same
+        # permission, tells the two apart and renews the token.
+        read = {**keys, "count_only": True, "serializable": True}
+        call(at, "kv/range", read, msgspec.Raw, timeout=timeout)
+    token = current_token(at)
+    headers = {**headers, **({"Authorization": token} if token else {})}
+    start = 0 if after is None else after + 1
+    body = json.dumps({"create_request": {**keys, "start_revision": str(start)}}).encode()
+    stream = at.stream("client", "/v3/watch", body, headers, timeout=_left(until))
+    try:
+        return _Subscription(stream, until)
+    except BaseException:
+        stream.close()
+        raise
 
 
 class _Subscription:
