@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote, urlsplit
 
-from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
+from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown, UnsentError
 
 from .http import HttpClient
 from .settings import invalid
@@ -18,7 +18,12 @@ if TYPE_CHECKING:
 
 __all__ = ["VaultClient"]
 
-_REFUSALS: Final = ("Vault is sealed", "active cluster node not found", "permission denied")
+_REFUSALS: Final = (
+    "Vault is sealed",
+    "active cluster node not found",
+    "permission denied",
+    "rate limit quota exceeded",
+)
 
 
 class VaultClient(HttpClient):
@@ -42,7 +47,7 @@ class VaultClient(HttpClient):
         if status == 204 or (status == 200 and "request_id" in content):
             return Ack()
         reason = _reason(status, content)
-        certain = status == 307 or any(refusal in reason for refusal in _REFUSALS)
+        certain = status != 307 and any(refusal in reason for refusal in _REFUSALS)
         return Refused(reason) if certain else Unknown(reason)
 
     def read(self, keys: Sequence[str]) -> Mapping[str, str]:
@@ -65,15 +70,25 @@ class VaultClient(HttpClient):
                 raise AccessError(_reason(status, content))
 
     def _send(self, method: str, key: str, body: object = None) -> tuple[int, Any]:
-        """Send a request for a secret, and follow a standby's redirect to the active node."""
+        """Send a request for a secret, and follow a standby's redirect to the active node.
+
+        A standby also redirects if the active node fails during a forwarded request. That request
+        can have been applied, so a failure after a redirect is returned as status 307.
+        """
         section = ("metadata" if method == "DELETE" else "data") if self._versioned else ""
         path = quote("/".join(filter(None, ("/v1", self._mount, section, self._directory, key))))
         response, content = self.request(method, path, body, self._headers)
         active = urlsplit(response.getheader("Location", ""))
-        if response.status == 307 and active.hostname:
-            server = active.hostname, active.port or (443 if active.scheme == "https" else 80)
+        if response.status != 307 or not active.hostname:
+            return response.status, content
+        server = active.hostname, active.port or (443 if active.scheme == "https" else 80)
+        try:
             response, content = self.request(method, path, body, self._headers, server)
-        return response.status, content
+        except UnsentError as error:
+            return 307, {"errors": [f"after a redirect: {error}"]}
+        if response.status < 300 or method == "GET":
+            return response.status, content
+        return 307, {"errors": [f"after a redirect: {_reason(response.status, content)}"]}
 
 
 def _reason(status: int, content: Any) -> str:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import threading
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import TYPE_CHECKING
 
@@ -88,6 +89,27 @@ def test_a_standby_redirects_a_write_to_the_active_node() -> None:
     ):
         assert client.write("k", "v") == Ack()
     assert paths == ["/v1/secret/data/drills/k"]
+
+
+@pytest.mark.parametrize(
+    ("status", "error"),
+    [(503, "Vault is sealed"), (429, "request path 'k': rate limit quota exceeded")],
+)
+def test_a_refusal_is_indeterminate_after_a_redirect(status: int, error: str) -> None:
+    """Vault 2.0 had stored 14 of 32 writes that a standby redirected to a killed active node."""
+    with ExitStack() as active_node:
+        active, _ = active_node.enter_context(responding(status, json.dumps({"errors": [error]})))
+        with vault(active) as client:
+            assert client.write("k", "v") == Refused(error)
+        with (
+            responding(307, "", Location=f"http://{active}/v1/") as (standby, _),
+            vault(standby) as client,
+        ):
+            assert client.write("k", "v") == Unknown(f"after a redirect: {error}")
+            active_node.close()
+            outcome = client.write("k", "v")
+    assert isinstance(outcome, Unknown)
+    assert "after a redirect: cannot connect" in outcome.reason
 
 
 def test_a_proxy_that_returns_404_does_not_make_secrets_look_lost() -> None:
