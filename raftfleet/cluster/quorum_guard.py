@@ -141,7 +141,8 @@ def _dynamic_obstacle(
         # Indexes of different nodes are recorded up to a second apart, so compare with an old one.
         marks = cluster_state.marks.get(group, ())
         reached = max((m.index for m in marks if cluster_state.t - m.t > SETTLES), default=0)
-        in_sync = newest_status(cluster_state, group).in_sync
+        newest = newest_status(cluster_state, group)
+        in_sync, unknown = newest.in_sync, newest.min_in_sync_unknown
         left = [
             name
             for name, status in cluster_state.views(group, now).items()
@@ -150,9 +151,10 @@ def _dynamic_obstacle(
             and (status.last_applied is None or status.last_applied >= reached - LAG)
         ]
         if len(left) < (least := needed_to_write(cluster_state, group)):
+            needs = f"could need {least} ({unknown})" if unknown else f"needs {least}"
             reasons[group] = (
                 f"the Raft group `{group}` would keep {_share(left, known.replicas, 'replica')} "
-                f"in sync, but a write needs {least}"
+                f"in sync, but a write {needs}"
             )
     if not reasons:
         return None

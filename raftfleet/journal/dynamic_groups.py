@@ -142,6 +142,9 @@ def with_dynamic_groups(
         elif status.voters != (replicas,) and newest_status(cluster_state, group) is status:
             replicas = tuple(sorted(set().union(*status.voters)))
         least = 0 if status.in_sync is None else status.min_in_sync or 1
+        if status.min_in_sync_unknown:
+            # The worst case. A Raft group that needs all of its replicas prevents no fault.
+            least = max(1, len(replicas) - 1)
         dynamic[group] = replace(known, replicas=replicas, min_in_sync=least)
     cluster_state = replace(cluster_state, dynamic=dynamic)
     return _without(cluster_state, before, dropped) if dropped else cluster_state

@@ -81,6 +81,7 @@ def same_but_for_indices(first: GroupStatus, other: GroupStatus) -> bool:
         and first.not_ready == other.not_ready
         and first.in_sync == other.in_sync
         and first.min_in_sync == other.min_in_sync
+        and first.min_in_sync_unknown == other.min_in_sync_unknown
         and first.preferred == other.preferred
     )
 

@@ -222,6 +222,8 @@ class GroupStatus(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """How many replicas must be in sync for a write to be accepted. None means one."""
     preferred: str | None = None
     """The replica to which leadership is allowed to move without any fault."""
+    min_in_sync_unknown: str | None = None
+    """The reason why ``min_in_sync`` could not be read, if it could not."""
 
 
 class Incarnation(msgspec.Struct, frozen=True):

@@ -145,6 +145,13 @@ def test_the_quorum_guard_counts_in_sync_replicas() -> None:
     assert is_too_soon(story.state, ["n2"])
 
 
+def test_the_quorum_guard_assumes_the_worst_if_the_minimum_is_unknown() -> None:
+    story = started(assigned=True)
+    story.change("queue-0", min_in_sync=None, min_in_sync_unknown="denied").poll()
+    assert may_stop(story.state, "n1") is None
+    assert "a write could need 2 (denied)" in str(may_stop(story.state, "n1", "n2"))
+
+
 @pytest.mark.parametrize(("busy", "most"), [(False, 0), (True, 5 * 60)])
 def test_many_queues_are_recorded_at_most_once_a_second(busy: bool, most: int) -> None:
     story = BrokerStory().create_many(100).let(1)

@@ -158,6 +158,8 @@ class GroupsView:
         role = None if is_leader is None else Role.LEADER if is_leader else Role.FOLLOWER
         learns = bool(item.holds(part.learner))
         voters = self._nodes("voters", part.voters)
+        min_in_sync = item.number(part.min_in_sync)
+        unread = part.min_in_sync and min_in_sync is None
         return GroupStatus(
             term=item.number(part.term),
             role=Role.LEARNER if learns else role,
@@ -167,7 +169,8 @@ class GroupsView:
             voters=(voters,) if voters else None,
             learners=(node,) if learns else None,
             in_sync=self._nodes("in_sync", part.in_sync),
-            min_in_sync=item.number(part.min_in_sync),
+            min_in_sync=min_in_sync,
+            min_in_sync_unknown="the node does not report `min_in_sync`" if unread else None,
             preferred=self._id(item.text(part.preferred)) or None,
         )
 

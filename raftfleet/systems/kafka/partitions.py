@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal.values import GroupStatus, Role
@@ -15,6 +16,9 @@ __all__ = ["PartitionView"]
 
 _OWN_TOPICS: Final = "raftfleet"
 _MIN_IN_SYNC: Final = "min.insync.replicas"
+_UNREAD: Final = f"cannot read `{_MIN_IN_SYNC}`: allow DescribeConfigs on the topic"
+_REFRESH: Final = 30.0
+"""The seconds after which the topics' settings are read again, because they and ACLs can change."""
 
 
 class PartitionView:
@@ -27,7 +31,8 @@ class PartitionView:
 
     def __init__(self, node: str) -> None:
         self._node = node
-        self._min_in_sync: dict[str, int | None] = {}
+        self._min_in_sync: dict[str, int] = {}
+        self._read_at = time.monotonic()
 
     def read(self, exchange: Exchange) -> dict[str, GroupStatus]:
         """Return the status of each partition of which the broker has a replica, by partition name.
@@ -48,18 +53,21 @@ class PartitionView:
                 voters=(tuple(sorted(each.replicas)),),
                 in_sync=tuple(sorted(each.in_sync)),
                 # Kafka 3.7 and later cap the setting at the number of replicas.
-                min_in_sync=min(min_in_sync[each.topic] or 1, len(each.replicas)),
+                min_in_sync=min(min_in_sync[each.topic], len(each.replicas)) or None,
+                min_in_sync_unknown=None if min_in_sync[each.topic] else _UNREAD,
                 preferred=each.replicas[0],
             )
             for each in held
         }
 
-    def _read_min_in_sync(self, exchange: Exchange, topics: set[str]) -> dict[str, int | None]:
-        """Return `min.insync.replicas` by topic. Each topic is queried when it is first seen."""
+    def _read_min_in_sync(self, exchange: Exchange, topics: set[str]) -> dict[str, int]:
+        """Return `min.insync.replicas` by topic, or 0 if the broker does not return it."""
+        if (now := time.monotonic()) - self._read_at > _REFRESH:
+            self._min_in_sync, self._read_at = {}, now
         known = dict(self._min_in_sync)
         if new := sorted(topics - known.keys()):
             for topic, values in describe_configs(exchange, TOPIC, new, [_MIN_IN_SYNC]).items():
                 value = values.get(_MIN_IN_SYNC, "")
-                known[topic] = int(value) if value.isdecimal() else None
-        self._min_in_sync = known = {topic: known.get(topic) for topic in topics}
+                known[topic] = int(value) if value.isdecimal() else 0
+        self._min_in_sync = known = {topic: known.get(topic, 0) for topic in topics}
         return known

@@ -32,6 +32,10 @@ RECORDED = json.loads(Path(__file__).with_name("responses-4.1.json").read_text()
 ALL = ("1", "2", "3")
 FIRST = "raftfleet-1-messages-0"
 FETCH, DESCRIBE_QUORUM = "0001", "0037"
+DENIED = (
+    bytes(8) + b"\0\0\0\x01\0\x1d\0\x1bTopic authorization failed.\x02\0\x06orders\0\0\0\0"
+).hex()
+"""The response to DescribeConfigs for a topic on which the user is only allowed Describe."""
 
 
 def node(number: int, **variables: object) -> Node:
@@ -121,6 +125,21 @@ def test_a_broker_reports_the_partitions_that_it_holds(kafka: System) -> None:
     )
     alone = status["orders-0"]
     assert (alone.role, alone.last_applied, alone.min_in_sync) == (Role.LEADER, None, 1)
+
+
+def test_a_minimum_that_an_acl_hides_is_unknown_until_it_can_be_read(
+    kafka: System, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    at = Replay("n1-killed", 3)
+    allowed = dict(at.responses["client"])
+    at.responses["client"] |= {sent: DENIED for sent in allowed if sent.startswith("0020")}
+    status = kafka.status(at, timeout=1)["orders-0"]
+    assert status.min_in_sync is None
+    assert "allow DescribeConfigs" in str(status.min_in_sync_unknown)
+    at.responses["client"] = allowed
+    monkeypatch.setattr("raftfleet.systems.kafka.partitions._REFRESH", -1)
+    status = kafka.status(at, timeout=1)["orders-0"]
+    assert (status.min_in_sync, status.min_in_sync_unknown) == (1, None)
 
 
 def test_a_node_that_is_only_a_broker_is_a_learner(kafka: System) -> None:
