@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from .verdict import DrillJudgement
 
-__all__ = ["PercentileLimit", "Series", "SeriesRun"]
+__all__ = ["PercentileLimit", "Series", "SeriesRun", "kind_of"]
 
 _PERCENTS = (50, 95, 99)
 _CHECKS = {"failover": FAILOVER_IN_INTERVAL.name, "outage": PROGRESS.name}
@@ -195,15 +195,20 @@ class Series(Record, frozen=True):
         )
 
 
+def kind_of(finding: Finding) -> tuple[str, ...]:
+    """Return a key that is equal for findings which report the same problem in different runs."""
+    return finding.severity, finding.check, finding.endpoint, finding.workload
+
+
 def _in_brief(drill: DrillJudgement) -> DrillJudgement:
-    first: dict[tuple[Severity, str], Finding] = {}
+    first: dict[tuple[str, ...], Finding] = {}
     for finding in drill.findings:
         if finding.severity is not Severity.NOTE:
-            first.setdefault((finding.severity, finding.check), finding)
+            first.setdefault(kind_of(finding), finding)
     return replace(
         drill,
         findings=tuple(first.values()),
-        evidence={},
+        evidence={"acknowledged_writes": drill.evidence["acknowledged_writes"]},
         needed={},
         failovers=(),
         exits=(),

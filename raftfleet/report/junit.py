@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Final
 from xml.etree import ElementTree as ET
 
 from msgspec import field
+from msgspec.structs import replace
 
 from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.checks.evidence import NEEDS
@@ -26,16 +27,19 @@ from .endpoint_lines import endpoint_text
 from .messaging_lines import messaging_text
 from .probe_lines import describe_probe, probe_verdict
 from .results import outcome, result_lines
+from .series_results import run_rows, series_rows
 from .text import one_line, plain
 from .verdict_lines import format_verdict
 from .verdict_summary import summarize_drill
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from raftfleet.checks import DrillJudgement, Finding, Judgement
     from raftfleet.checks.series import Series
     from raftfleet.journal import Journal
+
+    from .verdict_lines import ResultRow
 
 __all__ = ["Case", "Suite", "junit_xml", "series_junit_xml", "suites_xml"]
 
@@ -91,17 +95,29 @@ def series_junit_xml(series: Series) -> str:
     judged = [run.judgement for run in series.runs]
     began = next((drill.ended_at for judgement in judged for drill in judgement.drills), 0.0)
     suite = Suite(f"series {series.name}", 0.0, began)
-    for judgement in judged:
+    for run, judgement in zip(series.runs, judged, strict=True):
         seconds = sum(drill.end - drill.start for drill in judgement.drills)
         findings = [
             *judgement.findings,
             *(finding for drill in judgement.drills for finding in drill.findings),
         ]
-        suite.cases.append(_judged_case(judgement.run, seconds, judgement.verdict, findings))
+        case = _judged_case(judgement.run, seconds, judgement.verdict, findings)
+        suite.cases.append(_with_results(case, run_rows(run), findings))
         suite.ended += seconds
     together = Verdict.of(series.findings)
-    suite.cases.append(_judged_case("all runs together", 0.0, together, series.findings))
+    case = _judged_case("all runs together", 0.0, together, series.findings)
+    suite.cases.append(_with_results(case, series_rows(series), series.findings))
     return suites_xml([suite], [("run", series.name)], series.judgement().simulated)
+
+
+def _with_results(case: Case, rows: Iterable[ResultRow], findings: Iterable[Finding]) -> Case:
+    """Add result lines to a test case's text, and the warnings if the text does not list them."""
+    warnings = [
+        f"warning: {f.check}: {f.message}" for f in findings if f.severity is Severity.WARNING
+    ]
+    lines = [case.text] if case.kind else warnings
+    lines += [": ".join(filter(None, (row.about, row.text))) for row in rows]
+    return replace(case, text="\n".join(lines))
 
 
 def suites_xml(

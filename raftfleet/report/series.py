@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING
 
 from raftfleet.analysis.percentiles import CERTAINTY, values_needed
 from raftfleet.checks import Severity, Verdict
+from raftfleet.checks.series import kind_of
 from raftfleet.record import Record
 
-from .endpoint_lines import scope_of
 from .finding_labels import FINDING_LABELS, check_tag
+from .series_results import series_rows
 from .text import aligned, one_line, seconds, wrapped
 
 if TYPE_CHECKING:
@@ -28,7 +29,6 @@ __all__ = ["Spread", "headline", "problems", "show_run_of_series", "show_series"
 
 _COLOURS = {Verdict.PASS: "green", Verdict.INCONCLUSIVE: "yellow", Verdict.FAIL: "red"}
 _WEIGHT = (Severity.VIOLATION, Severity.GAP, Severity.WARNING)
-_SHOWN = 4
 _TEXT = 70
 
 
@@ -54,22 +54,21 @@ def show_run_of_series(series: Series, each: float, out: Terminal) -> None:
 
 
 def show_series(series: Series, folder: Path, out: Terminal) -> None:
-    """Print the verdict of a repeated drill, with percentiles, the worst run and the findings."""
+    """Print the verdict of a repeated drill, with percentiles, result lines and findings."""
     out.line()
     out.line(headline(series), f"bold {_COLOURS[series.judgement().verdict]}")
     for what in ("failover", "outage"):
         rows = [(row.name, row.seconds, row.note) for row in spread(series, what)]
         for number, line in enumerate(aligned(rows) or ["none was measured"]):
             out.parts((f"{'' if number else what:<10}", "dim"), (line, ""))
-    for number, line in enumerate(wrapped(scope_of(series.judgement()), _TEXT, most=2)):
-        out.parts((f"{'' if number else 'measured':<10}", "dim"), (line, ""))
-    findings = problems(series)
-    for severity, text in findings[:_SHOWN]:
+    for about, text, verdict in series_rows(series):
+        colour = "" if verdict is Verdict.PASS else _COLOURS[verdict]
+        for more, line in enumerate(wrapped(one_line(text), _TEXT, most=4)):
+            out.parts((f"{'' if more else about:<10}", "dim"), (line, colour))
+    for severity, text in problems(series):
         colour = "red" if severity is Severity.VIOLATION else "yellow"
         for more, line in enumerate(wrapped(text, _TEXT, most=4)):
             out.parts((f"{'' if more else FINDING_LABELS[severity]:<10}", "dim"), (line, colour))
-    if len(findings) > _SHOWN:
-        out.line(f"{'':<10}and {len(findings) - _SHOWN} more: {folder / 'summary.json'}")
     page = folder / "report.html"
     out.parts((f"{'report':<10}", "dim"), (str(page if page.exists() else folder), ""))
 
@@ -143,16 +142,14 @@ def problems(series: Series) -> list[tuple[Severity, str]]:
     If a check reports a problem in several runs, they share one message that gives their number.
     """
     described = [(finding.severity, _in_words(finding)) for finding in series.findings]
-    first: dict[tuple[Severity, str], tuple[str, Finding]] = {}
-    runs: Counter[tuple[Severity, str]] = Counter()
+    first: dict[tuple[str, ...], tuple[str, Finding]] = {}
+    runs: Counter[tuple[str, ...]] = Counter()
     for judged in (run.judgement for run in series.runs):
         findings = [
             *judged.findings,
             *(finding for drill in judged.drills for finding in drill.findings),
         ]
-        for key, finding in {
-            (finding.severity, finding.check): finding for finding in reversed(findings)
-        }.items():
+        for key, finding in {kind_of(finding): finding for finding in reversed(findings)}.items():
             first.setdefault(key, (judged.run, finding))
             runs[key] += 1
     for key, (run, finding) in first.items():

@@ -93,6 +93,7 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
                 "expected",
                 "kubectl",
                 "probes",
+                "load",
                 "hashes",
                 "endpoint",
                 "messages",

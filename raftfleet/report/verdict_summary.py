@@ -43,6 +43,7 @@ __all__ = [
     "is_clean",
     "product_of_run",
     "summarize_drill",
+    "summarize_judgement",
     "summarize_verdict",
 ]
 
@@ -169,14 +170,33 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
         for drill, declared in zip(judgement.drills, began, strict=True)
     )
     run, ended = journal.of(RunStarted), journal.of(RunEnded)
-    clusters = journal.of(ClusterDescribed)
+    return replace(
+        _summary(judgement, drills, journal.of(ClusterDescribed)),
+        argv=run[0].argv if run else (),
+        exit_code=ended[-1].exit_code if ended else None,
+    )
+
+
+def summarize_judgement(
+    judgement: Judgement, clusters: Sequence[ClusterDescribed]
+) -> VerdictSummary:
+    """Return the key results of drills whose journals are not at hand, such as those of a series.
+
+    The result has no command line, target nodes or user's limits.
+    """
+    return _summary(judgement, tuple(map(summarize_drill, judgement.drills)), clusters)
+
+
+def _summary(
+    judgement: Judgement, drills: tuple[DrillSummary, ...], clusters: Sequence[ClusterDescribed]
+) -> VerdictSummary:
     return VerdictSummary(
         run=judgement.run,
         whole=_combined(judgement, drills),
         drills=drills,
-        argv=run[0].argv if run else (),
-        exit_code=ended[-1].exit_code if ended else None,
-        cluster=product_of_run(journal),
+        argv=(),
+        exit_code=None,
+        cluster=clusters[-1].product if clusters else "",
         nodes=tuple(node.name for node in clusters[-1].nodes) if clusters else (),
         simulated=judgement.simulated,
         write_rate=lowest_write_rate(drill.write_rate for drill in judgement.drills),
@@ -195,7 +215,7 @@ def product_of_run(journal: Journal) -> str:
 
 
 def summarize_drill(
-    drill: DrillJudgement, declared: DrillStarted, target: str = ""
+    drill: DrillJudgement, declared: DrillStarted | None = None, target: str = ""
 ) -> DrillSummary:
     """Return a drill's key results, such as its verdict, slowest failover and lost writes."""
     failovers = tuple(
@@ -344,12 +364,14 @@ def _longest(outages: Iterable[Outage | None]) -> Outage | None:
     )
 
 
-def _limit(drill: DrillJudgement, declared: DrillStarted, name: str, check: str) -> Limit | None:
+def _limit(
+    drill: DrillJudgement, declared: DrillStarted | None, name: str, check: str
+) -> Limit | None:
     """Return the user's time limit with the result of checking it, or None if no limit is set.
 
     ``name`` is "failover", "outage" or "latency". ``check`` names the check that tests this limit.
     """
-    if name not in declared.stated:
+    if declared is None or name not in declared.stated:
         return None
     about = [finding for finding in drill.findings if finding.stated and finding.check == check]
     seconds, counted, verdict = declared.budget[name], drill.longest.get(name), Verdict.of(about)
@@ -358,7 +380,7 @@ def _limit(drill: DrillJudgement, declared: DrillStarted, name: str, check: str)
     return Limit(seconds, verdict, counted, drill.longest.get(f"total {name}"))
 
 
-def _outage_limit(drill: DrillJudgement, declared: DrillStarted) -> Limit | None:
+def _outage_limit(drill: DrillJudgement, declared: DrillStarted | None) -> Limit | None:
     """Return the user's outage limit with the result of checking it, or None if no limit is set."""
     limit = _limit(drill, declared, "outage", "progress")
     if limit is None or not drill.messaging_scope.only_messages:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from raftfleet.journal.run_folder import REPORT
 from raftfleet.report.endpoint_lines import scope_of
 from raftfleet.report.series import headline, problems, spread
+from raftfleet.report.series_results import series_rows
 
 from .render import render
 
@@ -36,6 +37,7 @@ def series_page(series: Series) -> str:
         verdict=str(series.judgement().verdict),
         headline=headline(series),
         scope=scope_of(series.judgement()),
+        results=[row for row in series_rows(series) if row.about != "measured"],
         measured=measured,
         problems=[(str(severity), text) for severity, text in problems(series)],
         runs=runs,
