@@ -327,8 +327,11 @@ class _Endpoint:
         possible = [span] if failed else without([span], pauses)
         # A few failures just before the writer stopped do not show a lasting outage.
         endless = not ended and len(writes) >= IN_A_ROW
+        # Observation gaps can hide a short recovery, so only the longest observed part counts. If
+        # the endpoint never worked again, all observed parts belong to the same outage.
+        combine = sum if endless else max
         bounds = counted = Interval(
-            max((hi - lo for lo, hi in certain), default=0.0),
+            combine([0.0, *(hi - lo for lo, hi in certain)]),
             math.inf if endless else total(possible),
         )
         if bounds.hi > _SHORTEST:
@@ -336,7 +339,7 @@ class _Endpoint:
             no_quorum = endless and excluded(end - _LATE, end).lo > 0
             at_most = total(possible) if no_quorum else bounds.hi
             counted = Interval(
-                max([0.0, *(hi - lo - excluded(lo, hi).hi for lo, hi in certain)]),
+                combine([0.0, *(max(0.0, hi - lo - excluded(lo, hi).hi) for lo, hi in certain)]),
                 max(0.0, at_most - sum(excluded(*part).lo for part in possible)),
             )
         error = failed[-1].reason if failed else ""

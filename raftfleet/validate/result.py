@@ -13,6 +13,7 @@ from raftfleet.errors import ExitCode, JournalError
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import RunEnded, RunError
 from raftfleet.journal.run_folder import REPORT
+from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
 
 from .baseline import changes_since
@@ -43,6 +44,8 @@ if TYPE_CHECKING:
 __all__ = ["Attempts", "attempt_result", "is_pending", "result_of"]
 
 _MAX_ATTEMPTS: Final = 2
+_CAVEATS: Final = frozenset({"endpoint", "messages", "kubectl", "probes", "load"})
+"""The result lines of a run that have no column in a validation's table."""
 
 
 class Attempts:
@@ -73,7 +76,8 @@ class Attempts:
 def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
     """Evaluate the journal of one run of a drill. A violation counts even if the run was cut short."""
     judgement = judge(journal)
-    summary = summarize_verdict(judgement, journal).whole
+    results = summarize_verdict(judgement, journal)
+    summary = results.whole
     problems = tuple(Problem(f.check, f.severity, f.message, f.hint) for f in summary.look_at)
     ended = journal.of(RunEnded)
     code = ended[-1].exit_code if ended else ExitCode.INTERRUPTED
@@ -123,6 +127,11 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         messaging=summary.messaging_scope,
         endpoints=tuple(endpoint.name for endpoint in summary.endpoints),
         problems=problems,
+        caveats=tuple(
+            (row.about, row.text)
+            for row in result_rows(results)
+            if row.about in _CAVEATS and row.verdict is not Verdict.PASS
+        ),
         recommendations=judgement.recommendations,
     )
 
@@ -133,14 +142,14 @@ def _bounds(interval: Interval | None) -> Bounds | None:
     return round(interval.lo, 6), round(interval.hi, 6) if math.isfinite(interval.hi) else None
 
 
-def _severity(bounds: Bounds | None) -> tuple[float, float]:
-    if bounds is None:
-        return -1.0, -1.0
+def _severity(bounds: Bounds) -> tuple[float, float]:
     return math.inf if bounds[1] is None else bounds[1], bounds[0]
 
 
 def _worst(values: Sequence[Bounds | None]) -> Bounds | None:
-    return max(values, key=_severity, default=None)
+    """Return the bounds of the longest duration. Its two bounds can come from different values."""
+    known = [bounds for bounds in values if bounds]
+    return (max(lo for lo, _ in known), max(known, key=_severity)[1]) if known else None
 
 
 def _data_loss(drill: DrillJudgement) -> Bounds | None:
@@ -290,6 +299,9 @@ def _objective(name: str, limit: float, drills: Sequence[DrillResult]) -> Object
             measured.append((bounds, drill.drill, bounds[0] > limit or any_loss))
     if not measured:
         return Objective(name=name, limit=limit, status="unknown")
-    worst, drill_name, missed = max(measured, key=lambda entry: (entry[2], _severity(entry[0])))
+    # A missed limit is shown with the longest time that is certain, even if another has no end.
+    worst, drill_name, missed = max(
+        measured, key=lambda entry: (entry[2], entry[2] * entry[0][0], _severity(entry[0]))
+    )
     status = "missed" if missed else "met" if _severity(worst)[0] <= limit else "unknown"
     return Objective(name=name, limit=limit, status=status, worst=worst, drill=drill_name)

@@ -116,9 +116,11 @@ def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
         yield str(drill.outcome), drill.reason
         if drill.hint and not drill.accepted:
             yield "next", drill.hint
-        for message in _first_per_check(drill, Severity.VIOLATION):
-            if message != drill.reason:
-                yield "also failed", message
+    if drill.outcome is Outcome.FAILED:
+        for severity, label in ((Severity.VIOLATION, "failed"), (Severity.GAP, "inconclusive")):
+            messages = _first_per_check(drill, severity)
+            yield from ((f"also {label}", text) for text in messages if text != drill.reason)
+    yield from drill.final.caveats if drill.final else ()
     for entry in drill.accepted:
         yield "accepted", f"until {entry.expires}: {entry.reason}"
     if drill.note:

@@ -247,7 +247,8 @@ class _Meter:
                 - (counted and self._excluded(lo, hi).hi)
                 for lo, hi in spans
             )
-            return max([0.0, *seconds])
+            # If the stall never ended, all its observed parts belong together.
+            return (max if ended else sum)([0.0, *(max(0.0, part) for part in seconds)])
 
         bounds = Interval(at_least(certain, counted=False), total(possible) if ended else math.inf)
         absent = history.absent(stream.node)
