@@ -10,47 +10,51 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import SourceError
 from raftfleet.inventory import mark_of
-from raftfleet.playbook.syntax.check_includes import load_static_vars_files
+from raftfleet.playbook.definitions import ROLE_DEFAULTS, definitions_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Iterable, Mapping
 
-    from raftfleet.playbook import Playbook
-    from raftfleet.playbook.syntax.model import Play, RoleUse
+    from raftfleet.errors import Mark
+    from raftfleet.playbook import Playbook, Scope
 
-__all__ = ["refuse_misplaced"]
+__all__ = ["ClusterSettings"]
 
-_SETTINGS: Final = frozenset(
-    {"raft_endpoints", "raft_messaging", "raft_messaging_clients", "raft_probes"}
-)
+_SETTINGS: Final = ("raft_endpoints", "raft_messaging", "raft_messaging_clients", "raft_probes")
 
 
-def refuse_misplaced(playbooks: Iterable[Playbook], effective: Iterable[Mapping[str, Any]]) -> None:
-    """Raise `SourceError` if a play, its `vars_files` or its roles contain an ignored setting.
+class ClusterSettings:
+    """The values that drills use for the settings, from `-e` (``given``) and the inventory.
 
-    ``effective`` holds the variables of the inventory and `-e`. A file or role is allowed to repeat
-    one of these variables, because a play can load the same file as the inventory does.
+    A playbook is allowed to repeat such a value, because it can load the same file as the inventory.
     """
-    unset = _SETTINGS.difference(*effective)
-    for play in (play for playbook in playbooks for play in playbook.plays):
-        _refuse(play, "a play's `vars:`", play.settings.variables, _SETTINGS)
-        for variables in load_static_vars_files(play).values():
-            _refuse(play, "`vars_files`", variables or {}, unset)
-        for variables in _role_variables(play.roles):
-            _refuse(play, "a role", variables, unset)
 
+    def __init__(self, given: Mapping[str, Any], inventory: Iterable[Mapping[str, Any]]) -> None:
+        hosts = list(inventory)
+        self._values = {
+            name: [variables[name] for variables in hosts if name in variables]
+            for name in _SETTINGS
+            if name not in given  # `-e` overrides everything in a playbook
+        }
 
-def _role_variables(uses: Iterable[RoleUse]) -> Iterator[Mapping[str, Any]]:
-    for use in uses:
-        yield from (use.parameters, use.variables, use.role.variables, use.role.defaults)
-        yield from _role_variables(use.role.dependencies)
+    def check_playbook(self, playbook: Playbook) -> None:
+        """Raise `SourceError` if a playbook, or a file that it names literally, sets another value."""
+        for place, variables, mark in definitions_of(playbook):
+            for name in variables:
+                if not (place == ROLE_DEFAULTS and self._values.get(name)):
+                    self._check(name, variables[name], place, mark_of(name) or mark)
 
+    def check_task(self, scope: Scope, mark: Mark) -> None:
+        """Raise `SourceError` if the task at ``mark`` sees another value, whatever its source."""
+        for name in self._values:
+            if name in scope:
+                value = scope.raw(name)
+                self._check(name, value, "a playbook or its files", mark_of(value) or mark)
 
-def _refuse(play: Play, place: str, variables: Iterable[str], names: frozenset[str]) -> None:
-    for name in variables:
-        if name in names:
+    def _check(self, name: str, value: object, place: str, mark: Mark) -> None:
+        if name in self._values and value not in self._values[name]:
             raise SourceError(
                 f"`{name}` has no effect in {place}",
-                mark_of(name) or play.mark,
+                mark,
                 hint="set it on the cluster's inventory group, or pass it with `-e @FILE`",
             )

@@ -67,6 +67,7 @@ if TYPE_CHECKING:
     from raftfleet.checks import Judgement
     from raftfleet.cluster import Cluster, Control, MissingPrivilege, RaftView
     from raftfleet.cluster.watchdogs import Watchdog
+    from raftfleet.drills.misplaced_settings import ClusterSettings
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Host
     from raftfleet.journal import ClusterState, Journal
@@ -349,7 +350,7 @@ class Session:
         ``first`` is true for the run's first playbook, the only one to which `--start-at-task`
         applies.
         """
-        options = self.options
+        options, on_cluster = self.options, _acts_on_cluster(playbook)
         play = msgspec.structs.replace(
             options.play,
             extra_vars={**options.extra_vars, **extra_vars},
@@ -359,6 +360,7 @@ class Session:
             verbosity=options.verbose,
             defaults=self._keywords(),
             providers={"raft": self._raft_variable},
+            check_scope=self._cluster_settings(extra_vars).check_task if on_cluster else None,
             variables=options.ansible.variables,
             merge=options.ansible.merge,
             inventory_file=next(iter(options.inventories), None),
@@ -657,6 +659,7 @@ class Session:
             limit=options.limit,
             merge=options.ansible.merge,
             providers={"raft": raft},
+            check_scope=self._cluster_settings(extra_vars).check_task,
             inventory_file=options.inventories[0],
         )
 
@@ -664,15 +667,14 @@ class Session:
         """Reject or warn about misspelt and misplaced variables, if the playbooks act on the cluster."""
         if not any(map(_acts_on_cluster, playbooks)):
             return
-        from raftfleet.drills import (  # noqa: PLC0415 - only for clusters
-            misplaced_settings,
-            misspelt_variables,
-        )
+        from raftfleet.drills import misspelt_variables  # noqa: PLC0415 - only for clusters
 
         folders = [*self.options.ansible.role_paths, *project_settings(Path()).modules]
         hosts = self.fleet.hosts or self.inventory.hosts
         inventory = [host.variables for host in hosts.values()]
-        misplaced_settings.refuse_misplaced(playbooks, [given, *inventory])
+        settings = self._cluster_settings(given)
+        for playbook in playbooks:
+            settings.check_playbook(playbook)
         for warning in misspelt_variables.check_settings(given, inventory, playbooks, folders):
             warn(warning)
         drills = list(filter(_is_drill, playbooks))
@@ -690,6 +692,13 @@ class Session:
         )
         for warning in warnings:
             warn(warning)
+
+    def _cluster_settings(self, given: Mapping[str, Any]) -> ClusterSettings:
+        from raftfleet.drills.misplaced_settings import ClusterSettings  # noqa: PLC0415 - only for clusters
+
+        hosts = [*self.inventory.hosts.values(), self.inventory.implicit("localhost")]
+        variables = (host.variables for host in hosts)
+        return ClusterSettings({**self.options.extra_vars, **given}, variables)
 
     @cached_property
     def _extensions(self) -> dict[str, DrillExtension]:

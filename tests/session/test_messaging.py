@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from raftfleet import redaction
-from raftfleet.errors import SourceError, UsageError
+from raftfleet.errors import UsageError
 from raftfleet.plan.dry_run import dry_run
 from raftfleet.session import RunOptions, Session
 from raftfleet.session.shipped_drills import Step
@@ -152,40 +152,3 @@ def test_without_its_producers_a_product_with_only_messages_explains_raft_write(
     assert problem in str(outside.failures)
     assert problem in str(inside.skipped)
     assert not inside.failures
-
-
-@pytest.mark.parametrize("name", ["raft_messaging", "raft_endpoints", "raft_probes"])
-def test_a_cluster_setting_in_a_plays_vars_is_refused(tmp_path: Path, name: str) -> None:
-    play = "- hosts: raft\n  drill: {id: d, expects: [starts]}\n  vars:\n    %s: {}\n  tasks: []"
-    (drill := tmp_path / "drill.yml").write_text(play % name)
-    with session_with(tmp_path) as session, pytest.raises(SourceError) as raised:
-        session.prepare([Step(drill)])
-    assert f"drill.yml:4:5: `{name}` has no effect in a play's `vars:`" in str(raised.value)
-
-
-@pytest.mark.parametrize(
-    ("keyword", "file", "place"),
-    [
-        ("vars_files: [clients.yml]", "vars/clients.yml", "`vars_files`"),
-        ("roles: [app]", "roles/app/vars/main.yml", "a role"),
-        ("roles: [app]", "roles/app/defaults/main.yml", "a role"),
-        ("roles: [app]", "roles/base/vars/main.yml", "a role"),
-    ],
-)
-def test_a_cluster_setting_in_a_file_is_refused_unless_the_inventory_has_it(
-    tmp_path: Path, keyword: str, file: str, place: str
-) -> None:
-    files = {
-        "drill.yml": f"- {{hosts: raft, drill: {{id: d, expects: [starts]}}, {keyword}}}",
-        "roles/app/meta/main.yml": "dependencies: [base]",
-        "roles/base/tasks/main.yml": "[]",
-        file: "other: 1\nraft_messaging: {}",
-    }
-    for name, text in files.items():
-        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-        (tmp_path / name).write_text(text)
-    with session_with(tmp_path) as session, pytest.raises(SourceError) as raised:
-        session.prepare([Step(tmp_path / "drill.yml")])
-    assert f"{file}:2:1: `raft_messaging` has no effect in {place}" in str(raised.value)
-    with session_with(tmp_path, raft_messaging={}) as session:
-        assert session.prepare([Step(tmp_path / "drill.yml")])

@@ -14,6 +14,9 @@ from .task_selection import Selection
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
+    from raftfleet.errors import Mark
+    from raftfleet.playbook.templating import Scope
+
 __all__ = ["Options"]
 
 
@@ -40,6 +43,11 @@ class Options(Record, frozen=True, kw_only=True):
     """
     variables: Mapping[str, Any] = field(default_factory=dict)
     """Variables with the lowest precedence."""
+    check_scope: Callable[[Scope, Mark], None] | None = None
+    """Receives a task's variables and position on each host, before and after the task runs.
+
+    An exception ends the run, regardless of `ignore_errors` and `rescue`.
+    """
     merge: bool = False
     """Whether several definitions of a dict variable are merged (`hash_behaviour = merge`)."""
     gathering: str = "implicit"

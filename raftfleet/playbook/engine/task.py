@@ -127,6 +127,7 @@ class TaskRun:
         """
         if self._keyword_error is not None:
             return self.fail(self._keyword_error)
+        self._check_scopes()
         hosts = self._hosts[:1] if self._once else self._hosts
         gate = self._gate()
         forks = self._run.services.options.forks
@@ -149,7 +150,13 @@ class TaskRun:
             for host in hosts:
                 if host.name in results:
                     self._store_result(results[host.name])
+        self._check_scopes()
         return self._mark_failed([results[host.name] for host in hosts])
+
+    def _check_scopes(self) -> None:
+        if check := self._run.services.options.check_scope:
+            for host in self._hosts:
+                check(self._job.scope(host), self._job.task.mark)
 
     def fail(self, error: RaftfleetError) -> set[str]:
         """Fail the task with ``error`` on all its hosts without running it. Return their names."""

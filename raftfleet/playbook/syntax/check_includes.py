@@ -80,8 +80,8 @@ class ModuleUse(Record, frozen=True):
 
 def check_includes(
     plays: Iterable[Play], loader: Loader, playbook_dir: Path
-) -> tuple[ModuleUse, ...]:
-    """Validate the included task files and roles, and list the modules that all tasks use.
+) -> tuple[tuple[ModuleUse, ...], tuple[tuple[Node, Path | None], ...]]:
+    """Validate the included task files and roles. Return `Playbook.uses` and `Playbook.nodes`.
 
     This runs before any host is contacted. Invalid arguments raise `SourceError`. An include is not
     checked if its name is a template or its file is missing. An unsupported feature in a task with
@@ -98,7 +98,7 @@ def check_includes(
             _Place(task, None, max(reached, RunCertainty.AFTER_AN_EVENT)) for task in handlers
         )
     _raise_argument_errors(check.uses)
-    return tuple(check.uses)
+    return tuple(check.uses), tuple(check.nodes)
 
 
 def _raise_argument_errors(uses: Iterable[ModuleUse]) -> None:
@@ -186,6 +186,7 @@ class _Check:
         self._playbook_dir = playbook_dir
         self._seen: set[object] = set()
         self.uses: list[ModuleUse] = []
+        self.nodes: list[tuple[Node, Path | None]] = []
 
     def all(self, places: Iterable[_Place]) -> None:
         """Validate the given tasks, blocks and roles and everything inside them, in execution order."""
@@ -195,6 +196,7 @@ class _Check:
 
     def _inside(self, at: _Place) -> Iterator[_Place]:
         node, role_path = at.node, at.role_path
+        self.nodes.append((node, role_path))
         reached = _reachability(node.settings, at.reached)
         _warn_of_broken_templates(node.settings.variables, self._loader.warnings)
         if isinstance(node, Block):

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from raftfleet.playbook.module import Module
 
     from .available_modules import LoadLibrary
-    from .model import Play, Settings
+    from .model import Node, Play, Settings
 
 __all__ = ["Playbook", "load_playbook"]
 
@@ -43,7 +43,8 @@ class Playbook(Record, frozen=True):
     """A parsed and validated playbook. ``loader`` loads its dynamic includes at run time.
 
     ``warnings`` holds one-line messages for the user. ``uses`` lists the module of every task,
-    including those in included files whose names are not templates.
+    including those in included files whose names are not templates. ``nodes`` lists the same tasks
+    and all blocks and roles, each with the directory of the role that contains it.
     """
 
     path: Path
@@ -51,6 +52,7 @@ class Playbook(Record, frozen=True):
     loader: Loader
     warnings: tuple[str, ...] = ()
     uses: tuple[ModuleUse, ...] = ()
+    nodes: tuple[tuple[Node, Path | None], ...] = ()
 
     @property
     def directory(self) -> Path:
@@ -103,8 +105,8 @@ def load_playbook(
     for play in plays:
         check_notifications(play, loader.warnings)
         check_vars_files(play, loader.warnings)
-    uses = check_includes(plays, loader, path.parent)
-    return Playbook(path, tuple(plays), loader, loader.warnings.texts, uses)
+    uses, nodes = check_includes(plays, loader, path.parent)
+    return Playbook(path, tuple(plays), loader, loader.warnings.texts, uses, nodes)
 
 
 def _plays(path: Path, loader: Loader, reader: PlayReader, opened: tuple[Path, ...]) -> list[Play]:
