@@ -31,7 +31,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from raftfleet.record import Record
-from raftfleet.redaction import HIDDEN, mask_concealed
+from raftfleet.redaction import mask_concealed, mask_source_line
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -66,7 +66,6 @@ __all__ = [
 _WIDEST = 160
 _BREAK = re.compile(r"\r\n|[\r\n\x85\u2028\u2029]")  # YAML's line breaks; splitlines() has more
 _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")
-_PASSWORD = re.compile(r"""(ansible_\w*pass(?:word)?["']?\s*[=:]\s*+)(?!["']?\{\{|!vault).+""")
 
 
 class ExitCode(enum.IntEnum):
@@ -162,7 +161,7 @@ class Mark(Record, frozen=True):
         start = max(0, self.column - 1 - _WIDEST // 2) if self.column > _WIDEST else 0
         shown = []
         for number in range(first, last + 1):
-            line = _PASSWORD.sub(rf"\g<1>{HIDDEN}", lines[number - 1])[start:]
+            line = mask_source_line(lines[number - 1])[start:]
             shown.append(f"{number:>5} | {_CONTROL.sub('?', line[:_WIDEST])}")
             if number == self.line:
                 before = line[: self.column - 1 - start]

@@ -1,9 +1,10 @@
 """Masks secrets and escapes control characters in text for logs, journals and the terminal.
 
-Secrets are recognised by a variable's name, such as `db_password`, or by syntax, such as
-`password=...`. Values passed to `register_secrets` are masked in the debug log. Values passed to
-`conceal` (login passwords and decrypted ansible-vault values) are masked in journals and errors
-too. The output of `--diff` masks the secrets among the variables of its task.
+The process remembers the secret values that it has seen: those of secret variables
+(`register_secrets`), and login passwords and decrypted ansible-vault values (`conceal`).
+`mask_concealed` masks these values, and is applied to the journal and to errors. `mask_log` also
+masks what `secret_syntax` recognises, in the nodes' logs and files. `redact` masks the most, for the
+debug log.
 """
 
 from __future__ import annotations
@@ -13,8 +14,9 @@ import json
 import re
 import urllib.parse
 from collections.abc import Mapping
-from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
+
+from raftfleet.secret_syntax import credential_spans, is_declared, is_secret_name, secret_labels
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -25,52 +27,22 @@ __all__ = [
     "concealed",
     "escape_controls",
     "has_concealed",
+    "has_secrets",
+    "is_concealed_in",
     "is_secret_name",
+    "keep_readable",
     "mask_by_syntax",
     "mask_concealed",
+    "mask_log",
+    "mask_source_line",
     "redact",
     "register_secrets",
+    "same_without_secrets",
     "secrets_in",
     "without_secrets",
 ]
 
 HIDDEN: Final = "********"
-_WORDS: Final = (
-    r"pass(?:word|wd|phrase)?|passwords|secrets?|tokens?|credentials?|(?:private|api|access|secret|"
-    r"signing|encryption|ssh|unseal)[_-]?keys?|erlang[_-]?cookie"
-)
-_NAME: Final = re.compile(rf"(?:^|[_\-.]|(?<=[a-z])(?=[A-Z]))(?i:{_WORDS})(?:[_\-.]\w*)?$")
-_NO_SECRET: Final = re.compile(
-    r"(?:file|path|dir|folder|name|length|size|ttl|id|url|type)s?$", re.IGNORECASE
-)
-# Further names that only the log masks, such as PGPASSWORD, MYSQL_PWD and requirepass.
-_NAME_IN_LOG: Final = re.compile(
-    r"(?:passw(?:or)?d|requirepass|sshpass|secret|token|[_\-]pwd?|auth|authorization|cookie)$",
-    re.IGNORECASE,
-)
-# Matches name = value, name: value, "name": "value" and --name=value.
-_ASSIGNMENT: Final = re.compile(
-    r"""(?P<name>[\w.\-]+)(?P<between>["']?[ \t]*[:=][ \t]*)(?P<value>"[^"\n]*"|'[^'\n]*'|[^\s,;}"']+)"""
-)
-# Matches the name of an assignment, or an option that is followed by a value.
-_LABEL: Final = re.compile(
-    r"""(?<![\w.\-])(?:(?P<name>[\w.\-]+)[\\"']*[ \t]*[:=]|(?P<option>--?[\w\-]+)[ \t])[ \t]*"""
-)
-_KEY: Final = re.compile(
-    r"(?s)(-----BEGIN [A-Z ]*PRIVATE KEY-----\n).*?(-----END [A-Z ]*PRIVATE KEY-----|\Z)"
-)
-_CREDENTIALS: Final = tuple(
-    re.compile(pattern)
-    for pattern in (
-        r"(?s)(-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----).*",
-        r"(://)[^\s/]+(?=@)",  # the user and password of a URL
-        r"(://[^\s/:@]+:)[^\s@]{1,200}(?=@)",  # a password with a slash; bounded for speed
-        r"""((?<!\S)(?:-u|--user)[ =]?["']?[^\s:]+:)\S+""",  # curl -u user:password
-        r"(\b(?:Bearer|Basic) )\S+",
-        r"()(?<![\w\-])eyJ[\w\-]+\.[\w.\-]+",  # a JSON Web Token
-        r"(?i)(\b(?:identified by|password) +(?=['\"])).*",  # SQL
-    )
-)
 # C0 and C1 controls except tab and newline, and characters that reorder or hide text.
 _CONTROL: Final = re.compile(
     "[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff\ud800-\udfff]"
@@ -82,84 +54,117 @@ _RESULT_KEYS: Final = frozenset(
 )  # fmt: skip
 _NO_VALUES: Final = frozenset({"true", "false", "none", "null", "yes", "no"})
 _WHOLE_WORD: Final = 8  # a shorter concealed value is masked only where it is a whole word
-_SECRET_ARGUMENT: Final = re.compile(
-    r"(passw|secret|token|credential|private_key|api[_-]key|authorization|_pass(?=\W*[=:])).*",
-    re.IGNORECASE | re.DOTALL,
+# Keys that are not secret although they are inside a value with a name such as `credentials`.
+_PUBLIC_KEYS: Final = frozenset({"user", "username", "name", "host", "port", "type", "method"})
+# Words that verdicts, task results and products' logs use. Masking a password that equals one of
+# them would make those texts unreadable, and the gaps would reveal the password.
+_ORDINARY_WORDS: Final = frozenset(
+    """
+    admin administrator all always and broker candidate changed client cluster connection consumer
+    controller data database default demo device disabled disk drill election enabled error etcd
+    fail failed failover failure fault follower full galera guest health host inconclusive kafka key
+    kill leader learner left local localhost lock log lost mariadb master member message mysql nats
+    network node not operator partition pass passed password patroni postgres postgresql primary
+    producer public queue quorum rabbit rabbitmq raft raftfleet read ready redis refused replica
+    replication replicator restart robustmq root secret sentinel server service skipped snapshot
+    space standby start status stop suspended system term test the timeout token unknown user valkey
+    vault verdict voter write writes zookeeper
+    """.split()  # noqa: SIM905 - a list would have one line for each word
 )
+_SMALL_NUMBER: Final = re.compile(r"\d{1,4}(?:\.\d+)?(?:ms|[smhd])?")
+_TEMPLATE: Final = re.compile(r"\{\{.*\}\}|\{%.*%\}", re.DOTALL)
+_URL_SECRET: Final = re.compile(r"://[^\s/:@]*:(?P<password>[^\s/]+)@|[?&](\w+)=([^\s&#]+)")
+_LONGEST_URL: Final = 2048
 _LOGIN: Final = re.compile(r"(^|//|=)[^\s/@:=]+:[^\s/@]+@")
-_PASSWORD_SOURCE: Final = re.compile(r"--[a-z]+-pass(?:word)?-file|--vault-id")
+_REFERENCE: Final = re.compile(r"""["']?\{\{|!vault|$""")
 
-_registered: set[str] = set()
 _concealed: set[str] = set()
+"""Login passwords and decrypted values, which are also kept out of the hosts' process lists."""
+_masked: set[str] = set()
+"""The values to mask in all output: those in `_concealed`, and those of secret variables."""
+_registered: set[str] = set()
+"""Further values to mask in the debug log only, such as the output of `no_log` tasks."""
+_readable: set[str] = set()
 
 
-def is_secret_name(name: str) -> bool:
-    """Return whether a name suggests a secret, such as `db_password` or `api_key`."""
-    return _NAME.search(name) is not None and _NO_SECRET.search(name) is None
-
-
-@lru_cache(maxsize=4096)
-def _is_secret_in_log(name: str) -> bool:
-    return is_secret_name(name) or _NAME_IN_LOG.search(name) is not None
-
-
-def secrets_in(value: Any, *, secret: bool, for_log: bool = False) -> Iterator[str]:
+def secrets_in(value: Any, *, secret: bool, lazy: bool = True, path: str = "") -> Iterator[str]:
     """Yield the secret strings in nested dicts and lists, such as the value of a `password` key.
 
     If ``secret`` is true, values count as secrets whatever their keys are. Very short values are
-    omitted, because masking them would corrupt unrelated text.
-
-    Set ``for_log`` if the secrets are to be masked in the debug log. This has two effects. A wider
-    set of key names counts as secret. Mappings other than dicts are skipped, because some compute
-    their values on access by querying the cluster.
+    omitted, because masking them would corrupt unrelated text. Unless ``lazy`` is true, mappings
+    other than dicts are skipped, because some compute their values by querying the cluster.
+    ``path`` is the name of the variable that holds ``value``, followed by a dot.
     """
-    if isinstance(value, dict if for_log else Mapping):
-        is_secret = _is_secret_in_log if for_log else is_secret_name
+    if isinstance(value, Mapping if lazy else dict):
         for key, part in value.items():
-            inherited = secret and str(key) not in _RESULT_KEYS
-            yield from secrets_in(part, secret=inherited or is_secret(str(key)), for_log=for_log)
+            name = str(key)
+            inherited = secret and name not in _RESULT_KEYS
+            named = is_secret_name(name) or is_declared(path + name)
+            searched = _without_public_keys(part) if named and not inherited else part
+            yield from secrets_in(
+                searched, secret=inherited or named, lazy=lazy, path=f"{path}{name}."
+            )
     elif isinstance(value, list | tuple):
         for part in value:
-            yield from secrets_in(part, secret=secret, for_log=for_log)
+            yield from secrets_in(part, secret=secret, lazy=lazy, path=path)
     elif secret and isinstance(value, str | int | float) and not isinstance(value, bool):
-        text = str(value).strip()
-        if len(text) >= _SHORTEST and text.lower() not in _NO_VALUES:
-            yield text
-            if "\n" in text:
-                yield from (line for line in text.splitlines() if len(line.strip()) >= _SHORTEST)
+        yield from _parts(str(value).strip())
+    elif isinstance(value, str) and len(value) <= _LONGEST_URL and "://" in value:
+        for password, name, given in _URL_SECRET.findall(value):
+            encoded = password or (given if is_secret_name(name) else "")
+            yield from (*_parts(encoded), *_parts(urllib.parse.unquote(encoded)))
 
 
-def mask_by_syntax(text: str) -> str:
-    """Mask private keys and assignments such as `password=...` in text that `--diff` will show."""
-    return _ASSIGNMENT.sub(_mask_assignment, _KEY.sub(rf"\g<1>{HIDDEN}\n\g<2>", text))
+def _without_public_keys(value: Any) -> Any:
+    if not isinstance(value, dict):
+        return value
+    return {key: part for key, part in value.items() if key not in _PUBLIC_KEYS}
 
 
-def _mask_assignment(match: re.Match[str]) -> str:
-    if not is_secret_name(match["name"].lstrip("-")):
-        return match[0]
-    quote = match["value"][0] if match["value"][0] in "\"'" else ""
-    return f"{match['name']}{match['between']}{quote}{HIDDEN}{quote}"
+def _parts(secret: str) -> Iterator[str]:
+    """Yield a secret and the parts of it that can appear alone: its lines, or a header's token."""
+    if len(secret) >= _SHORTEST and secret.lower() not in _NO_VALUES:
+        yield secret
+        if "\n" in secret:
+            yield from (line for line in secret.splitlines() if len(line.strip()) >= _SHORTEST)
+        elif secret.startswith(("Bearer ", "Basic ")):
+            yield from _parts(secret.partition(" ")[2])
 
 
 def register_secrets(variables: Mapping[str, Any], *, secret: bool = False) -> None:
-    """Remember the secrets among these variables, so that `redact` masks them from now on.
+    """Mask the secrets among these variables in all output from now on.
 
-    A value counts as a secret if its name or dict key looks like `password` or `token`. If
-    ``secret`` is true, all values count as secrets.
+    A value is secret if its name or dict key is (see `is_secret_name`), or if it is the password in
+    a URL. If ``secret`` is true, the other values are masked too, but only in the debug log.
     """
-    for text in secrets_in(dict(variables), secret=secret, for_log=True):
+    values = dict(variables)
+    for text in secrets_in(values, secret=False, lazy=False):
+        if text not in _masked and not _TEMPLATE.search(text):
+            _masked.update(_encodings(text))
+    for text in secrets_in(values, secret=True, lazy=False) if secret else ():
         if text not in _registered:
             _registered.update(_encodings(text))
 
 
 def conceal(values: Iterable[str]) -> None:
-    """Remember passwords or decrypted values, so that `mask_concealed` and `redact` mask them.
+    """Mask these login passwords or decrypted values in all output from now on.
 
     Very short values are ignored, because masking them would corrupt unrelated text.
     """
     for text in secrets_in(list(values), secret=True):
         if text not in _concealed:
-            _concealed.update(_encodings(text))
+            _concealed.update(forms := _encodings(text))
+            _masked.update(forms)
+
+
+def keep_readable(names: Iterable[str]) -> None:
+    """Treat these names, such as those of hosts, as ordinary words (see `mask_concealed`)."""
+    _readable.update(names)
+
+
+def has_secrets() -> bool:
+    """Return whether this process has seen any value that `mask_concealed` masks."""
+    return bool(_masked)
 
 
 def concealed() -> tuple[str, ...]:
@@ -177,33 +182,94 @@ def _without_quoting(text: str) -> str:
     return text.replace("'", "").replace('"', "").replace("\\", "")
 
 
-def mask_concealed(text: str) -> str:
-    """Mask the passwords and decrypted ansible-vault values that this process has seen."""
-    return _mask_spans(text, _concealed_spans(text))
+def is_concealed_in(text: str) -> bool:
+    """Return whether a text contains a login password or a decrypted ansible-vault value."""
+    return any(any(_occurrences(secret, text)) for secret in tuple(_concealed))
 
 
-def _concealed_spans(text: str) -> Iterator[tuple[int, int]]:
-    for secret in tuple(_concealed):
-        if secret in text:
-            pattern = re.escape(secret)
-            if len(secret) < _WHOLE_WORD:
-                pattern = rf"(?<![^\W_]){pattern}(?![^\W_])"
-            yield from (match.span() for match in re.finditer(pattern, text))
+def mask_concealed(text: str, *, name: str = "") -> str:
+    """Mask all known secret values in a text. ``name`` is the key that holds the text, if any.
+
+    A secret that is an ordinary word, such as `guest` or a node's name, is masked only where it is
+    used as a credential: after `password=`, in a URL, or as the value of a secret ``name``.
+    """
+    if text in _masked and is_secret_name(name):
+        return HIDDEN
+    return _mask_spans(text, _value_spans(text))
+
+
+def _value_spans(text: str) -> Iterator[tuple[int, int]]:
+    for secret in tuple(_masked):
+        if secret not in text:
+            continue
+        if _is_ordinary(secret):
+            spans = credential_spans(text)
+            yield from (span for span in spans if any(_occurrences(secret, text[slice(*span)])))
+        else:
+            yield from _occurrences(secret, text)
+
+
+def _is_ordinary(secret: str) -> bool:
+    # A small number is usually a setting with a misleading name, such as `password_max_age`.
+    is_setting = _SMALL_NUMBER.fullmatch(secret) is not None and secret not in _concealed
+    return is_setting or secret.lower() in _ORDINARY_WORDS or secret in _readable
+
+
+def _occurrences(secret: str, text: str) -> Iterator[tuple[int, int]]:
+    if secret in text:
+        pattern = re.escape(secret)
+        if len(secret) < _WHOLE_WORD:
+            pattern = rf"(?<![^\W_]){pattern}(?![^\W_])"
+        yield from (match.span() for match in re.finditer(pattern, text))
+
+
+def mask_by_syntax(text: str) -> str:
+    """Mask private keys, logins in URLs and assignments such as `password = ...`."""
+    return _mask_spans(text, credential_spans(text))
+
+
+def mask_log(text: str) -> str:
+    """Mask known secrets and anything that looks like a credential in a node's log or file.
+
+    The number of lines does not change.
+    """
+    return _mask_spans(text, [*credential_spans(text), *_value_spans(text)])
+
+
+def mask_source_line(line: str) -> str:
+    """Mask a line of a user's file from its first secret value on, to quote it in an error.
+
+    Templates and `!vault` values are kept, because they only refer to a secret.
+    """
+    for _, value in secret_labels(line):
+        if not _REFERENCE.match(line, value):
+            return line[:value] + HIDDEN
+    return line
 
 
 def without_secrets(argv: Sequence[str]) -> tuple[str, ...]:
     """Return a command line with possible secrets masked, so that it is safe to record.
 
-    Options that only name the source of a password, such as `--vault-password-file`, are kept.
+    An argument ends after its first secret name, because quoting makes it impossible to tell where
+    the value ends.
     """
-    return tuple(
-        word
-        if word == "--ask-vault-password"
-        or _PASSWORD_SOURCE.fullmatch(word.partition("=")[0])
-        or _PASSWORD_SOURCE.fullmatch(previous)
-        else _LOGIN.sub(r"\1***@", _SECRET_ARGUMENT.sub(r"\1***", mask_concealed(word)))
-        for previous, word in zip(["", *argv], argv, strict=False)
-    )
+    return tuple(map(_without_secrets, argv))
+
+
+def _without_secrets(argument: str) -> str:
+    if label := next(secret_labels(argument), None):
+        argument = argument[: label[1]] + "***"
+    return _LOGIN.sub(r"\1***@", mask_concealed(argument))
+
+
+def same_without_secrets(stored: str, given: str) -> bool:
+    """Return whether two masked option values can be equal, as `--continue` requires.
+
+    ``stored`` can come from an earlier version, which masked other parts of the value.
+    """
+    masked = " ".join(without_secrets(stored.split(" ")))
+    pattern = r"\S*".join(map(re.escape, re.split(r"\*{3,}", masked)))
+    return stored == given or re.fullmatch(pattern, given) is not None
 
 
 def _encodings(text: str) -> set[str]:
@@ -222,36 +288,34 @@ def _encodings(text: str) -> set[str]:
 
 
 def redact(text: str) -> str:
-    """Mask registered secrets and anything that looks like a credential, for a log.
+    """Mask all known secrets and anything that looks like a credential, for the debug log.
 
     After a name such as `password=` or `--token`, the rest of the line is masked, because nested
     shell quoting makes it impossible to tell where the value ends.
     """
     # All spans are found first, because masking one secret could hide the syntax of another.
-    return _mask_spans(text, [*_secret_spans(text), *_concealed_spans(text)])
+    spans = list(credential_spans(text))
+    for secret in (*_masked, *_registered):
+        if secret in text and (secret in _registered or not _is_ordinary(secret)):
+            spans += [match.span() for match in re.finditer(re.escape(secret), text)]
+    for _, value in secret_labels(text):
+        spans.append((value, end if (end := text.find("\n", value)) >= 0 else len(text)))
+    return _mask_spans(text, spans)
 
 
 def _mask_spans(text: str, spans: Iterable[tuple[int, int]]) -> str:
-    parts: list[str] = []
-    position = 0
+    """Replace each of the spans, which can overlap, with one mask for each of its lines."""
+    merged: list[list[int]] = []
     for start, end in sorted(spans):
-        if start > position or not parts:
-            parts += [text[position:start], HIDDEN]
-        position = max(position, end)
+        if merged and start <= merged[-1][1]:
+            merged[-1][1] = max(merged[-1][1], end)
+        else:
+            merged.append([start, end])
+    parts, position = [], 0
+    for start, end in merged:
+        parts += [text[position:start], re.sub(r"[^\r\n]+", HIDDEN, text[start:end])]
+        position = end
     return "".join(parts) + text[position:]
-
-
-def _secret_spans(text: str) -> Iterator[tuple[int, int]]:
-    for secret in tuple(_registered):
-        if secret in text:
-            yield from (match.span() for match in re.finditer(re.escape(secret), text))
-    for pattern in _CREDENTIALS:
-        yield from ((match.end(1), match.end()) for match in pattern.finditer(text))
-    for line in re.finditer(r".+", text):
-        for match in _LABEL.finditer(text, *line.span()):
-            if _is_secret_in_log((match["name"] or match["option"]).lstrip("-")):
-                yield match.end(), line.end()
-                break
 
 
 def escape_controls(text: str) -> str:

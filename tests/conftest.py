@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 from hypothesis.internal.conjecture import providers
 
-from raftfleet import redaction
+from raftfleet import redaction, secret_syntax
 from raftfleet.inventory.vault import VAULT
 from raftfleet.transport import passwords
 from tests.requirements import need, need_hosts, table
@@ -124,5 +124,7 @@ def _reset_glibc_signals() -> None:
 def _forget_passwords() -> None:
     """Reset the process-wide vault passwords, masked values and failed login attempts."""
     VAULT.clear()
-    redaction._concealed.clear()
+    for values in ("_concealed", "_masked", "_registered", "_readable"):
+        getattr(redaction, values).clear()
+    secret_syntax._declared.clear()
     passwords._histories.clear()

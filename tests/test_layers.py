@@ -13,6 +13,7 @@ import raftfleet
 PACKAGE = Path(raftfleet.__file__).parent
 
 LAYERS = (
+    ("secret_syntax",),
     ("record", "portability", "redaction"),
     ("errors", "clock", "encodings"),
     ("debug_log", "unavailable"),

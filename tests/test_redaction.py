@@ -10,8 +10,20 @@ from collections import UserDict
 from typing import TYPE_CHECKING
 
 import pytest
+from msgspec.structs import replace
 
-from raftfleet.redaction import HIDDEN, redact, register_secrets, without_secrets
+from raftfleet.journal import events as ev
+from raftfleet.journal.masking import masked_event
+from raftfleet.journal.values import GroupStatus
+from raftfleet.redaction import (
+    HIDDEN,
+    keep_readable,
+    redact,
+    register_secrets,
+    same_without_secrets,
+    without_secrets,
+)
+from raftfleet.secret_syntax import declare_secret_names
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -100,4 +112,55 @@ def test_a_registered_secret_does_not_hide_the_syntax_of_another(
 def test_a_recorded_command_line_keeps_password_options_but_no_password() -> None:
     options = ("--vault-password-file", "secrets/password", "--become-password-file=pw", "-K")
     masked = without_secrets([*options, "-e", "ansible_ssh_pass=hunter2"])
-    assert masked == (*options, "-e", "ansible_ssh_pass***")
+    assert masked == (*options, "-e", "ansible_ssh_pass=***")
+
+
+@pytest.mark.parametrize(
+    ("argument", "recorded"),
+    [
+        ("rabbitmq_erlang_cookie=CANARY", "rabbitmq_erlang_cookie=***"),
+        ('{"vault_unseal_keys": ["CANARY"]}', '{"vault_unseal_keys": ***'),
+        ("--extra-vars=a=1 toy_unlock=CANARY", "--extra-vars=a=1 toy_unlock=***"),
+        ("rabbitmq_erlang_cookie_file=/etc/cookie", "rabbitmq_erlang_cookie_file=/etc/cookie"),
+    ],
+)
+def test_a_recorded_argument_ends_after_a_secret_name(argument: str, recorded: str) -> None:
+    declare_secret_names(["toy_unlock"])
+    assert without_secrets([argument]) == (recorded,)
+
+
+@pytest.mark.parametrize(
+    ("stored", "given", "same"),
+    [
+        ("a=1 redis_passw*** z=2", "a=1 redis_password=*** z=2", True),
+        ("rabbitmq_erlang_cookie=X", "rabbitmq_erlang_cookie=***", True),
+        ("ansible_ssh_private_key***", "ansible_ssh_private_key_file=/key", True),
+        ("a=1 redis_password=***", "a=2 redis_password=***", False),
+        ("redis_password=***", "redis_password=*** z=2", False),
+        ("", "a=1", False),
+    ],
+)
+def test_options_that_an_earlier_version_stored_can_be_continued(
+    stored: str, given: str, *, same: bool
+) -> None:
+    assert same_without_secrets(stored, given) is same
+
+
+@pytest.mark.parametrize("word", ["postgres", "guest", "redis", "leader", "refused", "db-1", "300"])
+def test_a_password_that_is_an_ordinary_word_is_masked_only_as_a_credential(word: str) -> None:
+    keep_readable(["db-1"])
+    register_secrets({"redis_password": word})
+    result = {"msg": f"the {word} stopped", "cmd": f"x --password {word}", "db_password": word}
+    event = ev.TaskResult(task=1, host=word, status="ok", seconds=0, result=result)
+    shown = {"msg": f"the {word} stopped", "cmd": f"x --password {HIDDEN}", "db_password": HIDDEN}
+    assert masked_event(event) == replace(event, result=shown)
+
+
+def test_the_identifiers_in_events_are_never_masked() -> None:
+    register_secrets({"passwords": ["defragment", "node-1", "shard-1"]})
+    began = ev.OperationSkipped(name="defragment", node="node-1", reason="no defragment")
+    assert masked_event(began) == replace(began, reason=f"no {HIDDEN}")
+    status = GroupStatus(leader="node-1", not_ready="rejected node-1")
+    seen = ev.StatusSeen(node="node-1", since=0, groups={"shard-1": status})
+    shown = {"shard-1": replace(status, not_ready=f"rejected {HIDDEN}")}
+    assert masked_event(seen) == replace(seen, groups=shown)

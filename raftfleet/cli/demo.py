@@ -133,9 +133,15 @@ def command(
     if keep:
         _show_next(output, _commands_for_kept_cluster(inventory, name, running=code == 0))
     elif code == ExitCode.PASSED and product:
+        from raftfleet.redaction import without_secrets
+
         again = ["demo", product, *(word for text in extra_vars for word in ("-e", text)), "--keep"]
         _show_next(
-            output, ("run it again and keep the cluster for more drills:", shlex.join(again))
+            output,
+            (
+                "run it again and keep the cluster for more drills:",
+                shlex.join(without_secrets(again)),
+            ),
         )
     elif code == ExitCode.PASSED:
         _show_next(output, ("drill a real product:", f"demo {demo_products()[0]}"))

@@ -147,8 +147,13 @@ def series_options(options: RunOptions) -> dict[str, str]:
     The result is keyed by option name, such as `-i`. `--continue` compares it with the stored
     values. Secrets in `-e` values are masked.
     """
+    from raftfleet.inventory import load_inventory
     from raftfleet.redaction import without_secrets
+    from raftfleet.session.secret_variables import register_secret_variables
 
+    if options.extra_vars:  # the products in the inventory declare which variables are secret
+        inventory = load_inventory(options.inventories, merge=options.ansible.merge)
+        register_secret_variables(options, inventory)
     variables = [f"{name}={value}" for name, value in sorted(options.extra_vars.items())]
     return {
         "-i": " ".join(map(str, options.inventories)),

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec.structs import replace
 
 from raftfleet.errors import DecryptedText, SourceError, UsageError
-from raftfleet.redaction import conceal, is_secret_name, mask_concealed
+from raftfleet.redaction import conceal, is_concealed_in, is_secret_name
 from raftfleet.unavailable import Unavailable
 
 from .marked import MarkedStr
@@ -239,7 +239,7 @@ def is_from_vault(value: object) -> bool:
         return any(map(is_from_vault, value.values() if isinstance(value, dict) else value))
     if isinstance(value, EncryptedValue | DecryptedValue | Unavailable):
         return True
-    return isinstance(value, str) and mask_concealed(value) != value
+    return isinstance(value, str) and is_concealed_in(value)
 
 
 def conceal_variables(variables: Any) -> None:

@@ -19,6 +19,7 @@ import yaml
 from raftfleet.encodings import marked_encoding
 from raftfleet.errors import DecryptedText, Mark, SourceError, UsageError
 from raftfleet.record import Record
+from raftfleet.redaction import register_secrets
 
 from .marked import (
     MarkedDict,
@@ -143,6 +144,8 @@ def load_variables_file(path: Path, name: str | None = None) -> Any:
     variables = load_yaml(text=text, file=name)
     if isinstance(text, DecryptedText):
         conceal_variables(variables)
+    if isinstance(variables, dict):
+        register_secrets(variables)
     return variables
 
 

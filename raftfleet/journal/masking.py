@@ -1,47 +1,67 @@
-"""Masks passwords and decrypted ansible-vault values in the texts of journal events."""
+"""Masks known secret values in the free text of journal events."""
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Any, Final, TypeVar
 
+from msgspec import Struct
 from msgspec.structs import replace
 
-from raftfleet.redaction import concealed, mask_concealed
+from raftfleet.redaction import has_secrets, mask_concealed
 
-from .events import Event
+from . import events as ev
 
 __all__ = ["masked_event"]
 
-E = TypeVar("E", bound=Event)
+S = TypeVar("S", bound=Struct)
 
-# Identifiers, such as node names and statuses, stay intact, because checks compare them.
+# Identifiers, such as node names and statuses, stay intact, because checks and metrics use them.
 _FREE_TEXT: Final = frozenset(
     {
-        "aborted", "argv", "examples", "hint", "item", "last_seen", "line", "message", "name",
-        "play", "reason", "result", "template", "text",
+        "aborted", "argv", "cannot_lead", "error", "hint", "item", "last_seen", "legs", "line",
+        "message", "no_failover", "not_ready", "payload", "play", "problem", "reason", "result",
+        "template", "text", "unavailable",
     }
 )  # fmt: skip
+# The fields that are free text in one kind of event, and identifiers in others.
+_FREE_TEXT_OF: Final[dict[type, str]] = {
+    ev.LogTally: "examples",
+    ev.StatusSeen: "groups",
+    ev.TaskStarted: "name",
+    ev.WaitBegan: "what",
+}
 
 
-def masked_event(event: E) -> E:
-    """Return a journal event with passwords and decrypted values masked in its free text."""
-    if not concealed():
+def masked_event(event: S) -> S:
+    """Return a journal event, or a part of one, with known secrets masked in its free text."""
+    if not has_secrets():
         return event
-    names = _FREE_TEXT.intersection(event.__struct_fields__)
-    return replace(event, **{name: _masked(getattr(event, name)) for name in names})
+    texts = ((name, getattr(event, name)) for name in _free_text(type(event)))
+    masked = {name: _masked(value) for name, value in texts if value}
+    return replace(event, **masked) if masked else event
 
 
-def _masked(value: Any) -> Any:
+@cache
+def _free_text(kind: type[Struct]) -> tuple[str, ...]:
+    fields = kind.__struct_fields__
+    return tuple(name for name in fields if name in _FREE_TEXT or name == _FREE_TEXT_OF.get(kind))
+
+
+def _masked(value: Any, name: str = "") -> Any:
+    if isinstance(value, Struct):
+        return masked_event(value)
     if isinstance(value, dict):
-        return {_masked_key(key): _masked(item) for key, item in value.items()}
+        return {_masked_key(key, item): _masked(item, str(key)) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return (tuple if isinstance(value, tuple) else list)(map(_masked, value))
+        return (tuple if isinstance(value, tuple) else list)(_masked(item, name) for item in value)
     if isinstance(value, str | int) and not isinstance(value, bool):
-        masked = mask_concealed(str(value))
+        masked = mask_concealed(str(value), name=name)
         return value if masked == str(value) else masked
     return value
 
 
-def _masked_key(key: Any) -> Any:
-    """Mask secrets in a dictionary key of a task's result. Plain names such as `stdout` are kept."""
-    return key if isinstance(key, str) and key.replace("_", "").isalpha() else _masked(key)
+def _masked_key(key: Any, item: Any) -> Any:
+    """Mask secrets in a dictionary key. Plain names such as `stdout` and Raft groups are kept."""
+    is_name = isinstance(item, Struct) or (isinstance(key, str) and key.replace("_", "").isalpha())
+    return key if is_name else _masked(key)

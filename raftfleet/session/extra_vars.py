@@ -11,6 +11,7 @@ from raftfleet.errors import Mark, SourceError, UsageError
 from raftfleet.inventory import load_yaml, mark_of
 from raftfleet.inventory.hash_behaviour import merged, replaced
 from raftfleet.inventory.yaml_loader import load_variables_file
+from raftfleet.redaction import without_secrets
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -50,7 +51,7 @@ def _variables(text: str) -> dict[str, Any]:
     if not isinstance(loaded, dict):
         mark = mark_of(loaded) or Mark(text.removeprefix("@"), 1, 1)
         raise SourceError(
-            f"-e {text}: must be a mapping of variables",
+            f"-e {_shown(text)}: must be a mapping of variables",
             mark,
             hint="write each variable as `name: value`",
         )
@@ -65,7 +66,9 @@ def _pairs(text: str) -> dict[str, str]:
     while at < end:
         word = _WORD.match(text, at)
         if word is None:
-            raise UsageError(f"-e {text}: a quote is never closed", hint="add the closing quote")
+            raise UsageError(
+                f"-e {_shown(text)}: a quote is never closed", hint="add the closing quote"
+            )
         name, equals, value = word[1].partition("=")
         if not equals or not name.isidentifier():
             raise UsageError(
@@ -77,6 +80,10 @@ def _pairs(text: str) -> dict[str, str]:
         pairs[name] = _ESCAPE.sub(_escaped, value)
         at = word.end()
     return pairs
+
+
+def _shown(text: str) -> str:
+    return without_secrets([text])[0]
 
 
 def _escaped(match: re.Match[str]) -> str:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import difflib
 from contextlib import suppress
 from functools import cached_property
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from msgspec.structs import replace
@@ -27,9 +26,11 @@ from .clusters import (
 )
 from .messages import warn
 from .options import PROJECT
+from .secret_variables import register_secret_variables, system_folders
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
+    from pathlib import Path
 
     from raftfleet.inventory import Host, Inventory
     from raftfleet.systems import Node, System
@@ -94,17 +95,7 @@ class Fleet:
         self._extra_vars = {
             name: trust_as_template(value) for name, value in options.extra_vars.items()
         }
-        register_secrets(options.extra_vars)
-        for host in self.inventory.hosts.values():
-            register_secrets(host.variables)
-        for variables in (
-            options.extra_vars,
-            *(h.variables for h in self.inventory.hosts.values()),
-        ):
-            for name in variables.keys() & {"raft_endpoints", "raft_messaging"}:
-                from raftfleet.workload.credentials import conceal_passwords  # noqa: PLC0415 - rarely needed
-
-                conceal_passwords(variables[name])
+        register_secret_variables(options, self.inventory)
         self._finder = ClusterFinder(self._loaded, self._setting, self._has_coordinator)
         self.inventory = self._for_selected(self._loaded)
         self._check_connections()
@@ -306,12 +297,8 @@ class Fleet:
 
     @property
     def system_folders(self) -> tuple[Path, ...]:
-        """The directories to search for ``systems/NAME.yml``, which describes a product.
-
-        These are the directory of each inventory, followed by the current directory.
-        """
-        given = [path if path.is_dir() else path.parent for path in self._options.inventories]
-        return tuple(dict.fromkeys([*given, Path()]))
+        """The directories to search for ``systems/NAME.yml``, which describes a product."""
+        return system_folders(self._options)
 
     @cached_property
     def nodes(self) -> tuple[Node, ...]:

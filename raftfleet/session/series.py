@@ -37,6 +37,7 @@ from raftfleet.journal.events import (
     RunError,
 )
 from raftfleet.journal.run_folder import SERIES
+from raftfleet.redaction import same_without_secrets
 
 from .exports import write_index, write_series_page
 
@@ -101,7 +102,7 @@ def continue_series(runs: Path, request: Request, begin: str = "--repeat 50") ->
             continue
         for name in before.words.keys() | request.words.keys():
             was, now = before.words.get(name, ""), request.words.get(name, "")
-            if was != now:
+            if not same_without_secrets(was, now):
                 option = f"with {name} {was}" if was else f"without {name}"
                 raise UsageError(
                     f"cannot continue the series of repeated runs {folder.name} with different options: "

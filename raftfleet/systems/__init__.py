@@ -13,6 +13,7 @@ from pkgutil import iter_modules
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import UsageError, nearest
+from raftfleet.secret_syntax import declare_secret_names
 
 from .installed import installed_names, installed_system
 from .protocol import (
@@ -111,6 +112,7 @@ def system_named(name: str, folders: Iterable[Path] = ()) -> System:
             else f"known: {', '.join(known)}. docs/guides/write-a-description.md explains how to add a product"
         )
         raise UsageError(f"there is no adapter for a system named {name!r}", hint=hint)
+    declare_secret_names(adapter.secret_variables)
     return adapter
 
 
@@ -121,7 +123,9 @@ def system_described(given: object) -> System:
     """
     from .described import Described, read_description  # noqa: PLC0415 - as above
 
-    return Described(read_description(given))
+    adapter = Described(read_description(given))
+    declare_secret_names(adapter.secret_variables)
+    return adapter
 
 
 def demo_variables(era: str) -> Mapping[str, str]:

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Protocol, TypeAlias, TypeVar, runtime_checkabl
 
 from raftfleet.errors import TaskError
 from raftfleet.journal.values import VoteOrder, Votes
+from raftfleet.redaction import mask_log
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -329,6 +330,11 @@ class System(Protocol):
     """The place, shown in hints, where users can add a rule that marks a log line as harmless."""
     port_variables: tuple[str, ...] = ()
     """The inventory variables that set a node's ports. Errors about unreachable nodes name them."""
+    secret_variables: tuple[str, ...] = ()
+    """The inventory variables whose values are masked in all output, such as passwords.
+
+    A key inside a variable is written with dots, as in ``toy_config.admin.password``.
+    """
     access_hint: str = ""
     """A sentence for the user on what to check if a running node does not respond to requests."""
     reads_environment: bool = True
@@ -636,9 +642,10 @@ class System(Protocol):
     def redact(self, text: bytes) -> bytes:
         """Mask the secrets in a log or configuration file, or in a fragment of such a file.
 
-        Line breaks must be preserved. The default implementation returns the text unchanged.
+        This masks the values of secret variables, private keys and settings such as `password = x`.
+        To mask more, override it and also call this implementation. Line breaks must be preserved.
         """
-        return text
+        return mask_log(text.decode(errors="surrogateescape")).encode(errors="surrogateescape")
 
     def recording(self, folder: Path) -> Recording | None:
         """Load a drill that another tool recorded in ``folder``, for `raftfleet import`.

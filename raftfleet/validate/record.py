@@ -17,6 +17,7 @@ from raftfleet.checks.recommendations import Recommendation
 from raftfleet.errors import JournalError, UsageError
 from raftfleet.journal import list_runs, write_file
 from raftfleet.journal.run_folder import VALIDATION, is_validation
+from raftfleet.redaction import same_without_secrets
 
 from .outcomes import Acceptance, Result
 
@@ -178,7 +179,8 @@ def resume_validation(runs: Path, options: Mapping[str, str]) -> tuple[Path, Val
     with locked(folder):
         validation = read_validation(folder)
     for name in sorted(validation.options.keys() | options.keys()):
-        if (was := validation.options.get(name, "")) != options.get(name, ""):
+        was = validation.options.get(name, "")
+        if not same_without_secrets(was, options.get(name, "")):
             raise UsageError(
                 f"cannot continue the validation {folder.name}: it was started "
                 + (f"with `{name} {was}`" if was else f"without `{name}`"),

@@ -9,6 +9,7 @@ from urllib.parse import unquote
 from msgspec.structs import replace
 
 from raftfleet.redaction import HIDDEN, conceal, secrets_in
+from raftfleet.secret_syntax import SECRET_WORDS
 from raftfleet.systems.setting_errors import setting_error
 
 if TYPE_CHECKING:
@@ -19,7 +20,7 @@ __all__ = ["conceal_passwords", "secret_setting_error", "without_login"]
 _LOGIN: Final = re.compile(r"(?P<before>^|://|,)(?P<login>(?:(?!://).)*)@(?=[^@]*(?:://|$))")
 """Matches USER:PASSWORD@ in each URL of an address. The password may contain any character."""
 _PARAMETER: Final = re.compile(
-    r"(?i)(\b\w*(?:password|passwd|pwd|secret|token)\s*=\s*)('(?:\\.|[^'])*'|[^\s&;]+)"
+    rf"(?i)(\b\w*(?:{SECRET_WORDS}|pwd)\s*=\s*)('(?:\\.|[^'])*'|[^\s&;]+)"
 )
 
 

@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import RaftfleetError
-from raftfleet.redaction import HIDDEN, is_secret_name, mask_by_syntax, secrets_in
+from raftfleet.redaction import HIDDEN, mask_by_syntax, secrets_in
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -33,7 +33,9 @@ def secret_values(scope: Scope, hidden: Collection[str] = ()) -> tuple[str, ...]
         if name.startswith("ansible_loop") or name in {"hostvars", "groups", "vars"}:
             continue
         with suppress(RaftfleetError, KeyError, TypeError, ValueError):
-            secrets.update(secrets_in(scope[name], secret=name in hidden or is_secret_name(name)))
+            secrets.update(secrets_in({name: scope[name]}, secret=False))
+            if name in hidden:
+                secrets.update(secrets_in(scope[name], secret=True))
     return tuple(sorted(secrets, key=lambda value: (-len(value), value)))
 
 

@@ -30,6 +30,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.inventory.hash_behaviour import merged, replaced
 from raftfleet.playbook.templating import OMIT, Scope, trust_as_template
+from raftfleet.redaction import register_secrets
 
 from .facts import FactCache
 
@@ -268,6 +269,7 @@ class Variables:
         These are the play's own ``variables``, extra vars (`-e`) and a few magic variables such as
         `groups`. They do not depend on a host.
         """
+        register_secrets(variables)  # a task can print a secret without reading its variable
         without_host: dict[str, Any] = {
             "groups": self.live_inventory.groups,
             "hostvars": self.hostvars(),

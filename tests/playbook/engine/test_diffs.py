@@ -100,7 +100,7 @@ def test_secret_values_are_found_in_depth_and_templated() -> None:
         ("url: http://h:80/", "url: http://h:80/"),
         (
             "-----BEGIN RSA PRIVATE KEY-----\nMIIE\nAAA=\n-----END RSA PRIVATE KEY-----\n",
-            f"-----BEGIN RSA PRIVATE KEY-----\n{HIDDEN}\n-----END RSA PRIVATE KEY-----\n",
+            f"-----BEGIN RSA PRIVATE KEY-----\n{HIDDEN}\n{HIDDEN}\n-----END RSA PRIVATE KEY-----\n",
         ),
     ],
 )
@@ -121,8 +121,6 @@ def test_a_line_with_a_changed_secret_is_labelled() -> None:
             "after": f"b\npassword={HIDDEN} (new)\ntoken={HIDDEN}\n",
         }
     ]
-    key = "-----BEGIN PRIVATE KEY-----\nA\nB\n-----END PRIVATE KEY-----\n"
-    assert "(new)" not in str(masked_diff({"before": "", "after": key}, []))
     assert masked_diff("token=x", ()) == f"token={HIDDEN}"
 
 

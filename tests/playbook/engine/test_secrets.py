@@ -21,22 +21,22 @@ def shown(ran: Ran) -> str:
 @pytest.mark.parametrize(
     "task",
     [
-        'say: "{{ secret }}"',
-        'say: "{{ item }}"\n  loop: ["{{ secret }}"]',
-        'give: {status: failed, msg: "{{ secret }}"}',
-        'give: {status: failed, msg: "{{ secret }}"}\n  loop: [1]',
-        'fail: {msg: "{{ secret }}"}\n  retries: 1\n  delay: 0',
-        'say: "{{ {}[secret] }}"',
-        'typed: {count: "{{ secret }}"}',
+        'say: "{{ hush }}"',
+        'say: "{{ item }}"\n  loop: ["{{ hush }}"]',
+        'give: {status: failed, msg: "{{ hush }}"}',
+        'give: {status: failed, msg: "{{ hush }}"}\n  loop: [1]',
+        'fail: {msg: "{{ hush }}"}\n  retries: 1\n  delay: 0',
+        'say: "{{ {}[hush] }}"',
+        'typed: {count: "{{ hush }}"}',
         "boom:",
-        'name: "set {{ secret }}"\n  say: x',
-        'set_fact: {copy: "{{ secret }}"}',
-        'say: x\n  loop: ["{{ secret }}"]\n  loop_control: {label: "{{ item }}"}',
-        'say: x\n  when: "secret"',
+        'name: "set {{ hush }}"\n  say: x',
+        'set_fact: {copy: "{{ hush }}"}',
+        'say: x\n  loop: ["{{ hush }}"]\n  loop_control: {label: "{{ item }}"}',
+        'say: x\n  when: "hush"',
     ],
 )
 def test_no_log_hides_the_secret_in_every_event(stage: Stage, task: str) -> None:
-    play = f"- {task}\n  ignore_errors: true\n  vars: {{secret: {SECRET}}}\n"
+    play = f"- {task}\n  ignore_errors: true\n  vars: {{hush: {SECRET}}}\n"
     open_run = stage.tasks(play)
     hidden = stage.tasks(f"{play}  no_log: true\n")
     if "when" not in task:

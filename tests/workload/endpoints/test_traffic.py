@@ -136,7 +136,7 @@ def test_an_endpoint_that_does_not_work_is_reported_without_its_password(
         def open(self) -> None:
             raise ConnectionRefusedError(f"{self.target.address} rejects hunter22")
 
-    monkeypatch.setattr(redaction, "_concealed", {"hunter22"})
+    monkeypatch.setattr(redaction, "_masked", {"hunter22"})
     monkeypatch.setattr(traffic, "_START_TIMEOUT", 0.05)
     with running(endpoint_of(Down, Server(), "db://u:pw@db"), recorder) as through:
         problem = through.begin()

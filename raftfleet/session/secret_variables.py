@@ -1,0 +1,63 @@
+"""Registers the secrets of an inventory and of `-e`, before a command prints or records anything."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import RaftfleetError
+from raftfleet.playbook import Scope, trust_as_template
+from raftfleet.redaction import keep_readable, register_secrets
+
+if TYPE_CHECKING:
+    from raftfleet.inventory import Inventory
+
+    from .options import RunOptions
+
+__all__ = ["register_secret_variables", "system_folders"]
+
+_SYSTEM: Final = "raft_system"
+
+
+def system_folders(options: RunOptions) -> tuple[Path, ...]:
+    """Return the directories to search for ``systems/NAME.yml``, which describes a product.
+
+    These are the directory of each inventory, followed by the current directory.
+    """
+    given = [path if path.is_dir() else path.parent for path in options.inventories]
+    return tuple(dict.fromkeys([*given, Path()]))
+
+
+def register_secret_variables(options: RunOptions, inventory: Inventory) -> None:
+    """Mask the values of all secret variables of the inventory and of `-e` from now on."""
+    _load_systems(options, inventory)
+    keep_readable([*inventory.hosts, *inventory.groups])
+    for variables in (options.extra_vars, *(host.variables for host in inventory.hosts.values())):
+        register_secrets(variables)
+        for name in variables.keys() & {"raft_endpoints", "raft_messaging"}:
+            from raftfleet.workload.credentials import conceal_passwords  # noqa: PLC0415 - rarely needed
+
+            conceal_passwords(variables[name])
+
+
+def _load_systems(options: RunOptions, inventory: Inventory) -> None:
+    """Load the adapter of each product in the inventory, which declares its secret variables."""
+    extra_vars = {name: trust_as_template(value) for name, value in options.extra_vars.items()}
+    loaded = []
+    for host in inventory.hosts.values():
+        scope = Scope((extra_vars, host.variables))
+        if _SYSTEM not in scope:
+            continue
+        from raftfleet.systems import system_described, system_named  # noqa: PLC0415 - only for a cluster
+
+        with suppress(RaftfleetError):  # reported when the node is used
+            raw = scope.raw(_SYSTEM)
+            system = raw if isinstance(raw, dict) else scope.template_or_unavailable(_SYSTEM)
+            if system in loaded:
+                continue
+            loaded.append(system)
+            if isinstance(system, dict):
+                system_described(system)
+            else:
+                system_named(str(system), system_folders(options))
