@@ -15,15 +15,23 @@ from raftfleet.record import Record
 from raftfleet.transport.protocol import Command, Exited
 from raftfleet.transport.sudo import ROOT_IF_PASSWORD
 
+from .deployed_node import DeployedNode
 from .host_shell import Reply, host_script, plain
 from .program_names import INTERPRETERS, matching_program, program_name
-from .supervisors import ExternalCommands, ExternalContainer, ExternalPod, ExternalUnit
+from .supervisors import (
+    ExternalCommands,
+    ExternalContainer,
+    ExternalPod,
+    ExternalUnit,
+    is_externally_managed,
+)
 from .supervisors.external_container import UNIT_OF_CONTAINER
 from .supervisors.external_pod import IN_MANIFEST
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
+    from raftfleet.inventory import Host
     from raftfleet.transport.protocol import Transport
 
 __all__ = ["RunningNode", "listening_services", "running_nodes"]
@@ -45,6 +53,7 @@ class RunningNode(Record, frozen=True):
         variables: The inventory variables that name its unit, container or pod, if one was found.
         place: Otherwise, a phrase for error messages that describes where the process runs.
         pid: The PID, set only if the process belongs to no service at all.
+        deployed: Set if raftfleet deployed the node and runs it without a service manager.
     """
 
     program: str
@@ -52,6 +61,17 @@ class RunningNode(Record, frozen=True):
     variables: Mapping[str, Any]
     place: str
     pid: str = ""
+    deployed: DeployedNode | None = None
+
+    def is_deployed_as(self, host: Host) -> bool:
+        """Return whether ``host`` is the inventory entry with which raftfleet deployed the node."""
+        cluster = host.variables.get("raft_cluster")
+        return bool(
+            self.deployed
+            and self.deployed.name == host.name
+            and self.deployed.cluster in ([cluster] if cluster else host.groups)
+            and not is_externally_managed(host.variables)
+        )
 
 
 def running_nodes(transport: Transport, programs: Collection[str]) -> tuple[RunningNode, ...]:
@@ -92,7 +112,9 @@ def _running_nodes(
             for cgroup in reply.all("cgroup")
             if cgroup.startswith(f"{pid} ")
         ]
-        node = _node(pid, program, processes[pid][0], groups, reply)
+        node = _deployed(pid, program, reply) or _node(
+            pid, program, processes[pid][0], groups, reply
+        )
         nodes.setdefault(node.name, node)
     return tuple(nodes.values())
 
@@ -130,6 +152,19 @@ def _processes(reply: Reply) -> dict[str, tuple[str, list[str]]]:
         pid: (plain(name), [*map(plain, b64decode(line).decode("utf-8", "replace").split("\0"))])
         for pid, line, name in (text.split(" ", 2) for text in reply.all("process"))
     }
+
+
+def _deployed(pid: str, program: str, reply: Reply) -> RunningNode | None:
+    """Return a node that raftfleet deployed, if it runs as the login user or as root."""
+    for its_pid, user, line in (text.split(" ", 2) for text in reply.all("waiter")):
+        parent = plain(b64decode(line).decode("utf-8", "replace").replace("\0", "\n")).splitlines()
+        node = DeployedNode.under(parent)
+        if node and its_pid == pid and user in {reply.last("login"), "root"}:
+            # The same cluster name makes both inventories use the same cluster lock.
+            variables = {ExternalCommands.variable: node.commands, "raft_cluster": node.cluster}
+            become = {} if user == reply.last("login") else {"ansible_become": True}
+            return RunningNode(program, node.name, {**variables, **become}, "", deployed=node)
+    return None
 
 
 def _node(

@@ -156,6 +156,8 @@ def _named(host: Host, processes: Sequence[RunningNode]) -> list[tuple[str, Runn
     HOST-NODE. If the inventory already specifies how to start a node on this host, the host is
     assumed to run only one.
     """
+    if deployed := [process for process in processes if process.is_deployed_as(host)]:
+        return [(host.name, deployed[0])]
     if len(processes) == 1 or (processes and is_externally_managed(host.variables)):
         return [(host.name, processes[0])]
     return [(f"{host.name}-{process.name}", process) for process in processes]

@@ -78,7 +78,9 @@ def found_node(
 ) -> FoundNode:
     """Read a node's configuration from its host, and query the node for the cluster's membership."""
     configured = is_externally_managed(host.variables)
-    if not (configured or running.variables):
+    if running.is_deployed_as(host):
+        running = replace(running, variables={})  # the inventory already describes the node
+    elif not (configured or running.variables):
         running = replace(running, variables=_commands_for(name, running, transport))
     discovered = {
         key: value

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from base64 import b64encode
+
 import pytest
 
 from raftfleet.cluster.running import running_nodes
@@ -87,3 +89,19 @@ def test_a_node_that_an_init_script_started_is_controlled_through_its_unit() -> 
     assert isinstance(commands, dict)
     assert commands["stop"] == "systemctl stop db.service"
     assert "/db.service" in commands["pid"]
+
+
+@pytest.mark.parametrize(
+    ("owner", "expected"),
+    [("ops", {"n2": None}), ("root", {"n2": True}), ("postgres", {"7": None})],
+)
+def test_a_node_that_raftfleet_deployed_is_started_only_as_its_own_user(
+    owner: str, expected: dict[str, bool | None]
+) -> None:
+    state = "/run/raftfleet/clusters/shop/n2"
+    parent = f"sh\0{state}/waiter\0run\0{state}\x003\0/opt/db/console\0/opt/db/start.sh\0"
+    nodes = found("process 7 ZGI= db", f"waiter 7 {owner} {b64encode(parent.encode()).decode()}")
+    assert {name: node.get("ansible_become") for name, node in nodes.items()} == expected
+    assert [node.get("raft_cluster") for node in nodes.values()] == [
+        "shop" if "n2" in expected else None
+    ]

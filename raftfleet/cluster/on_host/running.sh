@@ -1,6 +1,7 @@
 # Prints the processes on this host that may run one of the programs "$@", and their supervisors. It is read-only.
 # $interpreters matches the names of processes whose command line names their program. Output:
 # `process PID COMMAND_LINE NAME` (the command line is in base64), `parent PID PARENT` and `cgroup PID LINE` for each process.
+# `waiter PID USER COMMAND_LINE` if its parent may be raftfleet's waiter.sh, with that parent's user and command line.
 # `main PID MAIN` with the main process of its systemd unit, and `scripted PID` if that unit starts it with a script.
 # `container HOW ID NAME` for containers (HOW is `login` or `sudo`), and `runner ID UNIT` if a unit runs one.
 # `pod PID MANIFEST` for static pods.
@@ -24,6 +25,8 @@ for folder in /proc/[0-9]*; do
     echo "process ${folder#/proc/} $(base64 <"$folder/cmdline" | tr -d '\n') $name"
     parent=$(sed -n 's/^PPid:[[:space:]]*//p' "$folder/status")
     echo "parent ${folder#/proc/} $parent"
+    ! grep -qas /waiter "/proc/$parent/cmdline" ||
+      echo "waiter ${folder#/proc/} $(stat -c %U "/proc/$parent") $(base64 <"/proc/$parent/cmdline" | tr -d '\n')"
     started="$started ${folder#/proc/}"
     while read -r line; do
       echo "cgroup ${folder#/proc/} $line"
