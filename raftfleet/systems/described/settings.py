@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.inventory import mark_of
+from raftfleet.inventory.booleans import as_boolean
 from raftfleet.journal.values import Port
 from raftfleet.playbook.templating import Scope
 from raftfleet.systems.setting_errors import mark_at, nearest_hint, setting_error
@@ -54,12 +55,10 @@ def addresses_of(node: Node) -> list[str]:
 
 
 def _coerce(default: object, value: object) -> object:
-    """Convert a string from the command line to a number if the variable's default is a number."""
-    if (
-        isinstance(default, int | float)
-        and not isinstance(default, bool)
-        and isinstance(value, str)
-    ):
+    """Convert a string from the command line to a number or boolean, if the default is one."""
+    if isinstance(default, bool):
+        return value if (boolean := as_boolean(value)) is None else boolean
+    if isinstance(default, int | float) and isinstance(value, str):
         try:
             return float(value) if isinstance(default, float) or "." in value else int(value)
         except ValueError:

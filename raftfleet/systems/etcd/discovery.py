@@ -137,7 +137,7 @@ def _own_certificate(options: Mapping[str, str], data_dir: str) -> str:
     """
     if options.get("trusted-ca-file"):
         return ""
-    generated = options.get("auto-tls") == "true" and data_dir
+    generated = options.get("auto-tls", "").lower() in {"true", "t", "1"} and data_dir
     return options.get("cert-file") or (f"{data_dir}/fixtures/client/cert.pem" if generated else "")
 
 
