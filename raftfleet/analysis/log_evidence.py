@@ -18,12 +18,12 @@ if TYPE_CHECKING:
     from .processes import NodeProcess
 
 __all__ = [
-    "HINT_MISSING",
     "HINT_NOT_COLLECTED",
     "HINT_SILENT",
     "SILENT",
     "LogEvidence",
     "LogGap",
+    "hint_for",
     "missing",
 ]
 
@@ -35,7 +35,8 @@ _LOGGED = 5.0
 """A node logs its recovery within this many seconds of its first status response."""
 
 
-HINT_MISSING = (
+_HINT_TRUNCATED = "fix the cause of the many log lines, or raise `raft_log_max_size`"
+_HINT_MISSING = (
     "check that the log is at the configured path and is readable, then run the drill again"
 )
 HINT_NOT_COLLECTED = "let the drill run to its end, so that logs are collected"
@@ -133,7 +134,7 @@ class LogEvidence:
         first = bisect_right(self._seqs, self._journal.seqs[since])
         for event in islice(self._collected, first, None):
             if isinstance(event, ev.LogMissing) and event.node == node:
-                return LogGap(missing(event), HINT_MISSING)
+                return LogGap(missing(event), hint_for(event))
             if isinstance(event, ev.LogCollected) and event.node == node:
                 collected.append(event)
             if isinstance(event, ev.DrillStarted) and collected:
@@ -166,7 +167,13 @@ class _Placed:
 
 def missing(event: ev.LogMissing) -> str:
     """Return a message that names a log that could not be read, and the reason."""
-    return f"the log {event.path} of {event.node} is missing: {event.reason}"
+    state = "was truncated" if event.truncated else "is missing"
+    return f"the log {event.path} of {event.node} {state}: {event.reason}"
+
+
+def hint_for(event: ev.LogMissing) -> str:
+    """Return advice on how to collect a missing or truncated log completely."""
+    return _HINT_TRUNCATED if event.truncated else _HINT_MISSING
 
 
 def _placed(line: ev.LogLine) -> bool:

@@ -8,6 +8,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.log_rules import LineBurst, LogRule, LogVerdict, LogWindow
 from raftfleet.record import Record
 
+from .log_wording import describes_error
 from .spans import joined
 
 if TYPE_CHECKING:
@@ -52,7 +53,18 @@ class LogLines(Record, frozen=True):
     def is_hint(self) -> bool:
         """Whether the lines prove no product defect, but may help to explain a failed check."""
         noted = self.rule is not None and self.rule.judge is LogVerdict.NOTE
-        return not self.is_defect and (noted or bool(self.unexpected))
+        unknown_error = self.rule is None and describes_error(self.example)
+        return not self.is_defect and (noted or unknown_error or bool(self.unexpected))
+
+    @property
+    def example(self) -> str:
+        """The message of the first line, or its template if the journal has no example."""
+        return self.tally.examples[0] if self.tally.examples else self.tally.template
+
+    @property
+    def count(self) -> int:
+        """The number of lines."""
+        return sum(burst.count for burst in self.bursts)
 
     @property
     def report_full_disk(self) -> bool:
@@ -61,14 +73,15 @@ class LogLines(Record, frozen=True):
 
     def __str__(self) -> str:
         """Return the node, the number of lines, an example and its explanation."""
-        tally, count = self.tally, sum(burst.count for burst in self.bursts)
-        shown = tally.examples[0] if tally.examples else tally.template
-        lines = "a line" if count == 1 else f"{count} lines"
+        tally = self.tally
+        lines = "a line" if self.count == 1 else f"{self.count} lines"
         known = self.rule.why or f"rule {self.rule.name}" if self.rule else ""
-        text = f"{lines} {tally.level} {tally.target}: {shown[:160]}"
+        source = [tally.level] * (tally.level in _SEVERE or self.is_defect) + [tally.target]
+        text = f"{' '.join([lines, *filter(None, source)])}: {self.example}"
         if self.is_defect:
             return f"{tally.node}: {known}; it logged {text}"
-        return f"{tally.node} logged {text} ({self.unexpected or known})"
+        remark = self.unexpected or known
+        return f"{tally.node} logged {text}" + f" ({remark})" * bool(remark)
 
 
 def log_lines(window: Window) -> Iterator[LogLines]:

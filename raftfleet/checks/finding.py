@@ -41,6 +41,7 @@ class Finding(Record, frozen=True):
             paused".
         endpoint: The client endpoint that it concerns, if any.
         workload: The messaging workload that it concerns, if any.
+        explains: Whether it quotes the log line that most probably explains the drill's failure.
     """
 
     check: str
@@ -55,6 +56,7 @@ class Finding(Record, frozen=True):
     during: str = ""
     endpoint: str = ""
     workload: str = ""
+    explains: bool = False
 
 
 class Check(Record, frozen=True):

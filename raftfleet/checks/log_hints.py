@@ -5,7 +5,10 @@ from __future__ import annotations
 from itertools import islice
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from raftfleet.analysis.log_lines import fault_periods
+from raftfleet.analysis.log_wording import names_root_cause, reports_lost_connection
 
 from .finding import Finding, Severity
 from .logs_clean import LOGS_CLEAN, about_lines
@@ -21,30 +24,34 @@ __all__ = ["log_hints"]
 _MOST = 3
 _NEAR = 10.0
 """The maximum number of seconds between a log line and a violation that it may explain."""
+_ONGOING = 10.0
+"""Lines that repeat until this many seconds before the drill's end show an unresolved problem."""
+_FULL_DISK = 100
 
 
 def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Finding]:
     """Yield warnings that quote the node log lines most likely to explain a drill's violations.
 
-    The most relevant lines come first. If ``findings`` contains no violation, only lines about a
-    full disk are quoted.
+    The most relevant lines come first, and the first finding has `Finding.explains` set. If
+    ``findings`` contains no violation, only lines about a full disk are quoted.
     """
-    if LOGS_CLEAN.name in window.drill.forbids:
-        return  # `logs-clean` has already reported every line
     violations = [
         finding
         for finding in findings
         if finding.severity is Severity.VIOLATION and finding.check != LOGS_CLEAN.name
     ]
-    hints = [lines for lines in _unusual(window, violations) if _closeness(lines, violations)]
-    hints.sort(
-        key=lambda candidate: (-_closeness(candidate, violations), candidate.tally.level != "ERROR")
-    )
+    candidates = _unusual(window, violations)
+    if LOGS_CLEAN.name in window.drill.forbids:  # `logs-clean` has reported the unexpected lines
+        candidates = [lines for lines in candidates if not lines.unexpected]
+    scored = [(_relevance(window, lines, violations), lines) for lines in candidates]
     kinds: dict[tuple[str, ...], LogLines] = {}
-    for lines in hints:
-        kinds.setdefault(lines.kind, lines)
-    for lines in islice(kinds.values(), _MOST):
-        yield about_lines(window, lines, Severity.WARNING)
+    # Among equally relevant lines, the earliest is more likely to be the cause than the effect.
+    for score, lines in sorted(scored, key=lambda pair: (-pair[0], pair[1].bursts[0].first)):
+        if score > 0:
+            kinds.setdefault(lines.kind, lines)
+    for rank, lines in enumerate(islice(kinds.values(), _MOST)):
+        finding = about_lines(window, lines, Severity.WARNING)
+        yield replace(finding, explains=rank == 0 and bool(violations))
 
 
 def _unusual(window: DrillFacts, violations: Sequence[Finding]) -> list[LogLines]:
@@ -54,18 +61,28 @@ def _unusual(window: DrillFacts, violations: Sequence[Finding]) -> list[LogLines
     first = min(began, default=window.end)
     hints = [lines for lines in window.log_lines if lines.is_hint]
     usual = {
-        lines.kind for lines in hints if lines.unexpected and 0 <= lines.bursts[0].first < first
+        lines.kind
+        for lines in hints
+        if (lines.unexpected or lines.rule is None) and 0 <= lines.bursts[0].first < first
     }
     return [lines for lines in hints if lines.kind not in usual or lines.report_full_disk]
 
 
-def _closeness(lines: LogLines, violations: Sequence[Finding]) -> int:
-    """Score the relevance of log lines to the violations.
-
-    Being close in time and concerning the same node each add 1. A full disk always scores 3.
-    """
+def _relevance(window: DrillFacts, lines: LogLines, violations: Sequence[Finding]) -> int:
+    """Score how probably log lines explain the violations. Unrelated lines score 0."""
     if lines.report_full_disk:
-        return 3
+        return _FULL_DISK
+    closeness, root_cause = _closeness(lines, violations), names_root_cause(lines.example)
+    ongoing = lines.count > 1 and lines.bursts[-1].last >= window.end - _ONGOING
+    if not violations or not (closeness or root_cause or ongoing):
+        return 0
+    score = 2 * closeness + 3 * root_cause + 2 * ongoing + (lines.tally.level == "ERROR")
+    expected_effect = reports_lost_connection(lines.example) and not root_cause
+    return max(1, score - 3 * expected_effect)
+
+
+def _closeness(lines: LogLines, violations: Sequence[Finding]) -> int:
+    """Return 0, 1 or 2: being close in time to a violation and concerning its node each add 1."""
     nodes = {lines.tally.node, lines.tally.peer}
 
     def near(t: float | None) -> bool:

@@ -4,18 +4,22 @@ Other warnings and errors in the logs do not fail a drill by default. If the dri
 under `forbids:`, every unexpected warning or error line is a violation.
 
 The first matching rule in `config/logs/SYSTEM.yml` decides whether a line is a problem. A system
-that is described in YAML uses `logs.harmless` and `logs.problems` instead. A stored run is
-evaluated with the rules that its journal recorded.
+that is described in YAML uses `logs.harmless` and `logs.problems` instead. The patterns in the
+inventory variable `raft_harmless_log_lines` take precedence, and a note counts the lines that they
+matched. A stored run is evaluated with the rules that its journal recorded.
+
+A missing or truncated log makes the drill inconclusive if a line in it could have failed the drill.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.log_evidence import HINT_MISSING, HINT_NOT_COLLECTED, missing
+from raftfleet.analysis.log_evidence import HINT_NOT_COLLECTED, hint_for, missing
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
-from raftfleet.journal.log_rules import LogVerdict
+from raftfleet.journal.log_rules import HARMLESS_LINES, LogVerdict
 
 from .finding import Check, Finding, Severity
 
@@ -41,29 +45,48 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         elif forbidden and lines.unexpected:
             yield about_lines(window, lines, Severity.WARNING)
     rules = window.cluster.log_rules if window.cluster else ()
-    if forbidden or any(rule.judge is LogVerdict.PROBLEM for rule in rules):
+    has_defects = any(rule.judge is LogVerdict.PROBLEM for rule in rules)
+    if forbidden or (has_defects and _NAME in window.drill.expects):
         yield from _missing(window)
+    else:
+        for event in window.logs:
+            if isinstance(event, ev.LogMissing) and event.truncated:
+                text = missing(event)
+                yield Finding(_NAME, Severity.WARNING, text, event.node, hint=hint_for(event))
+    yield from _declared_harmless(window)
+
+
+def _declared_harmless(window: DrillFacts) -> Iterator[Finding]:
+    counts: Counter[str] = Counter()
+    for lines in window.log_lines:
+        if lines.rule and lines.rule.name.startswith(HARMLESS_LINES):
+            counts[lines.rule.message] += lines.count
+    for pattern, count in counts.items():
+        amount = "1 log line" if count == 1 else f"{count} log lines"
+        text = f"ignored {amount} matching the pattern `{pattern}` in `{HARMLESS_LINES}`"
+        yield Finding(_NAME, Severity.NOTE, text)
 
 
 def about_lines(window: DrillFacts, lines: LogLines, severity: Severity) -> Finding:
     """Return a finding that quotes a node's log lines, with advice on what to do about them."""
-    tally, rule = lines.tally, lines.rule
-    text, hint = str(lines), _READ
+    text = str(lines)
+    hint = f"{_READ}; if the line is harmless, add it to `{HARMLESS_LINES}` in the inventory"
+    if window.cluster and window.cluster.log_rules_in:
+        hint += f", or add a rule to {window.cluster.log_rules_in}"
     if lines.report_full_disk:
         text = f"a disk is full: {text}"
         hint = "free disk space on the host, then restart the node: it may not recover by itself"
-    elif rule is None:
-        place = window.cluster.log_rules_in if window.cluster else ""
-        hint = f"{_READ}; if the line is harmless, add a rule for it to {place or 'the log rules of the system'}"
     first = lines.bursts[0].first
-    return Finding(_NAME, severity, text, tally.node, t=first if first >= 0 else None, hint=hint)
+    return Finding(
+        _NAME, severity, text, lines.tally.node, t=first if first >= 0 else None, hint=hint
+    )
 
 
 def _missing(window: DrillFacts) -> Iterator[Finding]:
     """Report logs that are missing or incomplete, and so could hide a violation."""
     unread = [event for event in window.logs if isinstance(event, ev.LogMissing)]
     for event in unread:
-        yield Finding(_NAME, Severity.GAP, missing(event), event.node, hint=HINT_MISSING)
+        yield Finding(_NAME, Severity.GAP, missing(event), event.node, hint=hint_for(event))
     read = [event for event in window.logs if isinstance(event, ev.LogCollected)]
     counted = {event.node for event in window.logs if isinstance(event, ev.LogTally)}
     for name in sorted({*window.after.nodes} - {event.node for event in unread}):

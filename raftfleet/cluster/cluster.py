@@ -23,6 +23,7 @@ from .heal import find_residue
 from .host_clocks import HostClocks
 from .host_shell import HostShell
 from .lock import TTL, ClusterLock
+from .log_settings import log_rules
 from .logs import NodeLogs
 from .member_changes import MemberChanges
 from .node_process import NodeProcess
@@ -100,7 +101,7 @@ def describe_cluster(
         poll_period=period,
         build=build,
         cluster=display_name(name, nodes),
-        log_rules=tuple(logs.rules()) if logs else (),
+        log_rules=log_rules(system, nodes),
         vote_order=system.vote_order,
         lacks=tuple(
             part for part in PARTS if getattr(system, part) is None and part not in inapplicable

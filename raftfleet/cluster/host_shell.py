@@ -53,6 +53,7 @@ _RUN_ONCE = frozenset(
 """Scripts that are not idempotent. After a broken connection they are not run again."""
 _LOCK = "lock.sh"
 """`HostShell` does not retry this script, because `ClusterLock` has its own retries."""
+_SLACK = 65536
 _LONGEST_LINE = 80_000
 """A longer script is sent on standard input, because Linux limits an argument to 128 KiB."""
 _LOGGED = ("act", "fault", "signal", "step")
@@ -168,6 +169,14 @@ class HostShell(Record, frozen=True):
         """
         return Reply.of(self._run(script, words, variables, timeout, stdin))
 
+    def read(self, script: str, *, timeout: float, limit: int, **variables: str | float) -> bytes:
+        """Run a script that prints up to about ``limit`` bytes, and return them without decoding.
+
+        The script receives ``limit`` as a variable. Failures raise the same errors as `ask`.
+        """
+        variables = {**variables, "limit": limit}
+        return self._run(script, (), variables, timeout, b"", max_output=limit + _SLACK).stdout
+
     def follow(self, script: str, *words: str, timeout: float, **variables: str | float) -> Stream:
         """Start a script from `on_host/` on the node's host, and return a stream of its output."""
         return self.transport.open(self._command(script, words, variables), timeout=timeout)
@@ -226,9 +235,12 @@ class HostShell(Record, frozen=True):
         variables: Mapping[str, str | float],
         timeout: float,
         stdin: bytes,
+        max_output: int | None = None,
     ) -> Outcome:
         once = script in _RUN_ONCE
-        command = replace(self._command(script, words, variables), resumable=once)
+        command = replace(
+            self._command(script, words, variables), resumable=once, max_output=max_output
+        )
         if not stdin and len(quote(command.line)) > _LONGEST_LINE:
             command, stdin = replace(command, line='eval "$(cat)"'), command.line.encode()
         deadline = Deadline.after(timeout, SystemClock())

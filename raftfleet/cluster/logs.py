@@ -1,18 +1,20 @@
 """Collects the lines that were added to the nodes' logs since the last collection.
 
 A file is identified by its inode, so a rotated log is read to its end under its new name. If a file
-cannot be read, the journal records that the log is missing.
+cannot be read, or exceeds the limits on size and time, the journal records that lines are missing.
 """
 
 from __future__ import annotations
 
 import os
 import re
-import tempfile
+from contextlib import nullcontext
 from datetime import UTC, timedelta, timezone
-from pathlib import Path, PurePosixPath
+from functools import lru_cache
+from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, TypeAlias
 
+from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
@@ -20,7 +22,10 @@ from raftfleet.record import Record
 from raftfleet.redaction import mask_concealed
 from raftfleet.systems.log_tally import Line, tally
 from raftfleet.systems.protocol import OUTPUT
+from raftfleet.workload.verification import format_size
 
+from .log_download import Excerpt, download_file, download_output, parse_within, shares, time_limit
+from .log_settings import log_rules, max_log_size
 from .node_process import CONSOLE
 from .supervisors.external import ExternalSupervisor
 
@@ -41,11 +46,13 @@ if TYPE_CHECKING:
 __all__ = ["NodeLogs", "parse_unreadable_log"]
 
 _TIMEOUT = 10.0
-_FETCH = 300.0
+_LARGE = 1_000_000
+"""The bytes of new log lines above which the terminal shows that they are being collected."""
 _CONTROL = re.compile(rb"\x1b\[[0-9;:]*[A-Za-z]")
 _LONGEST_MESSAGE = 2000
 _HEAD = 256
 _LATEST = 65536
+_LATEST_OUTPUT = 1_000_000  # a supervisor adds metadata to each line
 _LATEST_SECONDS = 86400
 
 
@@ -138,6 +145,8 @@ class NodeLogs:
         self._since = ""
         self._collected = float("-inf")
         self._logs = system.logs
+        self._rules = log_rules(system, [shell.node])
+        self._max_size = max_log_size(shell.node)
         markers = self._logs.markers if self._logs else {}
         self._markers = {meaning: text.encode() for meaning, text in markers.items()}
 
@@ -203,17 +212,21 @@ class NodeLogs:
 
     def latest(self) -> bytes:
         """Return the end of the node's log, which can be empty. Raises `RaftfleetError` on failure."""
+        deadline = self._deadline()
         if self._output_supervisor:
             if not self._output_supervisor.keeps_output:
                 raise _unreadable(self._output_supervisor)
             now = self._shell.ask("output.sh", timeout=_TIMEOUT, since="").last("now", "0")
             since = str(max(0, int(now) - _LATEST_SECONDS))
-            reply = self._shell.ask("output.sh", timeout=_FETCH, since=since)
-            lines = [line.text for line in self._output_supervisor.output_lines(reply.text)]
+            printed = download_output(self._shell, since, _LATEST_OUTPUT, deadline)
+            lines = [line.text for line in _output_lines(self._output_supervisor, printed.text)]
             return "\n".join(lines).encode()[-_LATEST:]
         files = self._list().files
         home = self._shell.node.home
-        parts = [self._content(home / file.path, max(0, file.size - _LATEST)) for file in files]
+        parts = []
+        for file in files:
+            path, start = home / file.path, max(0, file.size - _LATEST)
+            parts.append(download_file(self._shell, path, start, file.size, _LATEST, deadline).text)
         return self._system.redact(b"\n".join(parts))
 
     def messages_in(self, line: bytes) -> Iterator[tuple[float, Interval | None, str]]:
@@ -223,7 +236,7 @@ class NodeLogs:
         clock (None if unknown), and the message text.
         """
         if self._output_supervisor:
-            printed = self._output_supervisor.output_lines(line.decode("utf-8", "replace"))
+            printed = _output_lines(self._output_supervisor, line)
             records: Sequence[LogLine] = [self._record_of(entry) for entry in printed]
         else:
             records = self._parse(line)
@@ -260,15 +273,27 @@ class NodeLogs:
             self._missing(str(self._shell.node.home), reason)
         for path, reason in listing.not_read():
             self._missing(path, reason)
-        for file, start in self._due(listing):
-            self._fetch(file, start)
-        if self._output_supervisor:
-            self._fetch_output(self._output_supervisor)
-        rules = self._logs.rules() if self._logs else ()
-        for counted in tally(self._node, self._lines, rules, self._nodes):
-            self._recorder.record(counted)
+        due = list(self._due(listing))
+        size, deadline = sum(file.size - start for file, start in due), self._deadline()
+        what = f"the logs of {self._node} ({format_size(size)}) to be collected"
+        with self._recorder.waiting(what, deadline.seconds) if size > _LARGE else nullcontext():
+            sizes = {file.inode: file.size - start for file, start in due if self._is_log(file)}
+            limits = shares(sizes, self._max_size)
+            for file, start in due:
+                self._fetch(file, start, limits.get(file.inode, self._max_size), deadline)
+            if self._output_supervisor:
+                self._fetch_output(self._output_supervisor, deadline)
+            for counted in tally(self._node, self._lines, self._rules, self._nodes):
+                self._recorder.record(counted)
         self._lines = []
         self._collected = self._recorder.cluster_state.t
+
+    def _deadline(self) -> Deadline:
+        return Deadline.after(time_limit(self._max_size), SystemClock())
+
+    def _is_log(self, file: _File) -> bool:
+        # For most systems the console only repeats the log, apart from early start-up output.
+        return file.path != CONSOLE or OUTPUT in self._configured_files
 
     def _due(self, listing: _Listing) -> Iterator[tuple[_File, int]]:
         """Yield each log file with the offset at which its new lines begin.
@@ -300,7 +325,19 @@ class NodeLogs:
         full = str(self._shell.node.home / path) if is_file else path
         self._recorder.record(ev.LogMissing(node=self._node, path=full, reason=reason))
 
-    def _fetch(self, file: _File, start: int) -> None:
+    def _record_truncation(self, path: str, excerpt: Excerpt, unparsed: int) -> None:
+        reasons = []
+        if excerpt.skipped:
+            size, skipped = format_size(excerpt.size), format_size(excerpt.skipped)
+            reasons.append(f"it grew by {size}, and the {skipped} in the middle were not copied")
+        if unparsed:
+            seconds = time_limit(self._max_size)
+            reasons.append(f"{unparsed} lines could not be analysed within {seconds:g} s")
+        if reason := "; ".join(reasons):
+            event = ev.LogMissing(node=self._node, path=path, reason=reason, truncated=True)
+            self._recorder.record(event)
+
+    def _fetch(self, file: _File, start: int, limit: int, deadline: Deadline) -> None:
         source = self._shell.node.home / file.path
         kept = _below(file.path)
         if kept is None:
@@ -310,46 +347,49 @@ class NodeLogs:
             )
             return
         try:
-            content = self._content(source, start)
-            copy = self._keep(kept, content)
+            excerpt = download_file(self._shell, source, start, file.size, limit, deadline)
+            content = excerpt.head + excerpt.tail
+            copy = self._keep(kept, excerpt.text)
         except RaftfleetError as error:
             self._missing(file.path, error.message)
             return
         except OSError as error:
             self._missing(file.path, f"the controller could not store it: {error.strerror}")
             return
-        end = start + len(content)
-        console = file.path == CONSOLE
-        # For most systems the console only repeats the log, apart from early start-up output.
-        is_log = not console or OUTPUT in self._configured_files
-        newest = self._add_lines(content) if is_log else None
+        console, is_log = file.path == CONSOLE, self._is_log(file)
+        raw_lines = content.splitlines(keepends=True) if is_log else []
+        lines, unparsed = parse_within(raw_lines, self._parse_file_lines, deadline)
+        self._lines += lines
+        newest = next((line.t for line in reversed(lines) if line.t is not None), None)
         self._recorder.record(
             ev.LogCollected(
                 node=self._node,
                 path=str(source),
                 start=start,
-                end=end,
+                end=file.size,
                 lines=content.count(b"\n"),
                 kept=copy,
                 # A log that ends early is a gap, unless the system is silent when idle.
                 newest=newest if self._system.logs_when_idle and not console else None,
             )
         )
-        self._read[file.inode] = _File(file.inode, end, file.head, file.path)
+        self._read[file.inode] = file
         if is_log:
-            self._record_markers(content, start)
+            self._record_truncation(str(source), excerpt, unparsed)
+            self._record_markers(excerpt.head, start)
+            self._record_markers(excerpt.tail, file.size - len(excerpt.tail))
 
-    def _fetch_output(self, supervisor: ExternalSupervisor) -> None:
+    def _fetch_output(self, supervisor: ExternalSupervisor, deadline: Deadline) -> None:
         """Collect the node's stdout and stderr from journald, its container engine or the kubelet."""
         path = f"output of {supervisor}"
         if not self._since:
             self._missing(path, f"it cannot be read: {supervisor.no_output}", is_file=False)
             return
         try:
-            reply = self._shell.ask("output.sh", timeout=_FETCH, since=self._since)
-            lines = list(supervisor.output_lines(reply.text))
-            content = "".join(f"{line.text}\n" for line in lines).encode()
-            copy = self._keep(PurePosixPath("output.log"), content)
+            printed = download_output(self._shell, self._since, self._max_size, deadline)
+            head, tail = (_output_lines(supervisor, part) for part in (printed.head, printed.tail))
+            excerpt = Excerpt(_text_of(head), printed.skipped, _text_of(tail))
+            copy = self._keep(PurePosixPath("output.log"), excerpt.text)
         except RaftfleetError as error:
             self._missing(path, error.message, is_file=False)
             return
@@ -358,11 +398,15 @@ class NodeLogs:
                 path, f"the controller could not store it: {error.strerror}", is_file=False
             )
             return
-        records = [self._record_of(line) for line in lines]
-        self._add(records)
+        lines = head + tail
+        records, unparsed = parse_within(
+            lines, lambda batch: [self._record_of(line) for line in batch], deadline
+        )
+        self._record_truncation(path, printed, unparsed)
+        self._lines += self._on_controller_clock(records)
         for record in records:
             self._record_markers_in(record, 0)
-        size = len(content)
+        size = len(excerpt.text)
         collected = ev.LogCollected(
             node=self._node, path=path, start=0, end=size, lines=len(lines), kept=copy
         )
@@ -379,19 +423,6 @@ class NodeLogs:
         decoded = text.decode("utf-8", "replace")
         level, target, message = parsed[0][1:] if parsed else (line.level, line.target, decoded)
         return line.time, level, target, message
-
-    def _content(self, source: PurePosixPath, start: int) -> bytes:
-        with tempfile.TemporaryDirectory(prefix="raftfleet-log-") as folder:
-            target = Path(folder) / "part"
-            self._shell.transport.get(
-                source, target, offset=start, timeout=_FETCH, become=self._shell.user
-            )
-            if not target.is_file():
-                raise TaskError(
-                    f"{self._shell.host}: the log file {source} could not be copied to the controller",
-                    hint="check that the file still exists on the host, and that the login user can read it",
-                )
-            return target.read_bytes()
 
     def _keep(self, kept: PurePosixPath, content: bytes) -> str:
         """Append log content, with secrets masked, to the log's copy in the run directory.
@@ -412,16 +443,15 @@ class NodeLogs:
             out.write(mask_concealed(text).encode(errors="surrogateescape"))
         return str(path)
 
-    def _add_lines(self, content: bytes) -> float | None:
-        return self._add(self._parse(self._system.redact(content)))
+    def _parse_file_lines(self, lines: Sequence[bytes]) -> list[Line]:
+        return self._on_controller_clock(self._parse(self._system.redact(b"".join(lines))))
 
-    def _add(self, records: Sequence[tuple[float, str, str, str]]) -> float | None:
-        newest = None
-        for stamp, level, target, message in records:
-            at = self._written(stamp)
-            newest = at.middle if at else newest
-            self._lines.append(Line(at.middle if at else None, level, target, message))
-        return newest
+    def _on_controller_clock(self, records: Sequence[LogLine]) -> list[Line]:
+        written = lru_cache(maxsize=1)(self._written)  # a flood of lines repeats timestamps
+        return [
+            Line(at.middle if (at := written(stamp)) else None, level, target, message)
+            for stamp, level, target, message in records
+        ]
 
     def _written(self, stamp: float) -> Interval | None:
         """Convert a log timestamp to an interval on the controller's clock.
@@ -449,10 +479,13 @@ class NodeLogs:
         return self._logs.parse(text) if self._logs else ()
 
     def _record_markers(self, content: bytes, start: int) -> None:
-        offset = start
+        offset, plain = start, _CONTROL.sub(b"", content)
+        markers = [text for text in self._markers.values() if text in plain]
+        if not markers:
+            return
         for line in content.splitlines(keepends=True):
             text_only = _CONTROL.sub(b"", line) if b"\x1b" in line else line
-            if any(text in text_only for text in self._markers.values()):
+            if any(text in text_only for text in markers):
                 self._record_line(line, offset)
             offset += len(line)
 
@@ -489,6 +522,14 @@ def parse_unreadable_log(line: str) -> tuple[str, str, str]:
             "log in as root, or make it readable for a group of the login user",
         )
     return path, f"only its group {group} may read it", f"usermod -aG {group} LOGIN, on each host"
+
+
+def _output_lines(supervisor: ExternalSupervisor, printed: bytes) -> list[OutputLine]:
+    return list(supervisor.output_lines(printed.decode("utf-8", "replace")))
+
+
+def _text_of(lines: Sequence[OutputLine]) -> bytes:
+    return "".join(f"{line.text}\n" for line in lines).encode()
 
 
 def _unreadable(supervisor: ExternalSupervisor) -> TaskError:

@@ -28,6 +28,12 @@ CLUSTER: Final = {
 }
 """The cluster and its nodes"""
 
+LOGS: Final = {
+    "raft_harmless_log_lines": ("", "A list of regular expressions for log messages that drills ignore. They take precedence over the product's log rules. See docs/concepts/verdicts.md."),
+    "raft_log_max_size": ("`16MB`", "The maximum size of the new log lines that a drill copies from each node. A larger log loses its middle, which counts as missing evidence."),
+}
+"""Node logs"""
+
 SUPERVISION: Final = {
     "raft_service": ("", "The systemd unit of an externally managed node. Enable the unit, because systemd discards the exit status of a disabled unit."),
     "raft_container": ("", "The node's podman, Docker or Compose container. If a unit runs the container, set `raft_service` too. See docs/guides/containers.md."),

@@ -34,7 +34,12 @@ __all__ = ["check_settings", "refuse_misspelt"]
 _COMMON: Final = (*known_variables.LIMITS, *known_variables.WORKLOAD)
 """Variables that every drill reads."""
 
-_CLUSTER: Final = (*known_variables.CLUSTER, *known_variables.SUPERVISION, *known_variables.CLIENTS)
+_CLUSTER: Final = (
+    *known_variables.CLUSTER,
+    *known_variables.SUPERVISION,
+    *known_variables.CLIENTS,
+    *known_variables.LOGS,
+)
 """Variables that describe the cluster."""
 
 _SIMILARITY: Final = 0.88

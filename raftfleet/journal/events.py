@@ -1153,8 +1153,8 @@ class LogLine(Event, frozen=True, kw_only=True, tag="log.line"):
 class LogTally(Event, frozen=True, kw_only=True, tag="log.tally"):
     """A summary of similar lines that a node logged since its log was last collected.
 
-    Lines below the level WARN that match no log rule are only counted. They have no examples, and
-    form a single burst.
+    Lines below the level WARN are only counted, unless they match a log rule or are worded like
+    an error. They have no examples, and form a single burst.
 
     Attributes:
         rule: The first log rule that matches the lines, or "" if none does.
@@ -1196,11 +1196,15 @@ class LogCollected(Event, frozen=True, kw_only=True, tag="log.collected"):
 
 
 class LogMissing(Event, frozen=True, kw_only=True, tag="log.missing"):
-    """A node's log could not be read, so checks that need it have incomplete evidence."""
+    """A node's log could not be read, so checks that need it have incomplete evidence.
+
+    If ``truncated`` is set, the log exceeded the size limit, and only its middle is missing.
+    """
 
     node: str
     path: str
     reason: str
+    truncated: bool = False
 
 
 # --- drill, check and verdict ----------------------------------------------------------------

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import enum
+from typing import Final
 
 import msgspec
 
-__all__ = ["LineBurst", "LogRule", "LogVerdict", "LogWindow"]
+__all__ = ["HARMLESS_LINES", "LineBurst", "LogRule", "LogVerdict", "LogWindow"]
+
+HARMLESS_LINES: Final = "raft_harmless_log_lines"
+"""The inventory variable that declares harmless log lines. The names of its rules begin with it."""
 
 
 class LogVerdict(enum.StrEnum):

@@ -359,7 +359,8 @@ class ClusterLines:
         self._terminal.line(f"  {one_line(event.reason)}", "red")
 
     def _missing(self, event: ev.LogMissing) -> None:
-        text = f"  {event.node}: log {event.path} is missing: {one_line(event.reason)}"
+        state = "was truncated" if event.truncated else "is missing"
+        text = f"  {event.node}: log {event.path} {state}: {one_line(event.reason)}"
         self._terminal.line(text, "yellow")
 
 

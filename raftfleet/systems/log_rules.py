@@ -18,13 +18,15 @@ from raftfleet.inventory.yaml_errors import LOOKALIKE_SPACES, name_character
 from raftfleet.journal.log_rules import LogRule, LogVerdict, LogWindow
 from raftfleet.shipped import shipped
 
+from .setting_errors import setting_error
+
 if TYPE_CHECKING:
     from collections.abc import Iterable
     from pathlib import Path
 
     from raftfleet.errors import Mark
 
-__all__ = ["LEVELS", "load_log_rules", "read_log_rules"]
+__all__ = ["LEVELS", "check_regex", "load_log_rules", "read_log_rules"]
 
 LEVELS = ("TRACE", "DEBUG", "INFO", "WARN", "ERROR")
 _KEYS = tuple(field.name for field in msgspec.structs.fields(LogRule))
@@ -98,21 +100,29 @@ def _value(key: str, value: Any, mark: Mark | None) -> Any:
     if key == "judge":
         _check_choice(value, LogVerdict, "valid value for `judge`", at)
     if key == "message":
-        _check_regex(value, at)
+        check_regex(value, "a log rule's `message`", at)
     return value
 
 
-def _check_regex(value: Any, mark: Mark | None) -> None:
+def check_regex(value: Any, label: str, mark: Mark | None) -> None:
+    """Raise `UsageError` unless ``value`` is a regular expression that can match log messages.
+
+    ``label`` names the setting in the error.
+    """
+    if not isinstance(value, str):
+        hint = "put it in quotes, especially if it contains a colon or brackets"
+        raise setting_error(f"{label} must be a string, not {value!r}", mark, hint)
     try:
         re.compile(value)
-    except TypeError:
-        raise SourceError(f"a log rule's `message` must be a string, not {value!r}", mark) from None
-    except re.error as error:
-        text = f"a log rule's `message` is not a valid regular expression: {error}"
-        raise SourceError(text, mark) from None
+    except (re.error, OverflowError) as error:
+        raise setting_error(
+            f"{label} is not a valid regular expression: {error} of {value!r}",
+            mark,
+            hint="put a backslash in front of characters such as ( [ * that are part of the message",
+        ) from None
     if lookalike := re.search(f"[{LOOKALIKE_SPACES}]", value):
-        raise SourceError(
-            f"`message` contains {name_character(lookalike[0])}, which does not occur in logs, so this log rule would not match",
+        raise setting_error(
+            f"{label} contains {name_character(lookalike[0])}, which does not occur in logs, so it would not match",
             mark,
             hint=f"type an ordinary space or, if the character is intended, write \\u{ord(lookalike[0]):04x}",
         )

@@ -8,11 +8,14 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
+from raftfleet.analysis.log_wording import describes_error
 from raftfleet.journal.events import LogTally
 from raftfleet.journal.log_rules import LineBurst
 from raftfleet.record import Record
+from raftfleet.redaction import mask_concealed
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -73,14 +76,21 @@ def tally(
     """
     finder = _RuleFinder(rules, _names(nodes))
     counts: dict[tuple[str, ...], _Count] = {}
+
+    @lru_cache(maxsize=4096)  # a node in a retry loop repeats a few messages many times
+    def classified(level: str, target: str, message: str) -> tuple[tuple[str, ...], str]:
+        rule, peer = finder.rule_of(Line(None, level, target, message))
+        masked = mask_concealed(message)  # before shortening, which could leave half of a secret
+        return (rule, level, target, template_of(masked), peer), masked[:_MAX_EXAMPLE_LENGTH]
+
     for line in sorted(lines, key=lambda line: _NO_TIME if line.t is None else line.t):
-        rule, peer = finder.rule_of(line)
-        key = (rule, line.level, line.target, template_of(line.message), peer)
+        key, example = classified(line.level, line.target, line.message)
         count = counts.setdefault(key, _Count(times=[], examples=[]))
         count.times.append(_NO_TIME if line.t is None else round(line.t, 4))
-        if len(count.examples) < _MAX_EXAMPLES and (rule or line.level not in _ROUTINE):
-            count.examples.append(line.message[:_MAX_EXAMPLE_LENGTH])
+        if len(count.examples) < _MAX_EXAMPLES:
+            count.examples.append(example)
     for (rule, level, target, template, peer), count in sorted(counts.items()):
+        notable = bool(rule) or level not in _ROUTINE or any(map(describes_error, count.examples))
         yield LogTally(
             t=t,
             node=node,
@@ -89,8 +99,8 @@ def tally(
             target=target,
             template=template,
             peer=peer,
-            spells=tuple(_bursts(count.times, split=level not in _ROUTINE or bool(rule))),
-            examples=tuple(count.examples),
+            spells=tuple(_bursts(count.times, split=notable)),
+            examples=tuple(count.examples) if notable else (),
         )
 
 

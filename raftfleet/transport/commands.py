@@ -83,7 +83,7 @@ class CommandTransport(abc.ABC):
         ``command.may_leave_children`` is set. Raises UnreachableError if connecting fails, and
         TaskError if sudo cannot switch to the user ``command.become``.
         """
-        out = Capture()
+        out = Capture(command.max_output) if command.max_output else Capture()
         return self._perform(command, BytesFeed(stdin), out, timeout, capture=out)
 
     def _prepared(self, command: Command, timeout: float) -> Command:

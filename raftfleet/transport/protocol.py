@@ -67,6 +67,7 @@ class Command:
         keeps_input: Keep stdin open, so that the caller can write to the running command.
         label: A text that the debug log shows instead of ``line``, such as a script's name.
         sudo: Supplies the password if sudo asks for one. The transport sets it.
+        max_output: The bytes of stdout to keep, instead of the default of 4 MiB.
     """
 
     line: str
@@ -79,6 +80,7 @@ class Command:
     keeps_input: bool = False
     label: str = field(default="", compare=False)
     sudo: SudoPrompt | None = field(default=None, compare=False, repr=False)
+    max_output: int | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.journal import events as ev
-from raftfleet.journal.log_rules import LineBurst, LogVerdict
+from raftfleet.journal.log_rules import LineBurst, LogRule, LogVerdict
 from raftfleet.testing.journal import Story, with_changes
 
 if TYPE_CHECKING:
@@ -144,7 +144,7 @@ def test_a_full_disk_is_worth_a_warning_unless_the_drill_filled_it() -> None:
 
 
 @pytest.mark.parametrize("place", ["", "`logs: harmless:` of its description"])
-def test_the_way_out_is_where_rules_for_this_system_are(place: str) -> None:
+def test_the_hint_names_the_inventory_variable_and_the_adapters_rule_file(place: str) -> None:
     def described(event: ev.Event) -> ev.Event:
         return (
             replace(event, log_rules_in=place) if isinstance(event, ev.ClusterDescribed) else event
@@ -152,7 +152,22 @@ def test_the_way_out_is_where_rules_for_this_system_are(place: str) -> None:
 
     cluster = story(forbids=(NAME,)).lines("n1", "who knows").let(1)
     (finding,) = of_logs(with_changes(cluster.end().journal(), described))
-    assert finding.hint.endswith(place or "the log rules of the system")
+    assert "add it to `raft_harmless_log_lines` in the inventory" in finding.hint
+    assert finding.hint.endswith(place)
+
+
+def test_lines_that_the_inventory_declares_harmless_are_counted_in_a_note() -> None:
+    rule = LogRule("raft_harmless_log_lines: who", LogVerdict.BENIGN, message="who")
+
+    def described(event: ev.Event) -> ev.Event:
+        if not isinstance(event, ev.ClusterDescribed):
+            return event
+        return replace(event, log_rules=(rule, *event.log_rules))
+
+    cluster = story(forbids=(NAME,)).lines("n1", "who knows", rule=rule.name, count=4).let(1)
+    (note,) = of_logs(with_changes(cluster.end().journal(), described))
+    assert note.severity is Severity.NOTE
+    assert note.message.startswith("ignored 4 log lines matching the pattern `who`")
 
 
 # --- missing logs -------------------------------------------------------------------------------
@@ -170,6 +185,25 @@ def test_a_log_that_is_missing_or_was_never_sorted_is_a_gap() -> None:
     assert [(finding.severity, finding.node) for finding in found] == [
         (Severity.GAP, name) for name in ("n1", "n2", "n3")
     ]
+
+
+@pytest.mark.parametrize(
+    ("expects", "severity", "verdict"),
+    [
+        (NAME, Severity.GAP, Verdict.INCONCLUSIVE),
+        ("exits-graceful", Severity.WARNING, Verdict.PASS),
+    ],
+)
+def test_a_truncated_log_is_reported_and_never_counts_as_clean(
+    expects: str, severity: Severity, verdict: Verdict
+) -> None:
+    cluster = Story().running().drill(expects).stop("n3").let(1).start("n3").let(1)
+    cluster.record(ev.LogMissing(node="n2", path="/x.log", reason="it grew", truncated=True))
+    journal = cluster.end().journal()
+    (finding,) = of_logs(journal)
+    assert (finding.severity, judged(journal).verdict) == (severity, verdict)
+    assert finding.message == "the log /x.log of n2 was truncated: it grew"
+    assert "raft_log_max_size" in finding.hint
 
 
 def test_where_no_line_could_fail_the_drill_a_missing_log_is_no_gap() -> None:

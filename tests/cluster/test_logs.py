@@ -8,7 +8,7 @@ import tempfile
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 import pytest
 
@@ -40,9 +40,10 @@ if TYPE_CHECKING:
 class Logged:
     """A node that has written a log, and what collects it."""
 
-    def __init__(self, bench: Bench, system: FakeSystem | None = None) -> None:
+    def __init__(self, bench: Bench, system: FakeSystem | None = None, **variables: object) -> None:
         self.bench = bench
         shell = bench.shell()
+        cast("dict[str, object]", shell.node.variables).update(variables)
         self.folder = bench.folder / "n1/logs"
         self.folder.mkdir()
         self.log = self.folder / "toy.log"

@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 import random
+from typing import TYPE_CHECKING
 
+from raftfleet import redaction
 from raftfleet.journal.log_rules import LineBurst, LogRule, LogVerdict
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.systems.log_tally import Line, tally, template_of
+
+if TYPE_CHECKING:
+    import pytest
 
 NODES = tuple(NodeIdentity(f"n{i}", str(i), f"10.0.0.{i}", f"m{i}") for i in (1, 2, 3))
 RULES = (
@@ -24,6 +29,24 @@ def test_lines_close_together_form_one_burst() -> None:
     assert counted.spells == (LineBurst(1, 3.9, 3), LineBurst(10, 11, 2))
     assert (counted.node, counted.rule, counted.peer, counted.count) == ("n1", "to-peer", "n2", 5)
     assert counted.examples == ("no answer, target=2",) * 3
+
+
+def test_a_line_worded_like_an_error_is_kept_whatever_its_level() -> None:
+    messages = ("Unexpected reply to PSYNC: -NOAUTH", "Connecting to MASTER")
+    logged = [Line(t, "DEBUG", "", message) for t in (1, 10) for message in messages]
+    routine, error = tally("n1", logged, RULES, NODES)
+    assert (routine.examples, len(routine.spells)) == ((), 1)
+    assert (error.examples[0], len(error.spells)) == (messages[0], 2)
+
+
+def test_a_secret_is_masked_before_the_example_is_shortened(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(redaction, "_concealed", set())
+    redaction.conceal(["hush-hush-hush"])
+    for padding in (150, 290):
+        (counted,) = tally("n1", lines(1, message="x" * padding + " hush-hush-hush"), RULES, NODES)
+        assert "hush" not in counted.template + counted.examples[0]
 
 
 def test_the_order_of_the_lines_does_not_matter() -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from datetime import UTC, datetime, timedelta
+from functools import lru_cache
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
@@ -82,13 +83,14 @@ class DescribedLogs:
         return list(self._records(text.decode("utf-8", "replace")))
 
     def _records(self, text: str) -> Iterator[tuple[float, str, str, str]]:
+        time = lru_cache(maxsize=1)(self._time)  # strptime is slow, and a flood repeats timestamps
         for line in text.splitlines():
             match = self._line.search(line)
             if match is None:
                 continue
             parts = {"level": "INFO", "target": "", **match.groupdict("")}
             try:
-                at = self._time(parts["time"])
+                at = time(parts["time"])
             except ValueError:
                 continue  # the line is still being written
             yield at, self._level(parts["level"]), parts["target"], parts["message"]

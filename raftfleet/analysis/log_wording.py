@@ -1,0 +1,44 @@
+"""Classifies log messages by their wording, in the same way for every product.
+
+The result only selects and ranks the lines that a failed drill quotes. It never affects a verdict.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+__all__ = ["describes_error", "names_root_cause", "reports_lost_connection"]
+
+_ROOT_CAUSE: Final = re.compile(
+    r"noauth|wrongpass|noperm|unauthori[sz]ed|auth\w* (?:failed|failure|required|violation|error)"
+    r"|(?:access|permission) denied|not permitted|x509|(?:bad|expired|unknown) certificate"
+    r"|no space|read-only file system|input/output error|no such file|too many open files"
+    r"|out ?of ?memory|address already in use|corrupt|mismatch|\bpanic|assertion",
+    re.IGNORECASE,
+)
+_ERROR: Final = re.compile(
+    r"\b(?:error|fail(?:ed|ure|s)?|fatal|cannot|can't|could not|unable to|abort(?:ed|ing)"
+    r"|unexpected|invalid|refused|denied)\b",
+    re.IGNORECASE,
+)
+_LOST_CONNECTION: Final = re.compile(
+    r"connection (?:\w+ )?(?:refused|reset|lost|closed)|broken pipe|no route to host|unreachable"
+    r"|timed? ?out|deadline exceeded|\bEOF\b",
+    re.IGNORECASE,
+)
+
+
+def names_root_cause(message: str) -> bool:
+    """Return whether a message names a problem that a failover cannot fix, such as a denied login."""
+    return _ROOT_CAUSE.search(message) is not None
+
+
+def describes_error(message: str) -> bool:
+    """Return whether a message is worded like an error. Some products log errors at any level."""
+    return _ERROR.search(message) is not None or names_root_cause(message)
+
+
+def reports_lost_connection(message: str) -> bool:
+    """Return whether a message reports an unreachable peer, which is the effect of most faults."""
+    return _LOST_CONNECTION.search(message) is not None
