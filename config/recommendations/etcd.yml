@@ -1,7 +1,8 @@
 # Recommended changes of etcd's options. docs/reference/description-keys.md documents the keys.
 #
-# The variables are `version`, `election_timeout` (milliseconds), `pre_vote` and `unsafe_no_fsync`. The last two hold the
-# option's value in lower case, and are empty if it is not set. A variable is undefined if the member's value is unknown.
+# The variables are `version`, `election_timeout` and `heartbeat_interval` (milliseconds), `pre_vote` and `unsafe_no_fsync`.
+# The last two hold the option's value in lower case, and are empty if it is not set. A variable is undefined if the member's
+# value is unknown.
 recommendations:
   pre-vote:
     setting: --pre-vote
@@ -11,18 +12,24 @@ recommendations:
     symptom: {check: leader-undisturbed, after: [partition, partition-in, partition-out, pause]}
     risk: without pre-vote, a member that returns from a partition forces an election
     trade_off: each election takes one more round trip
-    how: "restart one member at a time with the option. If raftfleet deploys etcd, set `etcd_config: {pre-vote: true}`"
+    how: >-
+      restart one member at a time with the option. Do not set both the flag and `ETCD_PRE_VOTE`, because etcd then refuses
+      to start. If raftfleet deploys etcd, set `etcd_config: {pre-vote: true}`
 
+  # The heartbeat interval is tuned to the round-trip time, and etcd advises a timeout of ten round trips. It refuses to start
+  # with a timeout of less than five heartbeat intervals.
   election-timeout:
     setting: --election-timeout
     current: election_timeout
-    when: election_timeout > 1000
-    proposed: "1000"
+    when: election_timeout > [1000, 10 * heartbeat_interval] | max
+    proposed: "{{ [1000, 10 * heartbeat_interval] | max }}"
     symptom: {figure: failover, over: 4}
-    trade_off: a network or disk stall of 1 s then causes an election. Keep the timeout above ten round trips
+    trade_off: >-
+      a network or disk stall of {{ '%g' % ([1, heartbeat_interval / 100] | max) }} s then causes an election. Keep the timeout
+      above ten round trips
     how: >-
-      restart one member at a time with the option and a `--heartbeat-interval` of at most 100. If the inventory sets
-      `etcd_election_timeout`, change it too
+      change the value where it is set now, and restart one member at a time. If the inventory sets `etcd_election_timeout`,
+      change it too
 
   fsync:
     setting: --unsafe-no-fsync

@@ -23,7 +23,10 @@ variables:
   galera_flush_log: 1
   # The value of `evs.suspect_timeout` in `wsrep_provider_options`, in seconds.
   galera_suspect_timeout: 5
-
+  # The value of `evs.keepalive_period`, in seconds.
+  galera_keepalive_period: 1
+  # The value of `evs.inactive_check_period`, in seconds.
+  galera_inactive_check_period: 0.5
   # The number of garbd processes that are members of the cluster.
   galera_arbitrators: 0
 ports: {client: "{{ galera_port }}", cluster: "{{ galera_cluster_port }}"}
@@ -78,9 +81,11 @@ settings:
   # An arbitrator is the only kind of member that has no client address.
   galera_arbitrators: >-
     [members.fields.wsrep_cluster_size | int - members.fields.wsrep_incoming_addresses.split(',') | select | list | length, 0] | max
-  galera_flush_log: flush.answer | int
+  galera_flush_log: flush.answer | int if flush.answer is match('\d$') else none
   galera_data_dir: folder.answer if folder.answer is match('/') else none
-  galera_suspect_timeout: answer | regex_search('evs.suspect_timeout = PT([\d.]+)S', '\1') | first | float
+  galera_suspect_timeout: answer.partition('evs.suspect_timeout = ')[2].partition(';')[0] | iso8601_seconds
+  galera_keepalive_period: answer.partition('evs.keepalive_period = ')[2].partition(';')[0] | iso8601_seconds
+  galera_inactive_check_period: answer.partition('evs.inactive_check_period = ')[2].partition(';')[0] | iso8601_seconds
 
 # A rejoining node becomes Synced after an incremental (IST) or full (SST) state transfer.
 status:
@@ -187,11 +192,14 @@ lacks:
 
 # Recommended changes of settings. docs/reference/description-keys.md documents the keys.
 recommendations:
+  # A node refuses to start if the timeout is less than three keepalive periods or two check periods. `SET GLOBAL` accepts it.
   suspect-timeout:
     setting: evs.suspect_timeout
-    current: "'PT%gS' % galera_suspect_timeout"
-    when: galera_suspect_timeout > 5
-    proposed: PT5S
+    current: "'PT%.12gS' % galera_suspect_timeout"
+    when: galera_suspect_timeout > [5, 3 * galera_keepalive_period, 2 * galera_inactive_check_period] | max | round(0, 'ceil')
+    proposed: PT{{ [5, 3 * galera_keepalive_period, 2 * galera_inactive_check_period] | max | round(0, 'ceil') | int }}S
     symptom: {figure: outage, over: 8, after: [kill, crash, pause, partition, partition-in, partition-out]}
-    trade_off: a node that is unreachable for 5 s is then evicted, which can be too strict across a WAN
-    how: set it in `wsrep_provider_options`, with `SET GLOBAL` and in the configuration file
+    trade_off: a node that is unreachable for that long is then evicted. Across a WAN, the vendor advises PT30S
+    how: >-
+      change it within the existing `wsrep_provider_options` in the configuration file, and restart one node at a time. Do not
+      rely on `SET GLOBAL`, which also accepts values with which a node cannot start

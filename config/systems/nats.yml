@@ -260,11 +260,11 @@ failover: {from: 2, to: 9, again: 9, hands_over: true}
 recommendations:
   sync-interval:
     setting: sync_interval
-    current: "'always' if nats_sync_always else nats_sync_interval | default(120) | int ~ 's'"
+    current: "'always' if nats_sync_always else nats_sync_interval | int ~ 's'"
     when: not nats_sync_always
+    requires:                       # older servers refuse to start with this setting
+      the server runs NATS 2.10 or later: version is not match('2[.][0-9][.]')
     proposed: always
     symptom: {figure: data_loss, over: 0, after: [power-off-all]}
     trade_off: every message waits for an fsync, which lowers the throughput
-    how: >-
-      {{ 'upgrade to NATS 2.10 or later, ' if version | default('') is match('2[.][0-9][.]') else '' }}set it in the
-      `jetstream` block, and restart one server at a time
+    how: set it in the `jetstream` block, and restart one server at a time

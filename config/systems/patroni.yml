@@ -326,11 +326,16 @@ recommendations:
   failsafe-mode:
     setting: failsafe_mode
     current: patroni_failsafe_mode | bool
-    when: not patroni_failsafe_mode | bool and version is not match('[12][.]')
+    when: not patroni_failsafe_mode | bool
+    requires:
+      the member runs Patroni 3.0 or later: version is not match('[12][.]')
     proposed: "true"
     symptom: {figure: outage, over: 0, after: [lose-store]}
     trade_off: the primary survives a DCS outage only while it reaches the REST API of every other member
-    how: run `patronictl edit-config -s failsafe_mode=true`
+    how: >-
+      first check that `restapi.allowlist` and `restapi.authentication` allow POST requests between the members. Then run
+      `patronictl edit-config -s failsafe_mode=true`
+  # A watchdog needs a timeout of at least `loop_wait`. With `safety_margin: -1`, its timeout is half of `ttl`.
   ttl:
     setting: ttl
     current: patroni_ttl
@@ -340,8 +345,9 @@ recommendations:
     trade_off: >-
       `loop_wait` + 2 * `retry_timeout` must fit into `ttl`, so a shorter DCS or network stall demotes the primary
     how: >-
-      run `patronictl edit-config -s ttl=20{{ ' -s loop_wait=4 -s retry_timeout=8'
-      if patroni_loop_wait | default(10) + 2 * patroni_retry_timeout | default(10) > 20 else '' }}`
+      run `patronictl edit-config -s ttl=20{{ '' if patroni_loop_wait is defined and patroni_retry_timeout is defined
+      and patroni_loop_wait <= [10, 20 - 2 * patroni_retry_timeout] | min else ' -s loop_wait=4 -s retry_timeout=8' }}`.
+      A `watchdog.safety_margin` above 10 has to be lowered first
   synchronous-mode:
     setting: synchronous_mode
     current: patroni_mode != 'asynchronous'
@@ -349,4 +355,6 @@ recommendations:
     proposed: "true"
     symptom: {figure: data_loss, over: 0}
     trade_off: every commit waits for a replica, and only that replica can be promoted
-    how: run `patronictl edit-config -s synchronous_mode=true`
+    how: >-
+      first check that no failover candidate has the tag `nosync`, because only a synchronous replica is promoted. Then run
+      `patronictl edit-config -s synchronous_mode=true`

@@ -145,7 +145,7 @@ settings:
         ports => maps:from_list([{element(3, L), element(6, L)} || L <- rabbit_networking:node_listeners(node())]),
         data_dir => unicode:characters_to_binary(rabbit:data_dir()),
         logs => [unicode:characters_to_binary(File) || File = "/" ++ _ <- rabbit:log_locations()],
-        poll_interval => application:get_env(aten, poll_interval, 5000)}).
+        poll_interval => application:get_env(aten, poll_interval, null)}).
   rabbitmq_port: json.ports.amqp | default(json.ports['amqp/ssl'])
   rabbitmq_distribution_port: json.ports.clustering
   rabbitmq_data_dir: json.data_dir | regex_replace('/[^/]*@[^/]*$', '')
@@ -243,11 +243,14 @@ failover:
 
 # Recommended changes of settings. docs/reference/description-keys.md documents the keys.
 recommendations:
+  # The proposed value departs from the vendor's choice, so only a missed limit of the user justifies it.
   poll-interval:
     setting: raft.adaptive_failure_detector.poll_interval
     current: rabbitmq_poll_interval
     when: rabbitmq_poll_interval > 1000
     proposed: "1000"
-    symptom: {figure: failover, over: 4, after: [pause, partition, partition-in, partition-out]}
-    trade_off: a CPU or network stall of about 2 s then causes elections in all queues that a node leads
-    how: set it in rabbitmq.conf, and restart one node at a time
+    symptom: {figure: failover, after: [pause, partition, partition-in, partition-out]}
+    trade_off: >-
+      RabbitMQ raised its default from 1000 to 5000 to avoid unnecessary elections. With 1000, a CPU stall or congestion between
+      the nodes of about 2 s causes elections in all queues that a node leads, which adds to the load
+    how: first test it at your peak load and with all your queues. Then set it in rabbitmq.conf, and restart one node at a time

@@ -274,16 +274,21 @@ recommendations:
     when: redis_down_after > 5
     proposed: "5000"
     symptom: {figure: failover, over: 10}
-    trade_off: a master that is blocked for 5 s, for example by a slow command, is then replaced
+    trade_off: >-
+      a master that is blocked for 5 s, for example by a slow command, is then replaced. A replica that has been
+      disconnected for more than 50 s is no longer promoted
     how: run `SENTINEL SET {{ redis_sentinel_name | default('NAME') }} down-after-milliseconds 5000` on every Sentinel
   min-replicas:
     setting: min-replicas-to-write
     current: redis_min_replicas
     when: redis_min_replicas == 0
+    requires:
+      the master keeps a replica while one server is down: cluster_size >= 3
+      "`min-replicas-max-lag` is not 0, which disables the setting": redis_max_lag > 0
     proposed: "1"
     symptom: {figure: data_loss, over: 1, after: [partition, partition-in, partition-out]}
     risk: a partitioned master keeps acknowledging writes, and all of them are lost when it rejoins
-    trade_off: a master without a connected replica refuses writes, so this needs at least three servers
+    trade_off: a master without a connected replica refuses writes
     how: run `CONFIG SET min-replicas-to-write 1` and `CONFIG REWRITE` on every server
   max-lag:
     setting: min-replicas-max-lag
@@ -300,7 +305,9 @@ recommendations:
     proposed: "yes"
     symptom: {figure: data_loss, over: 0, after: [power-off-all]}
     trade_off: every write also goes to the disk, and restarts take longer
-    how: run `CONFIG SET appendonly yes` and `CONFIG REWRITE` on every server
+    how: >-
+      run `CONFIG SET appendonly yes` and `CONFIG REWRITE` on every server. Restart none until `INFO persistence` shows that the
+      AOF rewrite has succeeded. Never change only the configuration file, because the server can then start without its data
   appendfsync:
     setting: appendfsync
     current: redis_appendfsync
@@ -308,4 +315,4 @@ recommendations:
     proposed: always
     symptom: {figure: data_loss, over: 0, after: [power-off-all]}
     trade_off: every write waits for an fsync, which lowers the throughput
-    how: run `CONFIG SET appendfsync always` and `CONFIG REWRITE` on every server
+    how: run `CONFIG SET appendfsync always` and `CONFIG REWRITE` on every server, and keep `no-appendfsync-on-rewrite` off

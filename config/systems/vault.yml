@@ -201,5 +201,5 @@ recommendations:
     when: vault_performance_multiplier > 1
     proposed: "1"
     symptom: {figure: failover, over: 5}
-    trade_off: a CPU, disk or network stall of about 1 s then causes an election
-    how: set it in the `storage "raft"` stanza, and restart one node at a time
+    trade_off: a CPU, disk or network stall of 0.5 s can then end the leader's lease, which causes an election
+    how: set it in the `storage "raft"` stanza, and restart and unseal one node at a time, the active node last

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.journal.events import SettingsDiffer
 from raftfleet.systems.protocol import AccessError, UnsentError
+from raftfleet.systems.reported_settings import unreadable_in
 from raftfleet.systems.setting_errors import mark_at, setting_error
 
 from .concurrently import on_each
@@ -184,6 +185,7 @@ class NodeSettings:
             yield self._record_warning(
                 f"no node reported its settings, so defaults are assumed ({first}: {errors[first]})"
             )
+        yield from self._warn_of_unreadable(reported)
         fallback = next(
             iter(reported.values()), {}
         )  # assume that silent nodes have the same settings
@@ -195,6 +197,17 @@ class NodeSettings:
             self._logs[node.name].node = node
         if reported and (text := self.missing_timing_hint):
             yield self._record_warning(text)
+
+    def _warn_of_unreadable(self, reported: Mapping[str, Mapping[str, object]]) -> Iterator[str]:
+        names: dict[str, list[str]] = {}
+        for node in self.nodes:
+            for variable, error in unreadable_in(reported.get(node.name, {})).items():
+                if variable not in node.variables:
+                    problem = f"cannot read `{variable}`, so its default is assumed ({error})"
+                    names.setdefault(problem, []).append(node.name)
+        for problem, affected in names.items():
+            text = f"{', '.join(affected)}: {problem}. Set the variable in the inventory"
+            yield self._record_warning(text, tuple(affected))
 
     def _differ(self, by_node: Mapping[str, Sequence[str]], advice: str) -> Iterator[str]:
         for names, text in describe_differences(by_node, advice):

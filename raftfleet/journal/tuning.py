@@ -55,7 +55,8 @@ class Setting(msgspec.Struct, frozen=True, omit_defaults=True):
     """The current value of a product's setting on ``nodes``, and possibly a better one.
 
     ``name`` is the product's own name for the setting. ``rule`` names the recommendation rule that
-    examines it. ``proposal`` is None if that rule has no better value to offer.
+    examines it. ``proposal`` is None if that rule has no better value to offer, or if the
+    cluster does not meet a precondition of the change. ``unmet`` then describes that precondition.
     """
 
     rule: str
@@ -63,3 +64,4 @@ class Setting(msgspec.Struct, frozen=True, omit_defaults=True):
     value: str
     nodes: tuple[str, ...] = ()
     proposal: Proposal | None = None
+    unmet: str = ""

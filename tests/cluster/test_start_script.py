@@ -13,6 +13,7 @@ from raftfleet.cluster.supervisors import MANAGER
 from raftfleet.journal.events import ClusterDescribed, SettingsDiffer
 from raftfleet.journal.values import Timing
 from raftfleet.systems.protocol import AccessError, UnsentError
+from raftfleet.systems.reported_settings import ReportedSettings
 from raftfleet.testing.system import FakeSystem, ToyDeploy, ToyTimings
 from tests.cluster.bench import LineSystem
 
@@ -157,6 +158,24 @@ def test_settings_reported_by_nodes_apply_where_the_inventory_has_none(bench: Be
     configured = [replace(node, variables={**node.variables, "toy_mode": "2"}) for node in nodes]
     (text,) = bench.cluster(system, configured).settings.compare()
     assert re.match(r"n2, n3 .*toy_mode 1, .*inventory .*2: the drill uses", text)
+
+
+class PartlyReadable(Telling):
+    def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
+        settings = ReportedSettings()
+        settings.update(super().own_settings(at, timeout=timeout))
+        settings.unreadable["toy_speed"] = AccessError("not a number")
+        return settings
+
+
+def test_an_unreadable_setting_is_reported_unless_the_inventory_sets_it(bench: Bench) -> None:
+    first, *others = bench.nodes(3)
+    configured = replace(first, variables={**first.variables, "toy_speed": 1})
+    settings = bench.cluster(PartlyReadable(), [configured, *others]).settings
+    (text,) = settings.compare()
+    assert text.startswith("n2, n3: cannot read `toy_speed`, so its default is assumed (not a")
+    assert settings.timing
+    assert settings.timing.election_max == 7
 
 
 class NoElections(ToyTimings):

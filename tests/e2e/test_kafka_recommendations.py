@@ -5,10 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 import pytest
+from confluent_kafka.admin import AdminClient, NewTopic
 
 from .conftest import only_in_soak
-from .kafka import client_options, kafka_fleet
-from .test_recommendations import Drill, on_all, set_variables
+from .kafka import client_config, client_options, delete_topic, kafka_fleet
+from .test_recommendations import Drill, apply_recommendation
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -60,10 +61,13 @@ def lost_with_the_last_replica(kafka: Fleet) -> int:
 def test_min_insync_replicas(tmp_path: Path) -> None:
     """Kafka 4.1 reads this setting from its properties file only when the cluster is created."""
     with kafka_fleet(tmp_path, version="3.7.0", kafka_min_insync_replicas=1) as kafka:
+        admin = AdminClient(client_config(kafka))
+        admin.create_topics([NewTopic("two-replicas", 1, 2)])["two-replicas"].result()
+        assert ADVICE not in plan(kafka)
+        delete_topic(client_config(kafka), "two-replicas")
         assert ADVICE in plan(kafka)
         assert lost_with_the_last_replica(kafka)
-        on_all(kafka, "systemctl kill --signal KILL kafka")  # much faster than a graceful stop
-        set_variables(kafka, kafka_min_insync_replicas=2)
-        kafka.up()
+        kafka.write("options.json", client_options(min_insync_replicas="cluster"))
+        apply_recommendation(kafka, "-e @options.json", kafka_min_insync_replicas=2)
         assert "change `min.insync.replicas`" not in plan(kafka)
         assert not lost_with_the_last_replica(kafka)

@@ -1,12 +1,14 @@
 """Every bundled recommendation is applied to the real product, and has to improve the result.
 
-Each product's proofs share one cluster.
+Each change is made within `recommended_change`, which then restarts every node in turn. Each
+product's proofs share one cluster.
 """
 
 from __future__ import annotations
 
 import re
 import shutil
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -33,6 +35,9 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.hosts
 
 NODES = ("n1", "n2", "n3")
+SET_DOWN_AFTER = "redis-cli -p 26379 sentinel set mymaster down-after-milliseconds"
+SAFE_RESTART = {"starts", "rejoins", "converges", "progress", "writes-survive", "message-flow"}
+"""The checks that a rolling restart has to pass. Those of timing depend on the machine's load."""
 
 
 class Drill:
@@ -92,6 +97,32 @@ def restart_with(fleet: Fleet, **variables: Any) -> None:
     fleet.up()
 
 
+def assert_safe_restart(summary: dict[str, Any]) -> None:
+    """Assert that the drill `d-rolling` restarted every node, and that the cluster kept working."""
+    violated = {f["check"] for f in summary["findings"] if f["severity"] == "violation"}
+    assert not violated & SAFE_RESTART
+    assert summary["drills"][0]["evidence"]["stops"] == len(NODES)
+
+
+@contextmanager
+def recommended_change(fleet: Fleet, options: str = "", **variables: Any) -> Iterator[None]:
+    """Apply a recommendation in the block or as ``variables``, and prove it with a rolling restart.
+
+    A product can accept a value at run time, and then forget it or refuse to start with it.
+    ``options`` are added to the command line of the rolling restart.
+    """
+    yield
+    if variables:
+        set_variables(fleet, **variables)
+        fleet.up()
+    assert_safe_restart(Drill(fleet, f"d-rolling {options}", once=True).summary)
+
+
+def apply_recommendation(fleet: Fleet, options: str = "", **variables: Any) -> None:
+    with recommended_change(fleet, options, **variables):
+        pass
+
+
 def on_all(fleet: Fleet, line: str) -> None:
     for node in NODES:
         on(fleet, node, line)
@@ -118,7 +149,7 @@ def test_etcd_pre_vote(etcd: Fleet) -> None:
     assert "leader-undisturbed" in before.problems
     assert "recommend change `--pre-vote`" in before.output.unwrapped
 
-    restart_with(etcd, etcd_config={"pre-vote": True})
+    apply_recommendation(etcd, etcd_config={"pre-vote": True})
     after = Drill(etcd, "isolate-follower -e seconds=6")
     assert after.recommended == {}
     # An overloaded machine can cause an election by itself, so only the soak run insists on none.
@@ -130,7 +161,7 @@ def test_etcd_election_timeout(etcd: Fleet) -> None:
     restart_with(etcd, etcd_config={"pre-vote": True}, etcd_election_timeout=5000)
     before = Drill(etcd, "crash")
     assert before.recommended == {"--election-timeout": ("5000", "1000")}
-    restart_with(etcd, etcd_election_timeout=1000)
+    apply_recommendation(etcd, etcd_election_timeout=1000)
     after = Drill(etcd, "crash")
     assert after.failover[1] < before.failover[0]
     assert after.recommended == {}
@@ -144,7 +175,7 @@ def test_etcd_fsync(tmp_path: Path) -> None:
         before = Drill(etcd, "power-loss-all")
         assert before.recommended == {"--unsafe-no-fsync": ("true", "false")}
         assert before.lost
-        restart_with(etcd, etcd_config={"pre-vote": True})
+        apply_recommendation(etcd, etcd_config={"pre-vote": True})
         after = Drill(etcd, "power-loss-all")
         assert (after.lost, after.recommended) == (0, {})
 
@@ -161,7 +192,8 @@ def configure_redis(redis: Fleet, settings: str, down_after: int = 5000) -> None
     on_all(
         redis,
         f"redis-cli config set {settings} && redis-cli config rewrite && "
-        f"redis-cli -p 26379 sentinel set mymaster down-after-milliseconds {down_after}",
+        f"{SET_DOWN_AFTER} {down_after} && "
+        "while redis-cli info | grep -Eq 'aof_rewrite_(in_progress|scheduled):1'; do sleep 0.1; done",
     )
 
 
@@ -173,11 +205,13 @@ def test_redis_partition(redis: Fleet) -> None:
         "down-after-milliseconds": ("15000", "5000"),
         "min-replicas-to-write": ("0", "1"),
     }
-    configure_redis(redis, "min-replicas-to-write 1", down_after=15000)
+    with recommended_change(redis):
+        configure_redis(redis, "min-replicas-to-write 1", down_after=15000)
     limited = Drill(redis, "isolate-leader")
     assert limited.lost < unlimited.lost
     assert limited.recommended["min-replicas-max-lag"] == ("10", "3")
-    configure_redis(redis, "min-replicas-max-lag 3", down_after=5000)
+    with recommended_change(redis):
+        configure_redis(redis, "min-replicas-max-lag 3", down_after=5000)
     tuned = Drill(redis, "isolate-leader")
     assert tuned.lost < limited.lost / 2  # the faster failover alone would not halve the loss
     assert tuned.failover[1] < limited.failover[0]
@@ -186,26 +220,28 @@ def test_redis_partition(redis: Fleet) -> None:
 
 @only_in_soak
 def test_redis_power_loss(redis: Fleet) -> None:
-    def power_loss_with(settings: str) -> Drill:
+    def power_loss() -> Drill:
         # A failover would lose further writes, so the Sentinels have to wait for the master.
-        configure_redis(redis, settings, down_after=120000)
-        on_all(
-            redis, "while redis-cli info | grep -q 'aof_rewrite_in_progress:1'; do sleep 0.1; done"
-        )
+        on_all(redis, f"{SET_DOWN_AFTER} 120000")
         return Drill(redis, str(playbook), once=True)
 
     (play,) = yaml.safe_load((REPOSITORY / "playbooks/power-loss-all.yml").read_text())
     play["drill"]["watch"] = 1  # the default is as long as the Sentinels wait
     playbook = redis.write("power-loss-all.yml", yaml.safe_dump([play], sort_keys=False))
-    snapshots = power_loss_with("appendonly no appendfsync everysec")
+    configure_redis(redis, "appendonly no appendfsync everysec")
+    snapshots = power_loss()
     assert snapshots.recommended == {"appendonly": ("no", "yes")}
+    with recommended_change(redis):
+        configure_redis(redis, "appendonly yes")
     for _ in range(8):  # about every second power failure loses no write that is read back
-        every_second = power_loss_with("appendonly yes")
+        every_second = power_loss()
         if every_second.lost:
             break
     assert every_second.seconds_lost < snapshots.seconds_lost
     assert every_second.recommended == {"appendfsync": ("everysec", "always")}
-    always = power_loss_with("appendfsync always")
+    with recommended_change(redis):
+        configure_redis(redis, "appendfsync always")
+    always = power_loss()
     assert (always.lost, always.recommended) == (0, {})
 
 
@@ -233,7 +269,8 @@ def test_patroni_dcs_outage(patroni: Fleet) -> None:
     configure_patroni(patroni, failsafe_mode=False)
     demoted = Drill(patroni, "store-outage -e seconds=15")
     assert demoted.recommended["failsafe_mode"] == ("false", "true")
-    configure_patroni(patroni, failsafe_mode=True)
+    with recommended_change(patroni):
+        configure_patroni(patroni, failsafe_mode=True)
     failsafe = Drill(patroni, "store-outage -e seconds=15")
     assert failsafe.outage[1] < demoted.outage[0]
     assert "failsafe_mode" not in failsafe.recommended
@@ -244,7 +281,8 @@ def test_patroni_partition(patroni: Fleet) -> None:
     configure_patroni(patroni, ttl=30, synchronous_mode=False, failsafe_mode=False)
     before = Drill(patroni, "isolate-leader", once=True)
     assert before.recommended == {"ttl": ("30", "20"), "synchronous_mode": ("false", "true")}
-    configure_patroni(patroni, ttl=20, synchronous_mode=True)
+    with recommended_change(patroni):
+        configure_patroni(patroni, ttl=20, synchronous_mode=True)
     after = Drill(patroni, "isolate-leader", once=True)
     assert after.failover[1] < before.failover[0]
     assert (after.lost, after.recommended) == (0, {})
@@ -260,7 +298,7 @@ def test_nats(tmp_path: Path) -> None:
         on_all(nats, "sync")  # keeps the definition of the stream
         before = Drill(nats, "power-loss-all")
         assert before.recommended == {"sync_interval": ("120s", "always")}
-        restart_with(nats, jetstream_settings={"sync_interval": "always"})
+        apply_recommendation(nats, jetstream_settings={"sync_interval": "always"})
         after = Drill(nats, "power-loss-all")
         assert (after.lost, after.recommended) == (0, {})
 
@@ -271,7 +309,7 @@ def test_zookeeper(tmp_path: Path) -> None:
     with shipped_fleet(tmp_path, "zookeeper", zookeeper_tick_time=2000) as zookeeper:
         before = Drill(zookeeper, "freeze-leader")
         assert before.recommended == {"syncLimit": ("5", "2")}
-        restart_with(zookeeper, zookeeper_sync_limit=2)
+        apply_recommendation(zookeeper, zookeeper_sync_limit=2)
         after = Drill(zookeeper, "freeze-leader")
         assert after.failover[1] < before.failover[0]
         assert after.recommended == {}
@@ -281,26 +319,29 @@ def test_zookeeper(tmp_path: Path) -> None:
 def test_rabbitmq(tmp_path: Path) -> None:
     setting = "raft.adaptive_failure_detector.poll_interval"
     with rabbitmq_fleet(tmp_path, rabbitmq_conf={}) as rabbitmq:
-        before = Drill(rabbitmq, "freeze-leader")
+        before = Drill(rabbitmq, "freeze-leader --max-failover 4s")
         assert before.recommended == {setting: ("5000", "1000")}
-        restart_with(rabbitmq, rabbitmq_conf={setting: 1000})
-        after = Drill(rabbitmq, "freeze-leader")
+        apply_recommendation(rabbitmq, rabbitmq_conf={setting: 1000})
+        after = Drill(rabbitmq, "freeze-leader --max-failover 4s")
         assert after.failover[1] < before.failover[0]
         assert after.recommended == {}
 
 
 @only_in_soak
 def test_galera(tmp_path: Path) -> None:
-    def crash_with(timeout: str) -> Drill:
-        statement = f"SET GLOBAL wsrep_provider_options = 'evs.suspect_timeout={timeout}'"
-        on_all(galera, f'mariadb -e "{statement}"')
-        return Drill(galera, "crash -e victim=n3")
-
+    """With the vendor's keepalive period for a WAN, no node could restart with PT5S."""
     need("galera_new_cluster")
-    with shipped_fleet(tmp_path, "galera") as galera:
-        slow = crash_with("PT12S")
-        assert slow.recommended == {"evs.suspect_timeout": ("PT12S", "PT5S")}
-        fast = crash_with("PT5S")
+    wan = {
+        "evs.keepalive_period": "PT3S",
+        "evs.suspect_timeout": "PT30S",
+        "evs.inactive_timeout": "PT1M",
+        "evs.install_timeout": "PT1M",
+    }
+    with shipped_fleet(tmp_path, "galera", mariadb_provider_options=wan) as galera:
+        slow = Drill(galera, "crash -e victim=n3", once=True)
+        assert slow.recommended == {"evs.suspect_timeout": ("PT30S", "PT9S")}
+        apply_recommendation(galera, mariadb_provider_options=wan | {"evs.suspect_timeout": "PT9S"})
+        fast = Drill(galera, "crash -e victim=n3", once=True)
         assert fast.outage[1] < slow.outage[0]
         assert fast.recommended == {}
 
@@ -315,7 +356,7 @@ def test_vault(tmp_path: Path) -> None:
         vault.up()
         before = Drill(vault, "crash", once=True)
         assert before.recommended == {"performance_multiplier": ("5", "1")}
-        restart_with(vault, vault_raft_settings={"performance_multiplier": 1})
+        apply_recommendation(vault, vault_raft_settings={"performance_multiplier": 1})
         after = Drill(vault, "crash", once=True)
         assert after.failover[1] < before.failover[0]
         assert after.recommended == {}

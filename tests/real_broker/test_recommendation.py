@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.e2e.test_recommendations import assert_safe_restart
+
 from .cluster import BROKER, running_cluster
 
 if TYPE_CHECKING:
@@ -41,7 +43,10 @@ def test_delivery_recovers_without_a_node_only_with_a_second_replica(
     variables = {"robustmq_topic_replicas": replicas, "raft_messaging": {"kafka": CLIENT}}
     with running_cluster(f"copies-{os.getpid()}", tmp_path, BROKER, **variables) as cluster:
         cluster.raftfleet("drill", "kill.yml", "--messaging", "kafka", screen="drill.log")
-    summary = json.loads((tmp_path / "runs/latest/summary.json").read_text())
+        summary = json.loads((tmp_path / "runs/latest/summary.json").read_text())
+        if not proposed:  # the nodes run with the recommended value
+            cluster.raftfleet("drill", "d-rolling", screen="rolling.log")
+            assert_safe_restart(json.loads((tmp_path / "runs/latest/summary.json").read_text()))
     problems = " ".join(finding["message"] for finding in summary["findings"])
     assert summary["drills"][0]["messaging"]
     assert "before the first fault" not in problems

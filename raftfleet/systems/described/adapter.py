@@ -14,11 +14,12 @@ from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.redaction import HIDDEN
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, SeenStatus, System
 from raftfleet.systems.queries import Response
+from raftfleet.systems.reported_settings import ReportedSettings
 from raftfleet.systems.setting_errors import setting_error
 from raftfleet.systems.unread_config import UNREAD_CONFIG
 
 from .after_start import DescribedAfterStart
-from .client import NodeClient, response_variables
+from .client import NodeClient, UnexpectedResponseError, response_variables
 from .client_writes import ClientWrites
 from .description import ClientSection, WritesSection
 from .digests import DescribedDigests
@@ -46,7 +47,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.values import GroupStatus, Port
     from raftfleet.systems.protocol import Access, Node, WriteOutcome
 
-    from .description import Description, MayLoseSection, QueryTemplate, StatusSection
+    from .description import Description, MayLoseSection, StatusSection
 
 __all__ = ["Described"]
 
@@ -147,6 +148,7 @@ class Described(System):
         Raises `UsageError` for an unknown variable, or for an invalid port, duration or quorum
         size.
         """
+        self._members.all_ids = tuple(sorted(node.identity.id for node in nodes))
         for node in nodes:
             self._members.add(node, ports_of(self.description, node))
             if isinstance(self.writes, ClientWrites):
@@ -161,7 +163,6 @@ class Described(System):
             if self.timing:
                 self.timing.elections(node)
                 self.timing.exits(node)
-        self._members.all_ids = tuple(sorted(node.identity.id for node in nodes))
         settings = [Scope((settings_of(self.description, node),)) for node in nodes]
         self._secrets = tuple({secret for scope in settings for secret in secret_values(scope)})
 
@@ -335,29 +336,35 @@ class Described(System):
         unknown -= node.variables.keys()
         variables = settings_of(description, node)
         known = {name: value for name, value in variables.items() if name not in unknown}
-        return tuple(evaluate_rules(description.recommendations, known, version))
+        size = len(self._members.all_ids)
+        return tuple(evaluate_rules(description.recommendations, known, version, size))
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
         """Query a running node for its configuration, and return it as inventory variables.
 
         The queries are defined under `settings` in the YAML system description. If an optional
-        query (`settings.also`) fails, the variables that depend on it are omitted.
+        query (`settings.also`) fails, the variables that depend on it are omitted. So is a variable
+        whose expression fails. Each query has its own ``timeout``, so that one unresponsive
+        service, such as a Sentinel, does not use up the time of the other queries.
         """
         part = self.description.settings
         if part is None:
             return {}
-        until, client = time.monotonic() + timeout, self._client(at)
-
-        def send(ask: QueryTemplate) -> Response:
-            return at.ask(client.query(ask), timeout=max(0.001, until - time.monotonic()))
-
-        first, also = send(part.ask), {}
+        client = self._client(at)
+        first, also = at.ask(client.query(part.ask), timeout=timeout), {}
         for name, ask in part.also.items():
             with suppress(AccessError):
-                also[name] = response_variables(ask, send(ask))
-        result = client.evaluator(part.ask, first, also)
-        values = {name: result.value(expression) for name, expression in part.variables.items()}
-        return {name: value for name, value in values.items() if value is not None}
+                also[name] = response_variables(ask, at.ask(client.query(ask), timeout=timeout))
+        result, settings = client.evaluator(part.ask, first, also), ReportedSettings()
+        for name, expression in part.variables.items():
+            try:
+                if (value := result.value(expression)) is not None:
+                    settings[name] = value
+            except UnexpectedResponseError as error:
+                settings.unreadable[name] = error
+        if settings.unreadable and not settings:
+            raise next(iter(settings.unreadable.values()))
+        return settings
 
     def chosen_on(self, at: Access, *, timeout: float) -> Mapping[str, Sequence[str]]:
         """Ask a node for the addresses of the external service that elects its leader.

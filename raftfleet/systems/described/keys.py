@@ -171,7 +171,8 @@ SETTINGS: Final = {"ask": _ASK, "also": "Additional named queries, as in `status
 
 Every other key is one of the description's variables, with an expression for its value:
 `kv_timeout: json.timeout / 1000`. A value in the inventory takes precedence, and drills report it
-if the cluster runs with a different value.
+if the cluster runs with a different value. If an expression fails, drills warn about that variable
+and still use the others.
 """
 
 DISCOVERY: Final = {
@@ -213,6 +214,7 @@ RULE: Final = {
     "setting": "The product's name for the setting. Required.",
     "current": "An expression for its value on a node. Required.",
     "when": "An expression that is true if the proposed value is better than the current value. Required.",
+    "requires": "The preconditions of the change, as a mapping from a description to an expression. If an expression is false or undefined on one node, the change is not recommended for any node.",
     "proposed": "A template for the proposed value. Required.",
     "trade_off": "A template for the cost of the change. Required.",
     "how": "A template that explains how to apply the value.",
@@ -222,7 +224,7 @@ RULE: Final = {
 """`recommendations.NAME`
 
 A rule needs `symptom`, `risk` or both. Its expressions and templates can use the description's
-variables and `version`. A rule that uses an undefined variable is skipped.
+variables, `version` and `cluster_size` (the number of nodes). A rule that uses an undefined variable is skipped.
 """
 
 SYMPTOM: Final = {

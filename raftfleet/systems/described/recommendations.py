@@ -38,6 +38,7 @@ class Rule(Record, frozen=True):
     Attributes:
         current: A Jinja expression for the setting's current value.
         when: A Jinja condition that is true if the change is advisable.
+        requires: The preconditions of the change. Each maps its description to a Jinja condition.
         proposed: A template for the recommended value.
         trade_off: A template that describes the cost of the change.
         how: A template that describes how to apply the change.
@@ -48,6 +49,7 @@ class Rule(Record, frozen=True):
     setting: str
     current: str
     when: str
+    requires: Mapping[str, str]
     proposed: str
     trade_off: str
     how: str
@@ -58,9 +60,10 @@ class Rule(Record, frozen=True):
 def read_rules(top: Section, variables: Collection[str]) -> tuple[Rule, ...]:
     """Parse the rules that recommend setting changes, from the YAML key `recommendations`.
 
-    ``variables`` names the Jinja variables that the rules are allowed to use, besides `version`.
+    ``variables`` names the Jinja variables that the rules are allowed to use, besides `version`
+    and `cluster_size`.
     """
-    rules, names = top.names("recommendations"), (*variables, "version")
+    rules, names = top.names("recommendations"), (*variables, "version", "cluster_size")
     return tuple(_rule(name, rules.section(name, keys.RULE), names) for name in rules)
 
 
@@ -68,7 +71,7 @@ def read_rules(top: Section, variables: Collection[str]) -> tuple[Rule, ...]:
 def shipped_rules(system: str, variables: tuple[str, ...]) -> tuple[Rule, ...]:
     """Load a product's built-in tuning advice from `config/recommendations/SYSTEM.yml`.
 
-    ``variables`` names the Jinja variables that the rules are allowed to use, besides `version`.
+    ``variables`` names the Jinja variables that the rules are allowed to use, as in `read_rules`.
     """
     given = load_yaml(path=shipped("config", "recommendations", f"{system}.yml"))
     return read_rules(Section(given, "", ("recommendations",), mark_of(given)), variables)
@@ -86,11 +89,14 @@ def _rule(name: str, rule: Section, names: Collection[str]) -> Rule:
             rule.mark,
             hint=hint,
         )
+    requires = rule.names("requires")
+    requires.need(*requires)
     return Rule(
         name=name,
         setting=str(rule.text("setting")),
         current=rule.expression("current", names),
         when=rule.expression("when", names),
+        requires={text: requires.expression(text, names) for text in requires},
         proposed=rule.template("proposed", names),
         trade_off=rule.template("trade_off", names),
         how=rule.template("how", names),
@@ -125,15 +131,31 @@ def _symptom(rule: Section) -> Symptom:
     )
 
 
+def _unmet_precondition(rule: Rule, scope: Scope) -> str:
+    """Return the description of the first precondition that is false or undefined, or ""."""
+    for description, condition in rule.requires.items():
+        try:
+            if not scope.evaluate(condition, of_file=True):
+                return description
+        except TemplatingError as error:
+            if not error.undefined:
+                raise
+            return description
+    return ""
+
+
 def evaluate_rules(
-    rules: Sequence[Rule], variables: Mapping[str, Any], version: str
+    rules: Sequence[Rule], variables: Mapping[str, Any], version: str, cluster_size: int = 0
 ) -> Iterator[Setting]:
     """Apply tuning rules to one node's ``variables``, and yield a `Setting` for each rule.
 
     A `Setting` has the current value and, if the rule recommends a change, the proposed value.
     ``version`` is the node's product version. If it is empty, the rules that need it are skipped.
+    ``cluster_size`` is the number of nodes, or 0 if it is unknown. A precondition that uses an
+    unknown value is not met.
     """
-    scope = Scope(({"version": version} if version else {}, variables))
+    general = {"version": version, "cluster_size": cluster_size}
+    scope = Scope(({name: value for name, value in general.items() if value}, variables))
 
     def text(template: str) -> str:
         value = scope.evaluate(template, of_file=True) if template else ""
@@ -143,8 +165,10 @@ def evaluate_rules(
 
     for rule in rules:
         try:
-            proposal = None
-            if scope.evaluate(rule.when, of_file=True):
+            proposal, unmet = None, ""
+            if is_advisable := scope.evaluate(rule.when, of_file=True):
+                unmet = _unmet_precondition(rule, scope)
+            if is_advisable and not unmet:
                 proposal = Proposal(
                     value=text(rule.proposed),
                     trade_off=text(rule.trade_off),
@@ -152,7 +176,7 @@ def evaluate_rules(
                     symptom=rule.symptom,
                     risk=text(rule.risk),
                 )
-            yield Setting(rule.name, rule.setting, text(rule.current), proposal=proposal)
+            yield Setting(rule.name, rule.setting, text(rule.current), (), proposal, unmet)
         except TemplatingError as error:
             if not error.undefined:
                 raise

@@ -14,6 +14,7 @@ from raftfleet.journal.values import Role
 from raftfleet.record import Record
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, Refused
 from raftfleet.systems.queries import HttpQuery
+from raftfleet.systems.reported_settings import unreadable_in
 
 from .client import NodeClient, UnexpectedResponseError
 from .description import ClientSection, WritesSection
@@ -206,8 +207,11 @@ def try_settings(system: Described, accesses: Mapping[str, Access]) -> Iterator[
         except AccessError as error:
             yield _failed("settings", part.ask.text, f"{name}: {error}", error)
             continue
-        understood = ", ".join(f"{variable} {value}" for variable, value in settings.items())
-        yield TrialResult("settings", f"{name}: {understood or 'none'}")
+        for variable, failure in unreadable_in(settings).items():
+            yield _failed("settings", part.ask.text, f"{name}: {variable}: {failure}", failure)
+        if not unreadable_in(settings):
+            understood = ", ".join(f"{variable} {value}" for variable, value in settings.items())
+            yield TrialResult("settings", f"{name}: {understood or 'none'}")
 
 
 class _Sources(Record, frozen=True):

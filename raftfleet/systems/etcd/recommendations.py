@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = ["tunable_settings"]
 
-_VARIABLES = ("pre_vote", "unsafe_no_fsync", "election_timeout")
+_VARIABLES = ("pre_vote", "unsafe_no_fsync", "election_timeout", "heartbeat_interval")
 
 
 def tunable_settings(node: Node, version: str) -> tuple[Setting, ...]:
@@ -32,6 +32,7 @@ def tunable_settings(node: Node, version: str) -> tuple[Setting, ...]:
         value = settings.options.get(option, str(environment.get(variable_of(option), "")))
         if value or is_complete:
             variables[option.replace("-", "_")] = value.lower()
-    if is_complete or f"{PREFIX}election_timeout" in node.variables:
-        variables["election_timeout"] = settings.variables.election_timeout
+    for name in ("election_timeout", "heartbeat_interval"):
+        if is_complete or f"{PREFIX}{name}" in node.variables:
+            variables[name] = getattr(settings.variables, name)
     return tuple(evaluate_rules(shipped_rules("etcd", _VARIABLES), variables, version))

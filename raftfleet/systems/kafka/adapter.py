@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
+from contextlib import suppress
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
@@ -13,7 +14,7 @@ from raftfleet.errors import UsageError
 from raftfleet.journal.values import MayLose, Port
 from raftfleet.systems.described.recommendations import evaluate_rules, shipped_rules
 from raftfleet.systems.messaging import Listener
-from raftfleet.systems.protocol import System, UnsentError
+from raftfleet.systems.protocol import AccessError, System, UnsentError
 
 from .connection import CLIENT, CONTROLLER, Connection
 from .discovery import Discovery
@@ -35,6 +36,8 @@ if TYPE_CHECKING:
     from .variables import Variables
 
 __all__ = ["Kafka"]
+
+_FEWEST_REPLICAS = "kafka_fewest_replicas"
 
 
 class Kafka(System):
@@ -133,16 +136,26 @@ class Kafka(System):
         return metadata(view.client.until(time.monotonic() + timeout)).cluster_id
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
-        """Return a broker's timeouts and its defaults for topics, including dynamic changes."""
+        """Return a broker's timeouts and its defaults for topics, including dynamic changes.
+
+        `kafka_fewest_replicas` is the lowest replication factor of the existing topics. In a cluster
+        without topics, it is the number of brokers.
+        """
         view, node, names = self._view(at), at.node.identity.id, TIMEOUTS | DEFAULTS_FOR_TOPICS
         if not view.variables.is_broker:
             return {}
         exchange = view.client.until(time.monotonic() + timeout)
-        return variables_in(describe_configs(exchange, BROKER, [node], names).get(node, {}), names)
+        configs = describe_configs(exchange, BROKER, [node], names).get(node, {})
+        settings = variables_in(configs, names)
+        with suppress(AccessError):
+            counts = (len(partition.replicas) for partition in metadata(exchange).partitions)
+            if fewest := min(counts, default=self._roles.brokers):
+                settings[_FEWEST_REPLICAS] = fewest
+        return settings
 
     def tunable_settings(self, node: Node, version: str) -> Sequence[Setting]:
         """Return a broker's defaults for topics, each with a proposed value if a change is advisable."""
-        variables, names = read_variables(node), DEFAULTS_FOR_TOPICS.values()
+        variables, names = read_variables(node), (*DEFAULTS_FOR_TOPICS.values(), _FEWEST_REPLICAS)
         known = {
             name: getattr(variables, name.removeprefix("kafka_"))
             for name in names

@@ -72,6 +72,7 @@ class Variables(msgspec.Struct, frozen=True):
     replication_factor: _Count = 1
     min_insync_replicas: _Count = 1
     unclean_election: _Flag = False
+    fewest_replicas: _Count = 1
     config: _Mapping = {}
 
     @property

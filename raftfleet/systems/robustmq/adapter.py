@@ -78,6 +78,7 @@ class RobustMQ(System):
         self.timing = _Timings()
         self.deploy = _Deploy()
         self.discovery = Discovery()
+        self._storage_nodes = 0
 
     def ports(self, node: Node) -> Sequence[Port]:
         """Return the ports that the node listens on, which depend on its RobustMQ roles."""
@@ -113,7 +114,7 @@ class RobustMQ(System):
 
     def tunable_settings(self, node: Node, version: str) -> Sequence[Setting]:
         """Return the RobustMQ settings that have tuning advice, such as a topic's replicas."""
-        return tunable_settings(node, version)
+        return tunable_settings(node, version, self._storage_nodes)
 
     def check(self, nodes: Sequence[Node]) -> None:
         """Raise `UsageError` for settings that cannot work, before any host is changed."""
@@ -122,6 +123,7 @@ class RobustMQ(System):
             check_certificates(node)
             timing_of(node)
         check_cluster(nodes)
+        self._storage_nodes = sum(settings_of(node).has_role("engine") for node in nodes)
 
     def redact(self, text: bytes) -> bytes:
         """Mask the secrets in a RobustMQ log or configuration file, such as passwords and API tokens."""

@@ -16,9 +16,15 @@ if TYPE_CHECKING:
 __all__ = ["tunable_settings"]
 
 
-def tunable_settings(node: Node, version: str) -> tuple[Setting, ...]:
-    """Return the RobustMQ settings that have tuning advice, or none if server.toml is unreadable."""
+def tunable_settings(node: Node, version: str, storage_nodes: int) -> tuple[Setting, ...]:
+    """Return the RobustMQ settings that have tuning advice, or none if server.toml is unreadable.
+
+    ``storage_nodes`` is the number of nodes in the cluster that have the role `engine`.
+    """
     if UNREAD_CONFIG in node.variables:
         return ()
-    variables = {"topic_replicas": settings_of(node).number(REPLICAS)}
+    variables = {
+        "topic_replicas": settings_of(node).number(REPLICAS),
+        "storage_nodes": storage_nodes,
+    }
     return tuple(evaluate_rules(shipped_rules("robustmq", tuple(variables)), variables, version))

@@ -47,6 +47,8 @@ kafka_unclean_election: false
 kafka_logs: output
 # The ports of further listeners, which a network partition also blocks.
 kafka_other_ports: []
+# The lowest replication factor of any existing topic. It is read from the brokers, and used only for recommendations.
+kafka_fewest_replicas: 1
 # The node IDs in `controller.quorum.voters`. By default, all controllers vote.
 kafka_voters: []
 # The client listener's SASL mechanism: `PLAIN`, `SCRAM-SHA-256` or `SCRAM-SHA-512`.

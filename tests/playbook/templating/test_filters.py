@@ -31,6 +31,10 @@ def value(expression: str, **more: Any) -> Any:
 @pytest.mark.parametrize(
     ("expression", "expected"),
     [
+        # durations
+        ("['PT0.5S', 'PT1M', 'PT1M30.5S'] | map('iso8601_seconds') | list", [0.5, 60, 90.5]),
+        ("['P', 'PT1,5H', 'P1W1DT1S'] | map('iso8601_seconds') | list", [0, 5400, 691201]),
+        ("['P1M', 'P1Y'] | map('iso8601_seconds') | list", [30 * 86400, 365 * 86400]),
         # text and paths
         ("s | split(' ') | last", "7000"),
         (r"s | regex_replace('node-(\d+)', 'n\1')", "Raft n07 port 7000"),
@@ -265,3 +269,9 @@ class TestLookups:
     def test_a_lookup_rejects_invalid_input(self, find: Any, expression: str) -> None:
         with pytest.raises((TemplatingError, TaskError)):
             Scope([], find=find).evaluate(trust_as_template("{{ " + expression + " }}"))
+
+
+@pytest.mark.parametrize("text", ["", "5", "PT", "P5S", "PT1S1M", "PT5S;"])
+def test_a_malformed_duration_is_an_error(text: str) -> None:
+    with pytest.raises(TemplatingError, match="is not an ISO 8601 duration"):
+        value("text | iso8601_seconds", text=text)

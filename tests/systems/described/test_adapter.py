@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta, timezone
 from typing import TYPE_CHECKING
+from unittest.mock import Mock
 
 import pytest
 
@@ -13,10 +14,12 @@ from raftfleet.journal.values import Chooser, GroupStatus, Interval, MayLose, Po
 from raftfleet.systems import AccessError, Ack, Refused, Unknown, UnsentError, WriteOutcome
 from raftfleet.systems.described.client import number_of
 from raftfleet.systems.protocol import OUTPUT, ExitTimes
+from raftfleet.systems.queries import Response
+from raftfleet.systems.reported_settings import unreadable_in
 from tests.systems.described.examples import STORE, described, node, saying
 
 if TYPE_CHECKING:
-    from raftfleet.systems.queries import Query
+    from raftfleet.systems.queries import ProgramQuery, Query
 
 LEADER = "# info\r\nrole:master\r\nepoch:7\r\noffset:0/3000148\r\n"
 FOLLOWER = "role:slave\nepoch:7\noffset:12\nmaster:10.0.0.1\n"
@@ -163,6 +166,33 @@ def test_a_failed_also_query_omits_only_its_variables() -> None:
         return "9"
 
     assert system.own_settings(saying(node("n1"), say), timeout=1) == {"store_timeout": "9"}
+
+
+def test_an_unreadable_setting_omits_only_its_variable() -> None:
+    told = "settings: {ask: {cli: A}, store_timeout: json.timeout, store_port: fields.port}\n"
+    system = described(STORE + told)
+    settings = system.own_settings(saying(node("n1"), "port: 9"), timeout=1)
+    assert settings == {"store_port": "9"}
+    assert "not JSON" in str(unreadable_in(settings)["store_timeout"])
+    with pytest.raises(AccessError, match="not JSON"):
+        system.own_settings(saying(node("n1"), "denied"), timeout=1)
+
+
+def test_a_hanging_settings_query_leaves_the_others_their_time(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    told = "settings: {ask: {cli: A}, also: {b: {cli: B}, c: {cli: C}}, store_port: c.answer}\n"
+    clock = [0.0]
+
+    def ask(query: ProgramQuery, *, timeout: float) -> Response:
+        if query.send == "B" or timeout < 0.5:
+            clock[0] += timeout
+            raise AccessError("no response in time")
+        return Response("9", 0, 1.0, 2.0)
+
+    system, at = described(STORE + told), Mock(node=node("n1"), ask=ask)
+    monkeypatch.setattr("time.monotonic", lambda: clock[0])
+    assert system.own_settings(at, timeout=1) == {"store_port": "9"}
 
 
 def test_the_data_directory_is_rendered_from_the_settings() -> None:

@@ -95,3 +95,26 @@ def test_members_without_a_client_address_are_arbitrators() -> None:
     at = saying(node("n1"), lambda asked: members if "cluster_size" in repr(asked) else options)
     galera = system_named("galera")
     assert galera.votes(node("n1", **galera.own_settings(at, timeout=1))).arbitrators == 1
+
+
+WAN = (
+    "evs.causal_keepalive_period = PT7S; evs.inactive_check_period = PT0.5S; "
+    "evs.inactive_timeout = PT2M; evs.keepalive_period = PT3S; evs.suspect_timeout = {}; "
+    "gmcast.listen_addr = tcp://0.0.0.0:4600; pc.weight = 1;"
+)
+
+
+@pytest.mark.parametrize(("printed", "seconds"), [("PT1M", 60), ("PT1M30.5S", 90.5), ("?", None)])
+def test_settings_are_read_whatever_the_timeouts_format(
+    printed: str, seconds: float | None
+) -> None:
+    def say(asked: object) -> str:
+        return WAN.format(printed) if "provider_options" in repr(asked) else UNREADY
+
+    settings = system_named("galera").own_settings(saying(node("n1"), say), timeout=1)
+    assert settings == {
+        "galera_cluster_port": 4600,
+        "galera_keepalive_period": 3,
+        "galera_inactive_check_period": 0.5,
+        **({"galera_suspect_timeout": seconds} if seconds else {}),
+    }

@@ -32,6 +32,11 @@ RECORDED = json.loads(Path(__file__).with_name("responses-4.1.json").read_text()
 ALL = ("1", "2", "3")
 FIRST = "raftfleet-1-messages-0"
 FETCH, DESCRIBE_QUORUM = "0001", "0037"
+REPLICATED = {
+    "kafka_min_insync_replicas": "1",
+    "kafka_replication_factor": 3,
+    "kafka_fewest_replicas": 3,
+}
 DENIED = (
     bytes(8) + b"\0\0\0\x01\0\x1d\0\x1bTopic authorization failed.\x02\0\x06orders\0\0\0\0"
 ).hex()
@@ -195,6 +200,7 @@ def test_a_listener_that_cannot_be_read_is_explained(
 def test_a_broker_reports_its_settings_and_its_cluster(kafka: System) -> None:
     settings = kafka.own_settings(Replay("healthy", 1), timeout=1)
     assert settings["kafka_session_timeout"] == 4000
+    assert settings["kafka_fewest_replicas"] == 1  # of `orders`, which is on another broker
     assert (settings["kafka_min_insync_replicas"], settings["kafka_unclean_election"]) == (2, False)
     assert kafka.cluster_id(Replay("healthy", 1), timeout=1) == "cmFmdGZsZWV0LWthZmthIQ"
 
@@ -237,7 +243,12 @@ def test_the_role_documents_the_defaults_of_the_adapter() -> None:
     [
         ({}, {}),
         ({"kafka_min_insync_replicas": 2, "kafka_unclean_election": "false"}, {}),
-        ({"kafka_min_insync_replicas": "1"}, {"min.insync.replicas": "2"}),
+        (REPLICATED, {"min.insync.replicas": "2"}),
+        (REPLICATED | {"kafka_replication_factor": 1}, {}),
+        (REPLICATED | {"kafka_replication_factor": 2}, {}),
+        (REPLICATED | {"kafka_fewest_replicas": 2}, {}),
+        ({"kafka_min_insync_replicas": 1, "kafka_replication_factor": 3}, {}),
+        ({"kafka_min_insync_replicas": 1, "kafka_fewest_replicas": 3}, {}),
     ],
 )
 def test_recommendations(
@@ -248,7 +259,7 @@ def test_recommendations(
 
 
 def test_a_single_broker_is_not_told_to_replicate() -> None:
-    kafka, alone = system_named("kafka"), node(1, kafka_min_insync_replicas=1)
+    kafka, alone = system_named("kafka"), node(1, **REPLICATED)
     kafka.check([alone])
     assert [setting.proposal for setting in kafka.tunable_settings(alone, "")] == [None]
 

@@ -22,6 +22,13 @@ _WORDS = {
     "Y": "yotta",
 }  # fmt: skip
 _SIZE = re.compile(r"^\s*(\d*\.?\d*)\s*([A-Za-z]*)\s*$")
+_DURATION = re.compile(
+    "P(?:#Y)?(?:#M)?(?:#W)?(?:#D)?(?:T(?=.)(?:#H)?(?:#M)?(?:#S)?)?".replace(
+        "#", r"(\d+(?:[.,]\d+)?)"
+    )
+)
+_DAY = 86400
+_DURATION_UNITS = (365 * _DAY, 30 * _DAY, 7 * _DAY, _DAY, 3600, 60, 1)
 
 
 def to_bool(value: Any) -> Any:
@@ -76,6 +83,18 @@ def _human_to_bytes(size: Any, default_unit: str | None = None, isbits: bool = F
     return round(float(match[1]) * (1 << (10 * _UNITS.index(prefix))))
 
 
+def _iso8601_seconds(duration: Any) -> float:
+    """Convert an ISO 8601 duration such as PT1M30S to seconds. Ansible has no such filter.
+
+    A month has 30 days and a year 365. A bare P is zero, which is how Galera prints that value.
+    """
+    match = _DURATION.fullmatch(str(duration))
+    if match is None:
+        raise ValueError(f"{duration!r} is not an ISO 8601 duration such as PT1M30S")
+    counts = (float(count.replace(",", ".")) for count in match.groups("0"))
+    return sum(count * unit for count, unit in zip(counts, _DURATION_UNITS, strict=True))
+
+
 def _strftime(pattern: str, second: Any = None, utc: bool = False) -> str:  # noqa: FBT001, FBT002
     at = time.time() if second is None else float(second)
     return time.strftime(pattern, time.gmtime(at) if utc else time.localtime(at))
@@ -89,6 +108,7 @@ FILTERS: dict[str, Callable[..., Any]] = {
     "bool": to_bool,
     "human_readable": _human_readable,
     "human_to_bytes": _human_to_bytes,
+    "iso8601_seconds": _iso8601_seconds,
     "log": _log,
     "pow": _power,
     "root": _root,
