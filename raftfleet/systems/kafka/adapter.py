@@ -59,8 +59,8 @@ class Kafka(System):
     log_rules_in = "config/logs/kafka.yml"
     port_variables = ("kafka_client_port", "kafka_controller_port")
     access_hint = (
-        "Kafka closes the connection if the listener requires a SASL login: "
-        "check `kafka_client_sasl` and `kafka_controller_sasl`"
+        "Kafka closes the connection if the listener requires a SASL login: check `kafka_user`, "
+        "`kafka_password`, `kafka_client_sasl` and `kafka_controller_sasl`"
     )
     # Only the active controller reports the voters, so the nodes' lists cannot be compared.
     inapplicable = ("listing", "peers", "store", "digests", "voters")
@@ -127,6 +127,18 @@ class Kafka(System):
             why = f"its broker accepts no connections on port {variables.client_port} ({error})"
             return {GROUP: replace(quorum, not_ready=why)}
         return {GROUP: quorum, **held}
+
+    def check_allowed(self, at: Access, *, writes: bool, timeout: float) -> None:
+        """Raise `AuthenticationError` if the node denies a status request, or requires a login."""
+        view, deadline = self._view(at), time.monotonic() + timeout
+        try:
+            super().check_allowed(at, writes=writes, timeout=timeout)
+        except AccessError:
+            if view.variables.is_controller:
+                view.controller.check_needs_no_login(deadline)
+            if view.variables.is_broker:
+                view.client.check_needs_no_login(deadline)
+            raise
 
     def cluster_id(self, at: Access, *, timeout: float) -> str:
         """Return the cluster ID that a broker reports, or "" for a node that is only a controller."""

@@ -7,6 +7,7 @@ import hmac
 import secrets
 import time
 from base64 import b64decode, b64encode
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -57,16 +58,38 @@ class Connection:
 
         return exchange
 
-    def _log_in(self, exchange: Exchange) -> None:
-        mechanism, variable = self._mechanism, f"kafka_{self._port}_sasl"
-        if not mechanism:
-            return
+    def check_needs_no_login(self, deadline: float) -> None:
+        """Raise `AuthenticationError` if the listener requires SASL, but no mechanism is set.
+
+        Such a listener closes the connection without a response to any request but a handshake.
+        """
+        enabled: list[str] = []
+        if not self._mechanism:
+            with suppress(AccessError):
+                reader = call(self.until(deadline), _HANDSHAKE, string("NONE"))
+                reader.unpack("h")
+                enabled = reader.array(reader.string)
+        if enabled:
+            mechanism = next((each for each in MECHANISMS if each in enabled), enabled[0])
+            self._check_supported(mechanism)
+            raise AuthenticationError(
+                f"{self._listener} requires a SASL login ({', '.join(enabled)})",
+                hint=f"set `kafka_user`, `kafka_password` and `kafka_{self._port}_sasl: {mechanism}` in the inventory",
+            )
+
+    def _check_supported(self, mechanism: str) -> None:
         if mechanism not in MECHANISMS:
             raise AuthenticationError(
                 f"{self._listener} requires the SASL mechanism {mechanism}, which raftfleet does not support",
                 hint=f"enable one of {', '.join(MECHANISMS)} on the listener, or add a listener with "
                 f"TLS client certificates and set `kafka_{self._port}_port` to its port",
             )
+
+    def _log_in(self, exchange: Exchange) -> None:
+        mechanism, variable = self._mechanism, f"kafka_{self._port}_sasl"
+        if not mechanism:
+            return
+        self._check_supported(mechanism)
         if not self._user:
             raise AuthenticationError(
                 f"{self._listener} requires a SASL login ({mechanism})",

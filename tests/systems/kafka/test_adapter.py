@@ -197,6 +197,32 @@ def test_a_listener_that_cannot_be_read_is_explained(
         quorum(kafka, Replay("healthy", 1, **variables))
 
 
+class Closing(Replay):
+    """A node whose client listener responds only to a SASL handshake."""
+
+    handshake = b""
+
+    def exchange(
+        self, port: str, message: bytes, *, timeout: float, login: Callable[[Exchange], None]
+    ) -> bytes:
+        if message.startswith(b"\0\x11"):
+            return bytes(4) + (self.handshake if port == "client" else b"\0\x22" + bytes(4))
+        if port == "client":
+            raise AccessError("connection reset")
+        return super().exchange(port, message, timeout=timeout, login=login)
+
+
+def test_a_listener_that_unexpectedly_requires_sasl_names_the_variables(kafka: System) -> None:
+    at = Closing("healthy", 1)
+    at.handshake = b"\0\x21\0\0\0\x02\0\x06GSSAPI\0\x05PLAIN"
+    with pytest.raises(AuthenticationError, match="client listener of n1 requires") as caught:
+        kafka.check_allowed(at, writes=False, timeout=5)
+    assert "`kafka_user`, `kafka_password` and `kafka_client_sasl: PLAIN`" in str(caught.value.hint)
+    at.handshake = b"\0\x22" + bytes(4)  # ILLEGAL_SASL_STATE, from a listener without SASL
+    with pytest.raises(AccessError, match="connection reset"):
+        kafka.check_allowed(at, writes=False, timeout=5)
+
+
 def test_a_broker_reports_its_settings_and_its_cluster(kafka: System) -> None:
     settings = kafka.own_settings(Replay("healthy", 1), timeout=1)
     assert settings["kafka_session_timeout"] == 4000
