@@ -103,7 +103,9 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
     below = [ResultRow("report", str(_report(folder)))] if folder else []
     below += _again(summary.argv)
     room = _HEIGHT - 2 - sum(math.ceil((_LABEL + cells(line.text)) / _WIDTH) for line in below)
-    room -= bool(summary.recommendations)
+    cause = next((finding for finding in summary.whole.look_at if finding.explains), None)
+    quoted = _lines(ResultRow("log", cause.message), most=3) if cause else []
+    room -= bool(summary.recommendations) + len(quoted)
     for passed, other in _LINES_PER_RESULT:
         above = [
             line
@@ -114,14 +116,15 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
             break
     room -= len(above)
     table = _table(summary.drills, room - _LOOK_AT) if several else []
-    findings = _look_at(summary.whole.look_at, room - len(table))
+    others = [finding for finding in summary.whole.look_at if finding is not cause]
+    findings = _look_at(others, room - len(table))
     advice = _recommended(summary.recommendations, room + 1 - len(table) - len(findings))
 
     out.line()
     out.line(shortened(headline(summary), _WIDTH), f"bold {_COLOURS[summary.whole.verdict]}")
     for line, verdict in table:
         out.line(line, _style(verdict))
-    for about, text, verdict in [*above, *findings, *advice, *below]:
+    for about, text, verdict in [*above, *findings, *quoted, *advice, *below]:
         out.parts((f"{about:<{_LABEL}}", "dim"), (text, _style(verdict)))
 
 

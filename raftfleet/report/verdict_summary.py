@@ -423,7 +423,10 @@ def _without_consequences(drill: DrillJudgement) -> Iterator[Finding]:
 
 
 def _by_importance(findings: Iterable[Finding]) -> tuple[Finding, ...]:
-    """Return the findings, most important first, omitting those that are only informational notes."""
+    """Return the findings, most important first, omitting those that are only informational notes.
+
+    The log line that most probably explains a failure follows the first violation.
+    """
 
     def weight(finding: Finding) -> tuple[int, int]:
         place = _FIRST.index(finding.check) if finding.check in _FIRST else len(_FIRST)
@@ -431,6 +434,8 @@ def _by_importance(findings: Iterable[Finding]) -> tuple[Finding, ...]:
             finding.severity
         ), place if finding.severity is Severity.VIOLATION else 0
 
-    return tuple(
-        sorted((finding for finding in findings if finding.severity in _WEIGHT), key=weight)
-    )
+    ranked = sorted((finding for finding in findings if finding.severity in _WEIGHT), key=weight)
+    if cause := next((finding for finding in ranked if finding.explains), None):
+        ranked.remove(cause)
+        ranked.insert(1, cause)
+    return tuple(ranked)

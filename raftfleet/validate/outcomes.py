@@ -59,12 +59,16 @@ class Acceptance(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Problem(msgspec.Struct, frozen=True):
-    """A violation, a gap in the evidence or a warning that a check reported in a drill."""
+    """A violation, a gap in the evidence or a warning that a check reported in a drill.
+
+    ``explains`` marks the warning that quotes the most probable cause from the nodes' logs.
+    """
 
     check: str
     severity: Severity
     message: str
     hint: str = ""
+    explains: bool = False
 
 
 class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):

@@ -78,7 +78,9 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
     judgement = judge(journal)
     results = summarize_verdict(judgement, journal)
     summary = results.whole
-    problems = tuple(Problem(f.check, f.severity, f.message, f.hint) for f in summary.look_at)
+    problems = tuple(
+        Problem(f.check, f.severity, f.message, f.hint, f.explains) for f in summary.look_at
+    )
     ended = journal.of(RunEnded)
     code = ended[-1].exit_code if ended else ExitCode.INTERRUPTED
     reasons = [(p.message, p.hint) for p in problems if p.severity is not Severity.WARNING]

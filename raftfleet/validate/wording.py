@@ -114,6 +114,8 @@ def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:
         yield "first attempt", f"{attempt.outcome}: {attempt.reason}"
     if drill.outcome in {Outcome.FAILED, Outcome.INCONCLUSIVE}:
         yield str(drill.outcome), drill.reason
+        problems = drill.final.problems if drill.final else ()
+        yield from (("log", problem.message) for problem in problems if problem.explains)
         if drill.hint and not drill.accepted:
             yield "next", drill.hint
     if drill.outcome is Outcome.FAILED:

@@ -1,0 +1,77 @@
+"""A failed drill quotes the log line that most probably explains the failure, in every report."""
+
+from __future__ import annotations
+
+import io
+from typing import TYPE_CHECKING
+
+import pytest
+
+from raftfleet.checks import Verdict, judge
+from raftfleet.report.markdown import markdown
+from raftfleet.report.terminal import Terminal
+from raftfleet.report.verdict_screen import show_verdict_screen
+from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.testing.journal import Story
+from raftfleet.validate.outcomes import DrillResult
+from raftfleet.validate.record import Attempt
+from raftfleet.validate.result import attempt_result
+from raftfleet.validate.wording import remarks
+
+if TYPE_CHECKING:
+    from raftfleet.journal import Journal
+
+NOAUTH = "Unexpected reply to PSYNC from master: -NOAUTH Authentication required."
+AUDIT = 'core: post-unseal setup failed: error="failed to setup audit table"'
+
+
+def failed_with(message: str, level: str, *, before_too: bool = False) -> Journal:
+    """Return a failed drill in which n2 repeats a line, amid the usual effects of a stopped n3."""
+    story = Story().running().drill("exits-graceful", "logs-clean")
+    if before_too:
+        story.lines("n1", message, level=level)
+    story.let(30).stop("n3", took=3)
+    for node in ("n1", "n2"):
+        story.lines(node, "dial n3: connection refused", level="ERROR", last=40, count=400)
+    story.lines("n1", "the election took long").lines("n2", "Retrying with SYNC", level="INFO")
+    story.lines("n2", message, level=level, first=2, last=40, count=9)
+    return story.let(40).end().journal()
+
+
+def quoted(journal: Journal) -> list[str]:
+    (drill,) = judge(journal).drills
+    assert drill.verdict is Verdict.FAIL
+    return [finding.message for finding in drill.findings if finding.explains]
+
+
+@pytest.mark.parametrize(("message", "level"), [(NOAUTH, "DEBUG"), (AUDIT, "ERROR")])
+def test_the_cause_outranks_the_usual_effects_of_a_fault(message: str, level: str) -> None:
+    (text,) = quoted(failed_with(message, level))
+    assert text.startswith("n2 logged 9 lines")
+    assert message in text
+
+
+def test_a_line_that_the_healthy_cluster_also_logged_is_not_the_cause() -> None:
+    (text,) = quoted(failed_with(NOAUTH, "DEBUG", before_too=True))
+    assert "NOAUTH" not in text
+
+
+def test_a_drill_that_passes_quotes_nothing() -> None:
+    story = Story().running().drill("logs-clean").let(20).stop("n3")
+    story.lines("n2", NOAUTH, level="ERROR", last=5, count=9).let(1).start("n3").let(4)
+    (drill,) = judge(story.end().journal()).drills
+    assert drill.verdict is Verdict.PASS
+    assert not any("NOAUTH" in finding.message for finding in drill.findings)
+
+
+def test_the_line_follows_the_failure_in_the_verdict_and_in_validate() -> None:
+    journal = failed_with(AUDIT, "ERROR")
+    summary, screen = summarize_verdict(judge(journal), journal), io.StringIO()
+    show_verdict_screen(Terminal(screen, colour=False), summary, None)
+    assert AUDIT in " ".join(screen.getvalue().partition("\nlog ")[2].split())
+    assert len(screen.getvalue().splitlines()) <= 24
+    findings = [line for line in markdown(summary).splitlines() if line.startswith("- ")]
+    assert AUDIT in findings[1]
+    attempt = attempt_result(journal, Attempt())
+    drill = DrillResult(drill="crash", outcome=attempt.outcome, attempts=(attempt,))
+    assert AUDIT in dict(remarks(drill))["log"]
