@@ -258,7 +258,7 @@ class Keyring:
         except PasswordLoginError as error:
             hint = (
                 error.hint
-                or "correct the password from `-k`, `--connection-password-file` or `ansible_password`"
+                or "check the user (`-u` or `ansible_user`), and the password from `-k`, `--connection-password-file` or `ansible_password`"
             )
             raise AuthenticationError(
                 f"{self._host} ({self._options}): the SSH login failed: {error}",

@@ -130,5 +130,5 @@ def test_a_restricted_etcd_user_can_run_drills(secured: Fleet) -> None:
     assert secured.summary()["drills"][0]["watches"]["resumed"], "the hosts relay the watches"
 
     output = secured.run(*drills, "-e", "etcd_user=drills", "-e", "etcd_password=wrong")
-    assert "etcd rejected the password of user 'drills'" in output.text
+    assert "etcd rejected the user name or password of 'drills'" in output.text
     assert output.code != 0

@@ -180,7 +180,7 @@ def test_token_authentication_works_and_leaks_no_secret(
 
     output.append(wrong.run("drill", "a-remove", "-i", wrong.inventory))
     assert output[2].code not in {0, 250}, output[2].text
-    assert "admin API rejected the password of user 'keeper'" in output[2].text
+    assert "admin API rejected the user name or password of 'keeper'" in output[2].text
 
     for result in output:
         assert SECRET not in result.text

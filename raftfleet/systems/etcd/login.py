@@ -170,7 +170,7 @@ def _log_in(at: Access, until: float) -> str | None:
         return None
     if _WRONG_PASSWORD in response.body:
         raise AuthenticationError(
-            f"{at.node.name}: etcd rejected the password of user {user!r}",
+            f"{at.node.name}: etcd rejected the user name or password of {user!r}",
             hint=f"{PREFIX}user and {PREFIX}password must match a user created with `etcdctl user add`",
         )
     try:

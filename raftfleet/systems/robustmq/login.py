@@ -93,7 +93,7 @@ class Login:
         name = self._at.node.name
         if response.status == _UNAUTHORISED:
             raise AuthenticationError(
-                f"{name}: the admin API rejected the password of user {self._user!r}",
+                f"{name}: the admin API rejected the user name or password of {self._user!r}",
                 hint="set `admin.username` and `admin.password` under `robustmq_config` in the "
                 "inventory to the credentials that the node was started with",
             )

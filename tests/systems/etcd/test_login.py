@@ -72,7 +72,7 @@ def test_a_cluster_without_authentication_is_called_without_a_token(at: FakeAcce
 def test_a_wrong_password_is_named_and_not_shown(at: FakeAccess) -> None:
     at.answers = {LOGIN: refused("authentication failed, invalid user ID or password")}
     with pytest.raises(
-        AuthenticationError, match="rejected the password of user 'drills'"
+        AuthenticationError, match="rejected the user name or password of 'drills'"
     ) as caught:
         stored_keys(at, "k", timeout=1)
     assert PASSWORD not in str(caught.value)
