@@ -140,7 +140,9 @@ def test_a_node_that_wants_a_token_even_over_loopback_gets_one(ask: Ask) -> None
 
 def test_a_wrong_password_is_reported_but_not_shown(ask: Ask) -> None:
     admin, _ = ask({INFO: sample("info-n2"), LOGIN: sample("login-wrong-n1")})
-    with pytest.raises(AuthenticationError, match=r"n1: .* rejected the user name or password of 'admin'"):
+    with pytest.raises(
+        AuthenticationError, match=r"n1: .* rejected the user name or password of 'admin'"
+    ):
         admin.info(timeout=5)
     with pytest.raises(AuthenticationError, match="password"):
         admin.create_tenant("t", timeout=5)
