@@ -6,6 +6,8 @@ variables:
   redis_sentinel_port: 26379
   # The Sentinels' password, or empty if none is required.
   redis_sentinel_password: ""
+  # The Sentinels' ACL user, or empty for the default user.
+  redis_sentinel_user: ""
   # The master's name in the Sentinel configuration.
   redis_sentinel_name: mymaster
 
@@ -36,10 +38,16 @@ discovery:
 ways:
   sentinel:
     tcp: sentinel
-    until: '\+PONG\r\n$|^-(NOAUTH|WRONGPASS).*\r\n$|^\+OK\r\n$'
-    login: "{% if redis_sentinel_password %}AUTH {{ redis_sentinel_password | to_json(ensure_ascii=false) }}{% endif %}"
+    until: '\+PONG\r\n$|^-(NOAUTH|WRONGPASS|NOPERM).*\r\n$|^\+OK\r\n$'
+    login: >-
+      {% if redis_sentinel_user or redis_sentinel_password %}AUTH
+      {{ redis_sentinel_user }} {{ redis_sentinel_password | to_json(ensure_ascii=false) }}{% endif %}
     denied:
-      ^-NOAUTH|^-WRONGPASS: "{{ 'redis_sentinel_password is wrong' if redis_sentinel_password else 'set redis_sentinel_password' }}"
+      ^-NOAUTH|^-WRONGPASS: >-
+        {{ 'redis_sentinel_user or redis_sentinel_password is wrong, or the user is disabled' if redis_sentinel_user
+        else 'set redis_sentinel_user if the Sentinels have an ACL user; otherwise check redis_sentinel_password' if redis_sentinel_password
+        else 'set redis_sentinel_password, and redis_sentinel_user for an ACL user' }}
+      ^-NOPERM: "the Sentinels' user needs +sentinel +info +ping: ACL SETUSER"
 
 # Sentinels elect a leader only during a failover. This description treats the running Sentinel with the lowest node id
 # as the leader, so all Sentinels agree on the leader once they have discovered each other.

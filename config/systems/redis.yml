@@ -15,6 +15,8 @@ variables:
   redis_sentinel_port: 26379
   # The Sentinels' password, or empty if none is required.
   redis_sentinel_password: ""
+  # The Sentinels' ACL user, or empty for the default user.
+  redis_sentinel_user: ""
   # The master's name in the Sentinel configuration.
   redis_sentinel_name: mymaster
   # The Sentinels' addresses, if they run on separate hosts.
@@ -71,9 +73,9 @@ ways:
     tcp: redis
     until: '\r\n$'
     quotes: backslash
-    login: "{% if redis_password %}AUTH {{ redis_user }} {{ redis_password | to_json(ensure_ascii=false) }}{% endif %}"
+    login: "{% if redis_user or redis_password %}AUTH {{ redis_user }} {{ redis_password | to_json(ensure_ascii=false) }}{% endif %}"
     denied:                         # responses that deny access, each with a hint
-      ^-NOAUTH|^-WRONGPASS: "{{ 'redis_password (or redis_user) is wrong' if redis_password else 'set redis_password' }}"
+      ^-NOAUTH|^-WRONGPASS: "{{ 'redis_password (or redis_user) is wrong' if redis_password else 'set redis_password, and redis_user for an ACL user' }}"
       ^-(MOVED|CLUSTERDOWN): this server is part of a Redis Cluster, which raftfleet does not support
       ^-DENIED: "Redis is in protected mode: set `api_via: ssh`"
       ^-NOPERM: "the user needs +info +config|get +get +set +del and ~raftfleet-*: ACL SETUSER"
@@ -81,9 +83,15 @@ ways:
     tcp: sentinel
     hosts: redis_sentinels
     until: '(?m)^[-+].*\r\n$'       # a query with a multi-line response must end with PING
-    login: "{% if redis_sentinel_password %}AUTH {{ redis_sentinel_password | to_json(ensure_ascii=false) }}{% endif %}"
+    login: >-
+      {% if redis_sentinel_user or redis_sentinel_password %}AUTH
+      {{ redis_sentinel_user }} {{ redis_sentinel_password | to_json(ensure_ascii=false) }}{% endif %}
     denied:
-      ^-NOAUTH|^-WRONGPASS: "{{ 'redis_sentinel_password is wrong' if redis_sentinel_password else 'set redis_sentinel_password' }}"
+      ^-NOAUTH|^-WRONGPASS: >-
+        {{ 'redis_sentinel_user or redis_sentinel_password is wrong, or the user is disabled' if redis_sentinel_user
+        else 'set redis_sentinel_user if the Sentinels have an ACL user; otherwise check redis_sentinel_password' if redis_sentinel_password
+        else 'set redis_sentinel_password, and redis_sentinel_user for an ACL user' }}
+      ^-NOPERM: "the Sentinels' user needs +sentinel +info +ping: ACL SETUSER"
       ^-ERR No such master: "set `redis_sentinel_name` to a name from `redis-cli -p {{ redis_sentinel_port }} info sentinel`"
 
 version: {ask: {redis: INFO server}, value: fields.valkey_version | default(fields.redis_version)}

@@ -39,6 +39,9 @@ def refused(system: str, variables: dict[str, Any], answers: dict[str, str | Exc
         ({}, "INFO", "-NOAUTH Authentication required.", "set redis_password"),
         ({"redis_password": "x"}, "INFO", "-NOAUTH Authentication required.", "is wrong"),
         ({}, "SENTINEL", "-NOAUTH Authentication required.", "set redis_sentinel_password"),
+        ({"redis_sentinel_password": "x"}, "SENTINEL", "-WRONGPASS", "set redis_sentinel_user"),
+        ({"redis_sentinel_user": "u"}, "SENTINEL", "-WRONGPASS", "redis_sentinel_user or "),
+        ({"redis_sentinel_user": "u"}, "SENTINEL", "-NOPERM", "needs +sentinel"),
         ({}, "SET", "-NOPERM this user has no permissions", "the user needs +info"),
     ],
 )

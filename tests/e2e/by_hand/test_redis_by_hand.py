@@ -25,6 +25,10 @@ sentinel monitor orders {master} 6380 2
 sentinel auth-pass orders madeup
 sentinel down-after-milliseconds orders 5000
 sentinel failover-timeout orders 10000
+sentinel sentinel-user admin
+sentinel sentinel-pass watchword
+user default off
+user admin on >watchword ~* &* +@all
 """
 TLS = """
 port 0
@@ -47,10 +51,13 @@ def hosts(tmp_path: Path) -> Iterator[Hosts]:
 
 
 @pytest.mark.parametrize("tls", [False, True])
-def test_sentinels_with_a_password_and_their_own_ports_and_name(hosts: Hosts, *, tls: bool) -> None:
+def test_sentinels_with_an_acl_user_and_their_own_ports_and_name(
+    hosts: Hosts, *, tls: bool
+) -> None:
     master, listen = hosts.addresses["n1"], TLS if tls else "\nport {port}\n"
     client = f"cd /etc/redis; redis-cli {TLS_OPTIONS * tls}"
-    server, sentinel = f"{client} -p 6380 -a madeup --no-auth-warning", f"{client} -p 26380"
+    server = f"{client} -p 6380 -a madeup --no-auth-warning"
+    sentinel = f"{client} -p 26380 --user admin --pass watchword --no-auth-warning"
     if tls:
         hosts.give_certificates("/etc/redis/tls", "redis", addresses=False)
     for host in hosts:
@@ -71,7 +78,9 @@ def test_sentinels_with_a_password_and_their_own_ports_and_name(hosts: Hosts, *,
     denied = hosts.init()
     assert denied.code == 4, denied.text
     assert "set redis_password" in denied.text
-    hosts.credentials(redis_password="madeup")
+    hosts.credentials(
+        redis_password="madeup", redis_sentinel_user="admin", redis_sentinel_password="watchword"
+    )
 
     def leader() -> str:
         address = hosts.on("n1", f"{sentinel} sentinel get-master-addr-by-name orders").split()[0]

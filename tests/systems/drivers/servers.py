@@ -148,9 +148,10 @@ def redis_sentinel(server: Server) -> None:
     _redis(server, server.port)
     port = free_port()
     monitor = f"sentinel monitor shop {HERE} {server.port} 1"
-    _redis(server, port, monitor, "requirepass watchword", sentinel=True)
+    users = ("user default off", "user watcher on >watchword ~* &* +@all")
+    _redis(server, port, monitor, *users, sentinel=True)
     server.address = f"redis+sentinel://{HERE}:{port}/shop/2"
-    server.options["sentinel_password"] = "watchword"
+    server.options |= {"sentinel_user": "watcher", "sentinel_password": "watchword"}
 
 
 def redis_cluster(server: Server) -> None:
