@@ -16,6 +16,7 @@ from msgspec import field
 from raftfleet.analysis.data_resets import was_member
 from raftfleet.analysis.log_evidence import HINT_SILENT, SILENT
 from raftfleet.analysis.member_changes import member_changes
+from raftfleet.analysis.readiness import abandoned_wait
 from raftfleet.analysis.spans import overlapping
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import behind, unmarked, watermarks
@@ -207,7 +208,10 @@ def _catching_up(window: DrillFacts, rejoin: _Return) -> Iterator[Finding]:
     just_before = window.end - SETTLES
     unseen = unseen or bool(overlapping(window.observation_gaps.hosts, just_before, window.end))
     severity = Severity.GAP if unseen else Severity.VIOLATION
-    if not rejoin.ready:
+    if not rejoin.ready and not rejoin.process.over and abandoned_wait(window, rejoin.process):
+        text = f"it is unknown whether {node} caught up, because it was not observed to be ready"
+        yield Finding(_NAME, Severity.GAP, text, node, hint=HINT_RERUN)
+    elif not rejoin.ready:
         if window.observation_gaps.lost(node, rejoin.process.began):
             severity = Severity.GAP
         yield Finding(

@@ -1,12 +1,14 @@
 """`starts`: every node that was started must become ready and keep running.
 
-A node is ready when it listens on all its ports and the cluster reports it as a member.
+A node is ready when it listens on all its ports and the cluster reports it as a member. It is
+allowed to take `raft_start_timeout` seconds.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.readiness import abandoned_wait
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.fold import same_process
@@ -44,8 +46,7 @@ def _survived(window: DrillFacts) -> bool:
 
     Such a drill may have had no reason to start a node.
     """
-    broken = any(fault.confirmed for fault in window.faults)
-    return broken and all(
+    return bool(window.faults) and all(
         node.process is not ProcessState.DOWN for node in window.after.nodes.values()
     )
 
@@ -101,6 +102,9 @@ def _never_ready(
         yield Finding("starts", Severity.GAP, text, process.node, hint=hint)
     elif window.cut or window.observation_gaps.lost(process.node, process.began):
         text = f"it is unknown whether {process.node} became ready: raftfleet could not observe it after its start"
+        yield Finding("starts", Severity.GAP, text, process.node, hint=HINT_RERUN)
+    elif abandoned := abandoned_wait(window, process):
+        text = f"it is unknown whether {process.node} became ready: {abandoned}"
         yield Finding("starts", Severity.GAP, text, process.node, hint=HINT_RERUN)
     else:
         why = window.after.node(process.node).not_ready

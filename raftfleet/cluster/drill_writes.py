@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from contextlib import closing
+from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -12,7 +12,7 @@ from raftfleet.cluster.api.direct_address import direct_address
 from raftfleet.cluster.concurrently import on_each
 from raftfleet.cluster.drill_messaging import DrillMessaging
 from raftfleet.cluster.selection import view_of
-from raftfleet.errors import TaskError
+from raftfleet.errors import NodeError, TaskError, UnreachableError
 from raftfleet.journal import phrases
 from raftfleet.journal.agreement import awaits_quorum
 from raftfleet.systems.protocol import needed
@@ -21,7 +21,7 @@ from raftfleet.workload.traffic import Rates, Traffic
 
 if TYPE_CHECKING:
     import threading
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.cluster.cluster import Cluster
     from raftfleet.cluster.waits import Waits
@@ -143,19 +143,39 @@ class DrillWrites:
     def observe_for(self, seconds: float) -> None:
         """Keep the workload running for ``seconds``, to reveal delayed effects of the faults.
 
-        The period is extended by a few seconds if a live node has acknowledged too few writes in
-        it.
+        The period begins once all started nodes are up. It is extended by a few seconds if a live
+        node has acknowledged too few writes in it. If an outage begins in it, it is extended until
+        writes resume or the wait times out.
         """
+        with suppress(NodeError, UnreachableError):  # the checks report a node that is not up
+            self._waits.ready()
         before = self.traffic.acknowledged() if self.traffic else {}
         self._waits.sleep_for(seconds, "delayed effects of the faults")
         if self.traffic and self.traffic.under_way:
             if self._cluster.recorder.cluster_state.live():  # a drill can leave every node down
                 self.traffic.await_acknowledged(_BASELINE, _LAST_WRITES, before)
+            self._await_end_of_late_outage(self.traffic, before)
             if self._through and self._has_quorum():
                 self._await_endpoints()
         if self.messaging.is_running and self._has_quorum():
             self.messaging.await_delivery()
         self._waits.raise_if_interrupted()
+
+    def _await_end_of_late_outage(self, traffic: Traffic, at_start: Mapping[str, int]) -> None:
+        """Wait for one more acknowledged write, in case an outage began in the observation period.
+
+        ``at_start`` holds each node's number of acknowledged writes when that period began.
+        """
+        before, view = sum(traffic.acknowledged().values()), view_of(self._cluster)
+        is_faulty = view.down or self._cluster.recorder.cluster_state.faults
+        if is_faulty or before == sum(at_start.values()):
+            return
+
+        def unmet(_: ClusterState) -> str | None:
+            resumed = sum(traffic.acknowledged().values()) > before
+            return None if resumed else "no write was acknowledged"
+
+        self._waits.until(unmet, "the next acknowledged write", None)
 
     def await_writes_without(self, victim: str, timeout: float | None) -> str | None:
         """Wait until writes succeed through nodes other than the fault's target, ``victim``.

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import threading
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
+from msgspec import field
+
 from raftfleet.clock import Deadline
-from raftfleet.errors import InterruptedRun, NodeError
+from raftfleet.errors import InterruptedRun, NodeError, RaftfleetError
 from raftfleet.journal import phrases
 from raftfleet.journal.agreement import awaits_quorum
 from raftfleet.journal.cluster_state import ProcessState
@@ -19,7 +22,7 @@ from .ports import holders, look
 from .processes import latest_process
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Collection, Iterator, Sequence
 
     from raftfleet.clock import Clock
     from raftfleet.journal import ClusterState, Recorder
@@ -48,6 +51,7 @@ class Readiness(Record):
     steps: AfterStartSteps
     unmet: str = "its state is not known yet"
     _last_not_listening: float | None = None
+    _looking: threading.Lock = field(default_factory=threading.Lock)
 
     def look(self) -> bool:
         """Check once whether the node is up. If so, record that and return True.
@@ -55,6 +59,10 @@ class Readiness(Record):
         If its process has exited, raises `NodeError` with the exit status, the last output and any
         other processes that occupy its ports.
         """
+        with self._looking:
+            return not self.unmet or self._look()
+
+    def _look(self) -> bool:
         incarnation = self.recorder.cluster_state.node(self.process.name).incarnation
         ports = self._ports()
         status = look(self.process.shell, ports)
@@ -182,6 +190,8 @@ def _not_a_member(
 
 
 _CHECK_EVERY = 0.1
+_WATCH_EVERY = 0.5
+_JOIN = 15.0
 _QUORUM_WAIT = 1.0
 """The seconds to wait for a node that has no quorum before the next node is started."""
 
@@ -215,12 +225,35 @@ class Starter:
         self._clock = clock
         self._check = check
         self._pending: dict[str, Readiness] = {}
+        self._watched: dict[str, Readiness] = {}  # also the nodes whose wait has failed
         self._bootstrap_node = ""
+
+    @contextmanager
+    def watching(self) -> Iterator[None]:
+        """Record the readiness of started nodes during the `with` block, even if no task waits for it."""
+        stopping = threading.Event()
+        thread = threading.Thread(
+            target=self._watch, args=(stopping,), name="readiness", daemon=True
+        )
+        thread.start()
+        try:
+            yield
+        finally:
+            stopping.set()
+            thread.join(_JOIN)
+
+    def _watch(self, stopping: threading.Event) -> None:
+        while not stopping.wait(_WATCH_EVERY):
+            for name, readiness in list(self._watched.items()):
+                # The observer records exits and unreachable hosts.
+                with suppress(RaftfleetError):
+                    if name in self._recorder.cluster_state.live():
+                        readiness.look()
 
     @property
     def pending(self) -> tuple[str, ...]:
         """The nodes that were started and are not up, because they wait for a quorum."""
-        return tuple(self._pending)
+        return tuple(name for name, readiness in list(self._pending.items()) if readiness.unmet)
 
     def start(
         self,
@@ -252,7 +285,7 @@ class Starter:
         if started:
             self._steps.request(process.name)
         if started or not self._is_up(process.name):
-            self._pending[process.name] = Readiness(
+            self._pending[process.name] = self._watched[process.name] = Readiness(
                 process, self._system, self._recorder, self._steps
             )
         return started
@@ -272,19 +305,20 @@ class Starter:
     def forget(self, name: str) -> None:
         """Stop waiting for a started node to come up, because it is about to be stopped again."""
         self._pending.pop(name, None)
+        self._watched.pop(name, None)
 
     def _await(self, timeout: float, stop: threading.Event | None) -> None:
         """Wait until each started node is either up or blocked because there is no quorum yet."""
         names = ", ".join(self._pending)
         deadline = Deadline.after(timeout, self._clock)
         quorum_deadline: Deadline | None = None
-        with self._recorder.waiting(f"{names} to be up", timeout) as wait:
+        with self._recorder.waiting(names + phrases.TO_BE_UP, timeout) as wait:
             while not self._all_up():
                 wait.last_seen = "; ".join(
                     f"{n}: {readiness.unmet}" for n, readiness in self._pending.items()
                 )
                 self._check()
-                if not self._wait_for_others():
+                if not self._wait_for_others(self._silent_peers()):
                     quorum_deadline = None
                 elif quorum_deadline is None:
                     quorum_deadline = Deadline.after(_QUORUM_WAIT, self._clock)
@@ -296,14 +330,31 @@ class Starter:
                         f"the run was interrupted while waiting for {names} to start"
                     )
                 if deadline.passed:
+                    if self._silent_peers() and self._any_down() and self._wait_for_others():
+                        wait.met = False  # the other nodes can still complete the quorum
+                        return
                     raise self._timeout_error(timeout)
                 wakeup = threading.Condition()
                 with wakeup:
                     self._clock.wait(wakeup, min(_CHECK_EVERY, deadline.left))
             wait.last_seen = ""
 
-    def _wait_for_others(self) -> bool:
-        """Return whether every node that is not up yet is blocked by a missing quorum."""
+    def _silent_peers(self) -> set[str]:
+        """Return the other nodes that are running without a fault, but do not respond at present."""
+        cluster_state = self._recorder.cluster_state
+        running = {
+            name for name, node in cluster_state.nodes.items() if node.process is ProcessState.ALIVE
+        }
+        return running.difference(cluster_state.live(), cluster_state.isolated, self._pending)
+
+    def _any_down(self) -> bool:
+        return bool(self._recorder.cluster_state.nodes_in_state(ProcessState.DOWN))
+
+    def _wait_for_others(self, silent: Collection[str] = ()) -> bool:
+        """Return whether every node that is not up yet is blocked by a missing quorum.
+
+        The nodes in ``silent`` count towards the quorum, although they do not respond.
+        """
         if self._bootstrap_node in self._pending:
             return False
         cluster_state = self._recorder.cluster_state
@@ -311,9 +362,9 @@ class Starter:
             return False
         if cluster_state.leaderless and not _accepts_writes(cluster_state):
             # Killed nodes have to return, regardless of how many nodes are running.
-            return bool(cluster_state.nodes_in_state(ProcessState.DOWN))
+            return self._any_down()
         launched = () if self._system.answers_alone else self._pending
-        return all(awaits_quorum(cluster_state, name, launched) for name in self._pending)
+        return all(awaits_quorum(cluster_state, name, launched, silent) for name in self._pending)
 
     def _all_up(self) -> bool:
         for name, readiness in list(self._pending.items()):

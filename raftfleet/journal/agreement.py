@@ -455,13 +455,19 @@ def behind(
     return lagging
 
 
-def awaits_quorum(cluster_state: ClusterState, node: str, launched: Collection[str] = ()) -> bool:
+def awaits_quorum(
+    cluster_state: ClusterState,
+    node: str,
+    launched: Collection[str] = (),
+    silent: Collection[str] = (),
+) -> bool:
     """Return whether a starting node cannot become ready because too few voters are running.
 
     In that case, the caller must start more nodes instead of waiting for this node. ``launched``
-    lists the nodes that were started but do not respond yet. They count as running.
+    lists the nodes that were started but do not respond yet. They count as running while
+    ``node`` does not respond either. The nodes in ``silent`` always count as running.
     """
-    live = set(cluster_state.live())
+    live = {*cluster_state.live(), *silent}
     if node not in live:
         voting = cluster_state.voting
         least = cluster_state.votes.to_lead(len(voting))

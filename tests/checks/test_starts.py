@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import TYPE_CHECKING
 
+import pytest
 from msgspec.structs import replace
 
-from raftfleet.checks import Severity
+from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.journal import events as ev
+from raftfleet.journal.reader import read_journal
 from raftfleet.journal.values import Port
 from raftfleet.testing.journal import Story, with_changes
 
@@ -43,6 +46,30 @@ def test_a_node_that_never_became_ready_is_found(ask: Ask) -> None:
     (finding,) = ask("starts", with_changes(restarted().end().journal(), without_ready))
     assert (finding.severity, finding.node) == (Severity.VIOLATION, "n3")
     assert "never became ready" in finding.message
+
+
+@pytest.mark.parametrize(("waited", "severity"), [(4, Severity.GAP), (12, Severity.VIOLATION)])
+def test_a_start_fails_only_after_its_whole_timeout(
+    ask: Ask, waited: float, severity: Severity
+) -> None:
+    story = (
+        Story().running().drill("starts", "rejoins").stop("n3").spawn("n3", lines=["recovering"])
+    )
+    with story.recorder.waiting("n2, n3 to be up", 12) as wait:
+        story.let(waited).say("n3")
+        wait.met = False
+    journal = story.let(10).end().journal()
+    assert [f.severity for f in ask("starts", journal)] == [severity]
+    assert [f.severity for f in ask("rejoins", journal)] == [severity]
+
+
+def test_a_recorded_slow_start_that_was_not_awaited_is_inconclusive() -> None:
+    """RabbitMQ was ready after 54 s, but the journal lacks that event."""
+    journal = read_journal(Path(__file__).with_name("journals") / "rabbitmq-slow-start.jsonl.gz")
+    (drill,) = judge(journal).drills
+    assert drill.verdict is Verdict.INCONCLUSIVE
+    (finding,) = [finding for finding in drill.findings if finding.check == "starts"]
+    assert "stopped waiting for it after 34 s of the 120 s allowed" in finding.message
 
 
 def test_a_drill_that_was_cut_leaves_readiness_open(ask: Ask) -> None:

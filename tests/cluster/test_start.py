@@ -7,6 +7,7 @@ import socket
 import subprocess
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
 import pytest
@@ -17,6 +18,7 @@ from raftfleet.journal import ProcessState
 from raftfleet.journal.agreement import awaits_quorum
 from raftfleet.journal.events import (
     ClusterDescribed,
+    CoverageSampled,
     NodeExited,
     NodeFound,
     NodeReady,
@@ -26,13 +28,15 @@ from raftfleet.journal.events import (
 )
 from raftfleet.journal.fold import fold
 from raftfleet.journal.values import GroupStatus, Incarnation, NodeIdentity, Port, Role
+from raftfleet.systems.protocol import AccessError
 from raftfleet.testing.running_cluster import free_ports
 from raftfleet.testing.system import FakeSystem, toy_status
 from tests.cluster.bench import until
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
+    from raftfleet.cluster import Cluster
     from raftfleet.journal import ClusterState
     from raftfleet.systems.protocol import Node
     from tests.cluster.bench import Bench
@@ -202,6 +206,35 @@ def test_a_node_left_waiting_is_waited_for_by_the_next_start(bench: Bench) -> No
         nodes[0].variables["toy_extra_ports"] = []  # type: ignore[index]  # as if it had opened it
         cluster.start(["n2"], timeout=20)
     assert sorted(event.node for event in bench.all(NodeReady)) == ["n1", "n2"]
+
+
+def slow_node(bench: Bench, system: FakeSystem) -> tuple[Cluster, Callable[[], None]]:
+    """Return a cluster in which n1 and n2 are up, and a function that lets n3 become ready."""
+    (late,) = free_ports(1)
+    nodes = bench.nodes(3)
+    cluster = bench.cluster(system, nodes)
+    cluster.start(["n1", "n2"])
+    nodes[2].variables["toy_extra_ports"] = [late]  # type: ignore[index]
+    return cluster, nodes[2].variables["toy_extra_ports"].clear
+
+
+def test_the_wait_for_a_slow_start_continues_while_its_peers_are_silent(bench: Bench) -> None:
+    def no_response() -> dict[str, GroupStatus]:
+        raise AccessError("timed out")
+
+    system = FakeSystem()
+    cluster, finish_start = slow_node(bench, system)
+    with cluster.observing(), ThreadPoolExecutor(1) as pool:
+        system.answers = {"n1": no_response, "n2": no_response}
+        start = pool.submit(cluster.start, ["n3"], timeout=60)
+        until(lambda: bench.recorder.cluster_state.live() == ("n3",), "the silence of the peers")
+        samples = len(bench.all(CoverageSampled))
+        until(lambda: len(bench.all(CoverageSampled)) > samples + 2, "more than the quorum wait")
+        assert not start.done()
+        system.answers = {}
+        finish_start()
+        assert start.result() == ("n3",)
+    assert bench.all(NodeReady)[-1].node == "n3"
 
 
 def test_of_many_missing_ports_only_some_are_listed(bench: Bench) -> None:
