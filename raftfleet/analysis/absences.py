@@ -28,7 +28,9 @@ __all__ = ["Absence", "FaultSpan", "absences", "cause_of_loss", "downtimes", "fa
 
 
 class FaultSpan(Record, frozen=True):
-    """One injected fault, from just before its injection until it was undone.
+    """One attempt to inject a fault, from just before its injection until it was undone.
+
+    An attempt counts as a fault only if it is ``confirmed``.
 
     Attributes:
         index: The position of its `FaultIntent` event in the journal.
@@ -37,6 +39,7 @@ class FaultSpan(Record, frozen=True):
         undone: When the fault was undone, or None if that was not recorded.
         undone_index: The position of the undo event in the journal.
         undone_by: ``deadman`` if the safety timer on the host undid the fault before raftfleet did.
+        failed: The event that records that the injection failed and was rolled back, if any.
         clock_ahead: The offset of a clock jump, in seconds.
         settings: The parameters of the fault, such as a delay.
     """
@@ -51,7 +54,7 @@ class FaultSpan(Record, frozen=True):
     undone: Interval | None = None
     undone_index: int = -1
     undone_by: str = ""
-    failed: bool = False
+    failed: ev.FaultFailed | None = None
     clock_ahead: int = 0
     settings: Mapping[str, float] = field(default_factory=dict)
     host_times: Mapping[str, Interval] = field(default_factory=dict)
@@ -59,7 +62,7 @@ class FaultSpan(Record, frozen=True):
     @property
     def isolates(self) -> bool:
         """Whether the fault pauses or partitions its targets, so that they drop out of the cluster."""
-        return self.kind in ISOLATING and not self.failed
+        return self.kind in ISOLATING
 
     @property
     def degrades(self) -> bool:
@@ -67,7 +70,12 @@ class FaultSpan(Record, frozen=True):
 
         A degraded node may still lose leadership or crash.
         """
-        return self.kind not in ISOLATING and not self.failed
+        return self.kind not in ISOLATING
+
+    @property
+    def name(self) -> str:
+        """The kind of the fault and all its targets, as in "partition of n1, n2"."""
+        return f"{self.kind} of {', '.join(self.targets)}"
 
     @property
     def lo(self) -> float:
@@ -77,7 +85,9 @@ class FaultSpan(Record, frozen=True):
     @property
     def hi(self) -> float:
         """The latest time at which the fault may have ended, or infinity if it was not undone."""
-        return math.inf if self.undone is None else self.undone.hi
+        if self.undone is not None:
+            return self.undone.hi
+        return math.inf if self.failed is None else self.failed.t
 
 
 class Absence(Record, frozen=True):
@@ -119,9 +129,21 @@ class Absence(Record, frozen=True):
         """
         return other != self.node and (not self.peers or other in self.peers)
 
+    def name_among(self, absences: Iterable[Absence]) -> str:
+        """Return the cause of this absence with all nodes that it affected, as in "kill of n1, n2".
+
+        The nodes are taken from those ``absences`` that are of the same kind and overlap this one.
+        """
+        nodes = {
+            other.node
+            for other in absences
+            if other.kind == self.kind and other.lo < self.hi and self.lo < other.hi
+        }
+        return f"{self.kind} of {', '.join(sorted({self.node, *nodes}))}"
+
 
 def fault_spans(events: Iterable[tuple[int, ev.Event]]) -> list[FaultSpan]:
-    """Return the injected faults in order, given a journal's (index, event) pairs."""
+    """Return all attempts to inject a fault in order, given a journal's (index, event) pairs."""
     faults: dict[str, dict[str, object]] = {}
     for index, event in events:
         if isinstance(event, ev.FaultIntent):
@@ -144,7 +166,7 @@ def fault_spans(events: Iterable[tuple[int, ev.Event]]) -> list[FaultSpan]:
                 "undone_by": event.by,
             }
         elif isinstance(event, ev.FaultFailed) and event.fault in faults:
-            faults[event.fault]["failed"] = True
+            faults[event.fault]["failed"] = event
     return [FaultSpan(**fields) for fields in faults.values()]  # type: ignore[arg-type]  # built above
 
 

@@ -584,7 +584,7 @@ class _Tracker:
             return
         returned = [a for a in self._window.returns if a.back <= event.t]
         names = tuple(sorted({absence.node for absence in returned}))
-        cause = f"{returned[-1].kind} of {returned[-1].node}" if returned else ""
+        cause = returned[-1].name_among(returned) if returned else ""
         dcs_leaderless = any(lo < event.t and hi > since for lo, hi in self._window.dcs_leaderless)
         self._changes.moves.append(
             Move(

@@ -2,11 +2,13 @@
 
 The DCS is the external store that holds the leader lock. In failsafe mode, a leader that cannot
 reach the DCS keeps accepting writes as long as it reaches all other nodes. It is allowed to step
-down as soon as any other node is unreachable.
+down as soon as any other node is unreachable. The leader must also survive the return of the DCS,
+when it has to renew its expired lock.
 """
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal import events as ev
@@ -38,7 +40,7 @@ class FailsafeOutage(Record, frozen=True):
     fault: FaultSpan
     leader: str
     demoted: Interval | None
-    """When the leader stepped down; None if it did not."""
+    """When the leader stepped down, during the DCS outage or just after it; None if it did not."""
     silent: tuple[str, ...]
     """The nodes that missed status polls just before the leader stepped down.
 
@@ -56,21 +58,21 @@ def failsafe_outages(window: Window, gaps: ObservationGaps) -> Iterator[Failsafe
     reaction = reaction_of(window.cluster.timing if window.cluster else None)
     enabled = bool(votes.failsafe)
     for fault, leader in _leaders_without_dcs(window):
-        demoted = _demotion(window, fault, leader)
-        if enabled and not _other_fault(window, fault.lo, demoted.hi if demoted else fault.hi):
+        demoted = _demotion(window, fault, leader, reaction)
+        until = min(demoted.hi, fault.hi) if demoted else fault.hi
+        if enabled and not _other_fault(window, fault.lo, until):
             silent = []
             if demoted:
                 since = max(fault.lo, demoted.lo - reaction)
                 silent = gaps.silent(since, demoted.hi, least=_UNREACHABLE)
             others = tuple(node for node in silent if node != leader)
             yield FailsafeOutage(fault, leader, demoted, others, inferred=not votes.failsafe)
-        enabled = enabled or (demoted is None and _wrote_after(window, fault, reaction))
+        survived = demoted is None or demoted.lo > fault.hi
+        enabled = enabled or (survived and _wrote_after(window, fault, reaction))
 
 
 def _leaders_without_dcs(window: Window) -> Iterator[tuple[FaultSpan, str]]:
-    faults = {
-        fault.fault: fault for fault in window.faults if fault.kind == _LOSE_DCS and fault.confirmed
-    }
+    faults = {fault.fault: fault for fault in window.faults if fault.kind == _LOSE_DCS}
     for event, before, _, _ in window.notable_steps if faults else ():
         if not isinstance(event, ev.FaultIntent) or event.fault not in faults:
             continue
@@ -82,12 +84,18 @@ def _leaders_without_dcs(window: Window) -> Iterator[tuple[FaultSpan, str]]:
                 yield faults[event.fault], node
 
 
-def _demotion(window: Window, fault: FaultSpan, leader: str) -> Interval | None:
+def _demotion(window: Window, fault: FaultSpan, leader: str, reaction: float) -> Interval | None:
+    """Return when the leader stepped down, up to ``reaction`` seconds after the DCS outage.
+
+    A demotion after the outage does not count if another fault or operation has begun since.
+    """
     end = fault.undone.lo if fault.undone else window.end
+    next_disruption = min((lo for lo, _ in window.disruptions if lo >= end), default=math.inf)
     for view in window.views_from(fault.lo):
         stepped_down = view.status.role not in {None, Role.LEADER}
-        if view.node == leader and stepped_down and view.since < end:
-            return Interval(view.since, view.t)
+        if view.node == leader and stepped_down:
+            is_aftermath = view.since < fault.hi + reaction and view.t < next_disruption
+            return Interval(view.since, view.t) if view.since < end or is_aftermath else None
     return None
 
 

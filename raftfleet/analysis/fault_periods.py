@@ -31,11 +31,7 @@ class FaultPeriod(Record, frozen=True):
 
 def fault_periods(window: Window) -> list[FaultPeriod]:
     """Return the periods of a drill with an active fault, in order and without overlaps."""
-    faults = [
-        (fault.lo, fault.hi, fault.kind, fault.targets)
-        for fault in window.faults
-        if not fault.failed
-    ]
+    faults = [(fault.lo, fault.hi, fault.kind, fault.targets) for fault in window.faults]
     faults += [
         (absence.lo, absence.hi, absence.kind, (absence.node,))
         for absence in window.absences

@@ -518,12 +518,12 @@ def outage_cause(window: Window, start: float, end: float) -> str:
     begun = [a for a in window.absences if a.hi >= window.start and a.lo <= end and a.known]
     before = [absence for absence in begun if absence.lo <= start + _LONG] or begun[:1]
     if before and before[-1].hi > start:
-        return f"{before[-1].kind} of {before[-1].node}"
+        return before[-1].name_among(absence for absence in before if absence.hi > start)
     degrading_faults = [
         fault for fault in window.degrading_faults if fault.lo <= start + _LONG and fault.hi > start
     ]
     if degrading_faults:
-        return f"{degrading_faults[-1].kind} of {', '.join(degrading_faults[-1].targets)}"
+        return degrading_faults[-1].name
     for operation in reversed(window.operations):
         if operation.lo <= min(end, start + _LONG) and operation.hi > start:
             what = SWITCHOVER if operation.kind == SWITCHOVER else operation.name
@@ -531,4 +531,4 @@ def outage_cause(window: Window, start: float, end: float) -> str:
     if not before:
         return ""
     last = before[-1]
-    return f"{last.kind} of {last.node}, over {start - last.hi:.1f} s before"
+    return f"{last.name_among(before)}, over {start - last.hi:.1f} s before"

@@ -270,6 +270,9 @@ class _Collector:
         if shown is not None:
             process = self._process(index, event.node, shown)
             process.found.append(SeenAlive(index, event.t))
+            intent = process.stop_intent
+            if intent is not None and event.t > intent.t + intent.grace:
+                process.stop_intent = None  # the stop did not take place
 
     def _shown(self, node: str, incarnation: Incarnation | None, t: float) -> None:
         for process in self.processes.get(node, [])[-1:]:

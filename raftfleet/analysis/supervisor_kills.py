@@ -37,15 +37,16 @@ class SupervisorKills:
         self._limits: Mapping[str, ev.NodeSupervised] = {
             event.node: event for _, event in events if isinstance(event, ev.NodeSupervised)
         }
+        confirmed = {event.fault for _, event in events if isinstance(event, ev.FaultConfirmed)}
         self._faults = [
             event
             for _, event in events
-            if isinstance(event, ev.FaultIntent) and event.kind in _UNRESPONSIVE
+            if isinstance(event, ev.FaultIntent)
+            and event.kind in _UNRESPONSIVE
+            and event.fault in confirmed
         ]
         self._ends = {
-            event.fault: event.t
-            for _, event in events
-            if isinstance(event, ev.FaultUndone | ev.FaultFailed)
+            event.fault: event.t for _, event in events if isinstance(event, ev.FaultUndone)
         }
 
     def reported(self, node: str, incarnation: Incarnation) -> str:

@@ -167,12 +167,15 @@ class Window(Record, frozen=True, eq=False, dict=True):
     @cached_property
     def _folded(self) -> tuple[Sequence[Step], ClusterState]:
         steps, cluster_state, now = [], self.before, self.before.t
+        unconfirmed = {fault.fault for fault in self.unconfirmed_faults}
         for event in self.events:
             now = event.t if event.t > now else now  # noqa: FURB136 - `max` takes four times as long
             if type(event) in _OF_CLIENTS:
                 continue
             if now > event.t and now > cluster_state.t:
                 cluster_state = replace(cluster_state, t=now)
+            if unconfirmed and isinstance(event, ev.FaultIntent) and event.fault in unconfirmed:
+                continue
             after = advance(cluster_state, event)
             news = _news(event, cluster_state, after) if isinstance(event, ev.StatusSeen) else ()
             steps.append(Step(event, cluster_state, after, news))
@@ -183,7 +186,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
     def steps(self) -> Sequence[Step]:
         """The drill's events, each with the cluster state before and after it.
 
-        Client writes and reads are omitted.
+        Client writes and reads are omitted, and so are the intents of unconfirmed faults.
         """
         return self._folded[0]
 
@@ -379,8 +382,17 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def faults(self) -> tuple[FaultSpan, ...]:
-        """The faults that were injected during the drill."""
+        """The faults that were injected during the drill, and were confirmed to have taken effect."""
         return tuple(fault for fault in self._all_faults if self.inside(fault.index))
+
+    @cached_property
+    def unconfirmed_faults(self) -> tuple[FaultSpan, ...]:
+        """The attempts to inject a fault that may or may not have affected the nodes in this drill."""
+        return tuple(
+            fault
+            for fault in self._attempts
+            if fault.confirmed is None and fault.index <= self.last and fault.hi >= self.start
+        )
 
     @cached_property
     def operations(self) -> tuple[Operation, ...]:
@@ -393,6 +405,10 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def _all_faults(self) -> list[FaultSpan]:
+        return [fault for fault in self._attempts if fault.confirmed]
+
+    @cached_property
+    def _attempts(self) -> list[FaultSpan]:
         return fault_spans(entry for entry in self.run.fault_events if entry[0] < self.span.until)
 
     @cached_property
@@ -421,11 +437,12 @@ class Window(Record, frozen=True, eq=False, dict=True):
     def without_power(self, node: str, t: float) -> bool:
         """Return whether a node's power was off, or being cut, at time ``t``.
 
-        A process may notice a simulated power cut, and exit, before it is killed.
+        A process may notice a simulated power cut, and exit, before it is killed. That can also
+        happen if the power cut then fails on another host, and so is never confirmed.
         """
         return any(
             fault.kind == "power-off" and node in fault.targets and fault.intended <= t <= fault.hi
-            for fault in self.faults
+            for fault in (*self.faults, *self.unconfirmed_faults)
         )
 
     @cached_property
@@ -433,6 +450,14 @@ class Window(Record, frozen=True, eq=False, dict=True):
         """The downtimes, pauses and partitions that ended during the drill, ordered by their end."""
         ended = [absence for absence in self.absences if self.start <= absence.hi <= self.end]
         return tuple(sorted(ended, key=lambda absence: absence.hi))
+
+    @cached_property
+    def disruptions(self) -> Sequence[TimeSpan]:
+        """The periods of all downtimes, faults and planned operations that overlap the drill."""
+        spans = [(each.lo, each.hi) for each in self.absences]
+        spans += [(each.lo, each.hi) for each in self.degrading_faults]
+        spans += [(each.lo, each.hi) for each in self.operations]
+        return [(lo, hi) for lo, hi in spans if lo <= self.end and hi >= self.start]
 
     @cached_property
     def dcs_leaderless(self) -> Sequence[TimeSpan]:

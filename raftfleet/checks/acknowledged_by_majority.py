@@ -76,5 +76,5 @@ def _may_lose(window: DrillFacts) -> MayLose | None:
 ACKNOWLEDGED_BY_MAJORITY = Check(
     _NAME,
     _judge,
-    hint="check that the node waits until a majority has stored an entry before it acknowledges the write",
+    hint="check that the node waits until its write quorum has stored a write before it acknowledges it",
 )

@@ -133,14 +133,17 @@ def _ended_in_upgrade(window: DrillFacts, process: NodeProcess) -> bool:
 
 
 def _end(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
+    attempts = (*window.faults, *window.unconfirmed_faults)
+    is_target = any(process.node in fault.targets for fault in attempts)
+    although = "" if is_target else ", although the drill did not target it"
     if process.exited is not None and window.inside(process.exited_index):
-        text = f"{process.node} exited unexpectedly (status {process.exited.status}), although the drill did not target it"
+        text = f"{process.node} exited unexpectedly (status {process.exited.status}){although}"
         yield Finding(_NAME, Severity.VIOLATION, text, process.node, t=process.exited.at.hi)
     elif process.rebooted and window.inside(process.vanished_index):
         text = f"the host of {process.node} rebooted unexpectedly, which ended the node's process"
         yield Finding(_NAME, Severity.GAP, text, process.node, t=process.vanished)
     elif process.vanished is not None and window.inside(process.vanished_index):
-        text = f"the process of {process.node} disappeared or was replaced, although the drill did not target it"
+        text = f"the process of {process.node} disappeared or was replaced{although}"
         yield Finding(_NAME, Severity.VIOLATION, text, process.node, t=process.vanished)
 
 

@@ -72,10 +72,9 @@ def explained_by_faults(window: Window, findings: Iterable[Finding]) -> Iterator
     For example, "while n1 was paused" is appended to the message. A finding that no fault explains
     is yielded unchanged.
     """
-    faults = [fault for fault in window.faults if not fault.failed]
     nodes = [node.name for node in window.cluster.nodes] if window.cluster else []
     for finding in findings:
-        explaining = _explaining(finding, faults, nodes)
+        explaining = _explaining(finding, window.faults, nodes)
         if explaining is None or finding.t is None:
             yield finding
             continue
@@ -89,7 +88,7 @@ def explained_by_faults(window: Window, findings: Iterable[Finding]) -> Iterator
             finding,
             message=f"{finding.message}, {during}",
             during=during,
-            cause=f"{explaining.kind} of {', '.join(explaining.targets)}",
+            cause=explaining.name,
         )
 
 

@@ -1,7 +1,8 @@
 """`leader-undisturbed` (warning): a node that rejoins must not depose a healthy leader.
 
-A partitioned node keeps raising its term. Without pre-vote, it forces an election when it
-returns, either immediately or up to half a minute later, when an old connection recovers.
+In Raft, for example, a partitioned node keeps raising its term. Without pre-vote, it forces an
+election when it returns, either immediately or up to half a minute later, when an old connection
+recovers. If the product has a setting that prevents this, the drill recommends it.
 """
 
 from __future__ import annotations
@@ -56,6 +57,6 @@ def _disturbed(window: DrillFacts, move: Move) -> Finding:
 LEADER_UNDISTURBED = Check(
     _NAME,
     _judge,
-    hint="enable pre-vote if the system supports it; a longer `watch:` period reveals delayed elections",
+    hint="find the reason for the election in the old leader's log in logs/ of the run directory. A longer `watch:` period reveals later elections",
     gap_hint=HINT_STATUS,
 )

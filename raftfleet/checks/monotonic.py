@@ -240,7 +240,7 @@ def _within(window: DrillFacts) -> Iterator[Finding]:
 TERMS_MONOTONIC = Check(
     "terms-monotonic",
     _terms,
-    hint="check that the node syncs its term to disk and that its data directory survives a restart",
+    hint="check that the node's data directory survives a restart, and that an outdated node cannot become leader",
     gap_hint=_HINT_GAP,
 )
 """`terms-monotonic`: a node's term must never decrease, even across a restart."""

@@ -89,7 +89,7 @@ def _text(window: DrillFacts, omission: _Missing) -> str:
     back = _back_before(window, omission)
     if back:
         late = omission.until - back.hi
-        text += f", until {late:.1f} s after the {back.kind} of {back.node} ended"
+        text += f", until {late:.1f} s after the {back.name_among(window.returns)} ended"
     return text
 
 

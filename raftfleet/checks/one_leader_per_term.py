@@ -87,7 +87,7 @@ def _leaders_of_several_terms(
     }
     if len(set(leading.values())) > 1:
         who = " and ".join(f"{name} (term {term})" for name, term in sorted(leading.items()))
-        text = f"{describe_group(group)}: {who} were leaders at the same time, which Raft allows in different terms"
+        text = f"{describe_group(group)}: {who} were leaders at the same time, which this check allows in different terms"
         yield (
             (group, tuple(sorted(leading.items()))),
             Finding(_NAME, Severity.NOTE, text, group=group, t=event.t),

@@ -10,7 +10,12 @@ recovery. The shutdown time does not excuse an election that never completes.
 If the user set no limit and the election timeouts are unknown, an outage is a violation only if it
 never ends.
 
-A stall through only one node is a warning.
+A drill that breaks the quorum on purpose has no default limit for the outage that this causes. The
+limit does apply to an outage that begins after the faults have ended. Within the limit, such a late
+outage is a warning. If it has not ended when the drill does, the drill is inconclusive.
+
+A stall through only one node is a warning, unless that node was down, paused or partitioned and
+recovered in time afterwards.
 """
 
 from __future__ import annotations
@@ -46,6 +51,8 @@ _SLOTS = 4
 _MOST_ROUNDS = 3
 _JUST_BEFORE = 1.0
 """Writes may still be acknowledged for this many seconds after a fault's injection has begun."""
+_NOTICEABLE = 2.0
+"""An outage after the faults is reported if it lasts longer than this many seconds."""
 _LAG = 0.1
 """The tolerance for test clients that stop writing before the drill's `watch:` time is over.
 
@@ -64,7 +71,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         allowed = budget + _for_faults_in_a_row(window, outage)
         finding = _finding(window, outage, allowed) if outage in too_long else None
         if finding is None or finding.severity is Severity.NOTE:
-            finding = _undecided(window, outage, allowed) or finding
+            finding = _undecided(window, outage, allowed) or _late(window, outage) or finding
         if finding:
             yield finding
     seen = shortest_always_detectable(window)
@@ -100,7 +107,7 @@ def _finding(window: DrillFacts, outage: Outage, budget: float) -> Finding:
         )
         severity = Severity.GAP
     in_time = counted.lo <= budget and not _election_never_completed(window, outage)
-    if in_time or _may_take_any_time(window, outage) or _was_away(window, outage):
+    if in_time or _may_take_any_time(window, outage) or _was_away(window, outage, budget):
         severity = Severity.NOTE
     node, cause = outage.via or None, outage.cause
     return Finding(_NAME, severity, text, node, t=outage.start, cause=cause, stated=stated)
@@ -112,7 +119,37 @@ def _may_take_any_time(window: DrillFacts, outage: Outage) -> bool:
     Writes then only have to resume eventually, unless the user set a limit.
     """
     drill = window.drill
-    return drill.allow_quorum_loss and "outage" not in drill.stated and not outage.lasted_to_the_end
+    return (
+        drill.allow_quorum_loss
+        and "outage" not in drill.stated
+        and not outage.lasted_to_the_end
+        and not _began_after_faults(window, outage)
+    )
+
+
+def _began_after_faults(window: DrillFacts, outage: Outage) -> bool:
+    """Return whether a fault preceded an outage, but none overlapped it."""
+    ended = max((hi for lo, hi in window.disruptions if lo < outage.end), default=math.inf)
+    return ended < outage.start
+
+
+def _late(window: DrillFacts, outage: Outage) -> Finding | None:
+    """Return a finding for an outage within the limit that began or persisted after the faults."""
+    if outage.via or outage.bounds.lo <= _NOTICEABLE or window.cut:
+        return None
+    last_write = max(span.hi for span in writing(window))
+    ended = max((hi for _, hi in window.disruptions), default=math.inf)
+    if outage.lasted_to_the_end and ended < last_write <= outage.end:
+        text = (
+            f"{_described(outage, 'until the drill ended')}; it is unknown whether writes resumed"
+        )
+        hint = "check the cluster with `raftfleet status`, and lengthen the drill's `watch:` period"
+        return Finding(_NAME, Severity.GAP, text, t=outage.start, cause=outage.cause, hint=hint)
+    if outage.ended and _began_after_faults(window, outage):
+        text = _described(outage, "although no fault was active")
+        hint = "find the reason for this delayed outage in logs/ of the run directory"
+        return Finding(_NAME, Severity.WARNING, text, t=outage.start, cause=outage.cause, hint=hint)
+    return None
 
 
 def _undecided(window: DrillFacts, outage: Outage, budget: float) -> Finding | None:
@@ -185,8 +222,11 @@ def _demotions(window: DrillFacts) -> Iterator[Finding]:
         ]
         if not outages:
             continue
+        when = "during the DCS outage"
+        if demoted.lo > failsafe.fault.hi:
+            when = f"{demoted.hi - failsafe.fault.hi:.1f} s after the DCS outage had ended"
         text = (
-            f"{leader} stepped down during the DCS outage, and no write was acknowledged for "
+            f"{leader} stepped down {when}, and no write was acknowledged for "
             f"{outages[0].seconds:.1f} s. In failsafe mode it must stay leader while it reaches "
             "all other nodes"
         )
@@ -196,7 +236,7 @@ def _demotions(window: DrillFacts) -> Iterator[Finding]:
         if failsafe.silent:
             severity = Severity.GAP
             text += f". However, {' and '.join(failsafe.silent)} missed status polls shortly before"
-        cause = f"{failsafe.fault.kind} of {', '.join(failsafe.fault.targets)}"
+        cause = failsafe.fault.name
         stated = "outage" in window.drill.stated and outages[0].bounds.lo > _budget(window)
         yield Finding(
             _NAME, severity, text, leader, t=demoted.hi, cause=cause, stated=stated, hint=hint
@@ -247,10 +287,16 @@ def _no_quorum_seen(window: DrillFacts, outage: Outage) -> list[str]:
     return unseen if left < window.after.votes.to_go_on(len(window.voters)) else []
 
 
-def _was_away(window: DrillFacts, outage: Outage) -> bool:
-    """Return whether the node to which the failed writes went was down, paused or partitioned."""
+def _was_away(window: DrillFacts, outage: Outage, budget: float) -> bool:
+    """Return whether an outage through one node is explained by its downtime, pause or partition.
+
+    It is not explained if writes kept failing for too long after the node's return.
+    """
+    allowed = min(budget, reaction_of(_timing(window))) if outage.lasted_to_the_end else budget
     return any(
-        absence.node == outage.via and absence.lo < outage.end and absence.hi > outage.start
+        absence.node == outage.via
+        and absence.lo < outage.end <= absence.hi + allowed
+        and absence.hi > outage.start
         for absence in window.absences
     )
 
@@ -317,22 +363,25 @@ def _missing_writes(window: DrillFacts) -> Iterator[Finding]:
         text = "nothing was written during the drill, so write outages were not measured"
         yield Finding(_NAME, Severity.GAP, text, stated=stated, hint=HINT_NO_WRITES)
         return
-    for absence in window.absences:
-        if absence.lo < window.start or absence.lo > window.end:
-            continue
+    untested = [
+        absence
+        for absence in window.absences
+        if window.start <= absence.lo <= window.end
         if not any(
             span.lo <= min(absence.hi, window.end) and span.hi >= absence.lo for span in spans
-        ):
-            text = f"nothing was written during the {absence.kind} of {absence.node}, so an outage would have been missed"
-            yield Finding(
-                _NAME, Severity.GAP, text, absence.node, t=absence.lo, hint=HINT_WRITES_PAUSED
-            )
+        )
+    ]
+    for name, absence in {each.name_among(untested): each for each in untested}.items():
+        text = f"nothing was written during the {name}, so an outage would have been missed"
+        yield Finding(
+            _NAME, Severity.GAP, text, absence.node, t=absence.lo, hint=HINT_WRITES_PAUSED
+        )
     if spans:  # the start of every writer may be missing from a damaged journal
         yield from _ended_early(window, max(span.hi for span in spans))
 
 
 def _ended_early(window: DrillFacts, last: float) -> Iterator[Finding]:
-    back = [absence.hi for absence in window.returns]
+    back = [hi for _, hi in window.disruptions if hi <= window.end]
     if window.cut or not back:
         return
     writing_seconds = last - max(back)

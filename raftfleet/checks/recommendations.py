@@ -139,7 +139,7 @@ def _evidence(window: DrillFacts, findings: Sequence[Finding], symptom: Symptom)
 
 
 def _messages(window: DrillFacts, findings: Sequence[Finding], symptom: Symptom) -> Iterator[str]:
-    injected = {fault.kind for fault in window.faults if not fault.failed}
+    injected = {fault.kind for fault in window.faults}
     injected |= {absence.kind for absence in window.absences if absence.hi >= window.start}
     if any(_is_blackout(window, f.targets) for f in window.faults if f.kind == "power-off"):
         injected.add(_BLACKOUT)

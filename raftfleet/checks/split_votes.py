@@ -32,5 +32,5 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 SPLIT_VOTES = Check(
     "split-votes",
     _judge,
-    hint="if this happens often, widen the range of the randomised election timeout",
+    hint="if this happens often, find out in logs/ of the run directory why the first election failed",
 )

@@ -51,10 +51,12 @@ from .missing_evidence import HINT_VERSION
 from .nothing_to_check import nothing_to_check
 from .parallel import can_fork, in_parallel
 from .probes import ended_by_probe, without_gaps_of_early_end
+from .product_terms import in_product_terms
 from .progress import longest_outage
 from .recommendations import Recommendation, distinct, from_drill
 from .similar_findings import merge_similar
 from .trigger_timing import trigger_findings
+from .unconfirmed_faults import discounted_for_unconfirmed_faults, unconfirmed_fault_findings
 from .unseen_paths import arbitrator_notes, incomplete_partitions
 
 if TYPE_CHECKING:
@@ -273,7 +275,9 @@ def _without_garbage_collection() -> Iterator[None]:
 def _drill(window: DrillFacts) -> DrillJudgement:
     counts = counted(window)
     checked = tuple(discounted_for_damage(window, _checked(window)))
+    checked = tuple(discounted_for_unconfirmed_faults(window, checked))
     findings = (
+        *unconfirmed_fault_findings(window),
         *evidence_gaps(window, counts),
         *nothing_to_check(window),
         *coverage_gaps(window),
@@ -285,7 +289,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         *log_hints(window, checked),
     )
     findings = tuple(without_gaps_of_early_end(window, explained_by_faults(window, findings)))
-    findings = merge_similar(window.after, findings)
+    findings = in_product_terms(window.after, merge_similar(window.after, findings))
     violated = Verdict.of(findings) is Verdict.FAIL
     refusal = () if violated else tuple(why_not_started(window))
     findings = refusal or findings  # everything else that is missing follows from the refusal

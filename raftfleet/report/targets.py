@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.journal.events import ClusterDescribed, FaultIntent, NodeStopIntent
+from raftfleet.journal.events import ClusterDescribed, FaultConfirmed, FaultIntent, NodeStopIntent
 
 from .text import one_line
 
@@ -21,8 +21,18 @@ def describe_targets(drill: DrillJudgement, journal: Journal) -> str:
     A single target is preceded by its role in the cluster's main Raft group, if the journal shows
     that role. The text is empty if the drill stopped no node and injected no fault.
     """
-    stops = [stop for stop in journal.of(NodeStopIntent) if drill.start <= stop.t <= drill.end]
-    faults = [fault for fault in journal.of(FaultIntent) if drill.start <= fault.t <= drill.end]
+    signalled = {exit_.node for exit_ in drill.exits if exit_.signal}
+    confirmed = {event.fault for event in journal.of(FaultConfirmed)}
+    stops = [
+        stop
+        for stop in journal.of(NodeStopIntent)
+        if drill.start <= stop.t <= drill.end and stop.node in signalled
+    ]
+    faults = [
+        fault
+        for fault in journal.of(FaultIntent)
+        if drill.start <= fault.t <= drill.end and fault.fault in confirmed
+    ]
     targets = {stop.node for stop in stops} | {node for fault in faults for node in fault.targets}
     clusters = journal.of(ClusterDescribed)
     if not (targets and clusters):

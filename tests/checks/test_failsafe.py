@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.checks import Verdict, judge
+from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Chooser, Role, Votes
 from raftfleet.testing.journal import Story
@@ -60,3 +60,33 @@ def test_a_demotion_is_inconclusive_if_another_node_stopped_responding() -> None
     cluster.record(ev.StatusMissed(node="n2", since=cluster.now, reason="timed out"))
     demoted(cluster.writes(3)).silent.discard("n2")
     assert demotions(judged(cluster.say("n2"))) == ["gap"]
+
+
+def dcs_back(*, failsafe: bool | None, after: float = 1.0) -> Story:
+    cluster = dcs_lost(failsafe=failsafe).writes(3)
+    return cluster.undo("lose-store", "n1").undo("lose-store", "n2").writes(after).say("n1")
+
+
+def reelected(cluster: Story) -> DrillJudgement:
+    return judge(cluster.elect("n1", term=2).writes(8).end().journal()).drills[0]
+
+
+def test_a_demotion_just_after_the_dcs_has_returned_fails() -> None:
+    (finding,) = reelected(demoted(dcs_back(failsafe=True))).of(Severity.VIOLATION)
+    assert finding.message.startswith("n1 stepped down 1.0 s after the DCS outage had ended")
+
+
+def test_a_later_demotion_is_not_attributed_to_the_dcs_outage() -> None:
+    assert demotions(reelected(demoted(dcs_back(failsafe=True, after=30)))) == []
+    cluster = demoted(dcs_back(failsafe=True).fault("partition", "n2", peers=["n1"]))
+    assert demotions(reelected(cluster.undo("partition", "n2"))) == []
+
+
+def test_findings_name_every_target_and_give_no_raft_advice() -> None:
+    drill = reelected(demoted(dcs_back(failsafe=False)))
+    warnings = {finding.check: finding for finding in drill.of(Severity.WARNING)}
+    assert "after the lose-store of n1, n2 ended" in warnings["leader-undisturbed"].message
+    assert "lose-store of n1, n2" in warnings["progress"].message
+    texts = " ".join(f"{finding.message} {finding.hint}" for finding in drill.findings)
+    assert "Raft" not in texts
+    assert "pre-vote" not in texts

@@ -45,7 +45,7 @@ class NodeStates:
             following = processes[place + 1] if place + 1 < len(processes) else None
             yield from _life(process, following, over)
         for fault in self._faults:
-            if node in fault.targets and not fault.failed:
+            if node in fault.targets and fault.confirmed:
                 kind = "away" if fault.isolates else "strained"
                 yield Mark(kind, *_span(fault, over), text=_described(fault), label=fault.kind)
 
@@ -131,11 +131,12 @@ def _described(fault: FaultSpan) -> str:
     peers = [peer for peer in fault.peers if peer not in fault.targets]
     where = f" from {_names(peers)}" if peers else ""
     by = "; undone automatically by the host's safety timer" if fault.undone_by == "deadman" else ""
-    return f"{fault.kind} of {_names(fault.targets)}{where}{by}"
+    doubt = "" if fault.confirmed else "; requested, but never confirmed"
+    return f"{fault.name}{where}{doubt}{by}"
 
 
 def _short(fault: FaultSpan) -> str:
-    return f"{fault.kind} {_names(fault.targets)}"
+    return f"{'' if fault.confirmed else 'unconfirmed '}{fault.kind} {_names(fault.targets)}"
 
 
 def _names(nodes: Sequence[str]) -> str:
