@@ -60,7 +60,6 @@ class Described(System):
     """
 
     logs_when_idle = False
-    log_rules_in = "`logs: harmless:` in the system's description"
     reads_environment = False
     needs_config_files = False
     asked_by_host = True

@@ -63,7 +63,6 @@ class Etcd(System):
     driver = "etcd"
     keeps_learners = True
     learners_serve_clients = False
-    log_rules_in = "config/logs/etcd.yml"
     inapplicable = ("listing", "peers")
 
     def __init__(self) -> None:

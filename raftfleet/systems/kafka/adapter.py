@@ -56,7 +56,6 @@ class Kafka(System):
     keeps_learners = True
     discards = True
     discards_late = True
-    log_rules_in = "config/logs/kafka.yml"
     port_variables = ("kafka_client_port", "kafka_controller_port")
     access_hint = (
         "Kafka closes the connection if the listener requires a SASL login: check `kafka_user`, "

@@ -62,7 +62,6 @@ class RobustMQ(System):
     name = "robustmq"
     groups = ("metadata_0", "offset_0", "data_0")
     vote_order = VOTE_ORDER
-    log_rules_in = "config/logs/robustmq.yml"
     messaging = LISTENERS
     writes_cover = "the meta service"
     why_lacking = MappingProxyType({"timing": UNKNOWN})

@@ -133,7 +133,6 @@ class Recording:
             build=str(self.setup.get("build", "")),
             cluster="recorded",
             log_rules=load_log_rules("robustmq"),
-            log_rules_in="config/logs/robustmq.yml",
             vote_order=VOTE_ORDER,
         )
         return self.stamped(event)
