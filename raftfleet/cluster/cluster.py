@@ -300,7 +300,7 @@ class Cluster:
                 period=max(self._period, EVERY) if self.system.asked_by_host else self._period,
                 build=" and ".join(sorted({*versions.values()})),
                 simulated=self.simulated(),
-                settings=tunable_settings(self.system, self.settings.nodes, versions),
+                settings=tunable_settings(self.system, self.settings.as_read, versions),
             )
         )
 

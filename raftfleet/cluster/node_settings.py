@@ -87,6 +87,7 @@ class NodeSettings:
     ) -> None:
         self._system = system
         self._inventory = self.nodes = tuple(nodes)
+        self._silent: dict[str, Node] = {}
         self._names = tuple(shells)
         self._shells = shells
         self._accesses = accesses
@@ -105,6 +106,11 @@ class NodeSettings:
         """The election timing of the cluster, or None if it is unknown."""
         timing = self._system.timing
         return timing.elections(self.nodes[0]) if timing else None
+
+    @property
+    def as_read(self) -> tuple[Node, ...]:
+        """The nodes, without the settings that were only assumed because a node did not respond."""
+        return tuple(self._silent.get(node.name, node) for node in self.nodes)
 
     @property
     def missing_timing_hint(self) -> str:
@@ -186,6 +192,7 @@ class NodeSettings:
                 f"no node reported its settings, so defaults are assumed ({first}: {errors[first]})"
             )
         yield from self._warn_of_unreadable(reported)
+        self._silent = {node.name: node for node in self.as_read if node.name not in reported}
         fallback = next(
             iter(reported.values()), {}
         )  # assume that silent nodes have the same settings

@@ -11,6 +11,7 @@ from raftfleet.cluster.processes import find
 from raftfleet.cluster.start_script import START, start_file
 from raftfleet.cluster.supervisors import MANAGER
 from raftfleet.journal.events import ClusterDescribed, SettingsDiffer
+from raftfleet.journal.tuning import Setting
 from raftfleet.journal.values import Timing
 from raftfleet.systems.protocol import AccessError, UnsentError
 from raftfleet.systems.reported_settings import ReportedSettings
@@ -158,6 +159,22 @@ def test_settings_reported_by_nodes_apply_where_the_inventory_has_none(bench: Be
     configured = [replace(node, variables={**node.variables, "toy_mode": "2"}) for node in nodes]
     (text,) = bench.cluster(system, configured).settings.compare()
     assert re.match(r"n2, n3 .*toy_mode 1, .*inventory .*2: the drill uses", text)
+
+
+class Tunable(Telling):
+    silent = ("n1",)
+
+    def tunable_settings(self, node: Node, version: str) -> Sequence[Setting]:
+        del version
+        return [Setting("mode", "mode", "1")] if "toy_mode" in node.variables else []
+
+
+def test_recommendations_do_not_use_the_assumed_settings_of_a_silent_node(bench: Bench) -> None:
+    cluster = bench.cluster(Tunable(), bench.nodes(3))
+    cluster.settings.compare()
+    cluster.describe()
+    (setting,) = bench.all(ClusterDescribed)[-1].settings
+    assert setting.nodes == ("n2", "n3")
 
 
 class PartlyReadable(Telling):
