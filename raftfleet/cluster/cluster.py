@@ -404,8 +404,8 @@ class Cluster:
 
     @contextmanager
     def sampling(self) -> Iterator[None]:
-        """Sample each node's CPU time and its list of peers during the `with` block."""
-        with self._watching.sampling():
+        """Sample each node's CPU time, list of peers and readiness during the `with` block."""
+        with self._watching.sampling(), self._starter.watching():
             yield
 
     def follow_logs(self) -> None:

@@ -237,6 +237,17 @@ def test_the_wait_for_a_slow_start_continues_while_its_peers_are_silent(bench: B
     assert bench.all(NodeReady)[-1].node == "n3"
 
 
+def test_readiness_is_recorded_after_the_wait_has_timed_out(bench: Bench) -> None:
+    cluster, finish_start = slow_node(bench, FakeSystem())
+    with cluster.observing(), cluster.sampling():
+        with pytest.raises(NodeError, match="n3 is not up"):
+            cluster.start(["n3"], timeout=0.5)
+        finish_start()
+        until(lambda: bench.recorder.cluster_state.node("n3").ready, "the readiness of n3")
+        assert cluster.start(["n3"]) == ()
+    assert [event.node for event in bench.all(NodeReady)].count("n3") == 1
+
+
 def test_of_many_missing_ports_only_some_are_listed(bench: Bench) -> None:
     ports = free_ports(7)
     (node,) = bench.nodes(1)
