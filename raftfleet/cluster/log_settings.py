@@ -46,7 +46,7 @@ def _harmless_patterns(node: Node) -> Iterator[str]:
         mark = mark_of(pattern) or mark_at(node.variables, HARMLESS_LINES, of_value=True)
         label = f"{node.name}: a pattern in `{HARMLESS_LINES}`"
         check_regex(pattern, label, mark)
-        if all(re.search(pattern, line) for line in _UNRELATED_LINES):
+        if all(re.search(str(pattern), line) for line in _UNRELATED_LINES):
             raise setting_error(
                 f"{label} matches every line: {pattern!r}",
                 mark,

@@ -1,6 +1,6 @@
 # Prints the output of an externally managed node since the Unix time $since, using the supervisor's print_output. If
 # $since is empty, it prints only the current time and whether the output is readable. Output of more than $limit bytes
-# loses its middle, which is replaced by the line `skipped BYTES`.
+# (default: 1 MB) loses its middle, which is replaced by the line `skipped BYTES`.
 if [ -z "$since" ]; then
   date '+now %s'
   print_output "@$(($(date +%s) - 604800))" | head -n 1 | grep -q . && echo "readable yes"
