@@ -195,17 +195,20 @@ def mask_concealed(text: str, *, name: str = "") -> str:
     """
     if text in _masked and is_secret_name(name):
         return HIDDEN
-    return _mask_spans(text, _value_spans(text))
+    found = [secret for secret in tuple(_masked) if secret in text]
+    if not found:
+        return text
+    spans = list(_value_spans(text, found))
+    if ordinary := list(filter(_is_ordinary, found)):
+        for start, end in credential_spans(text):
+            if any(any(_occurrences(secret, text[start:end])) for secret in ordinary):
+                spans.append((start, end))
+    return _mask_spans(text, spans)
 
 
-def _value_spans(text: str) -> Iterator[tuple[int, int]]:
-    for secret in tuple(_masked):
-        if secret not in text:
-            continue
-        if _is_ordinary(secret):
-            spans = credential_spans(text)
-            yield from (span for span in spans if any(_occurrences(secret, text[slice(*span)])))
-        else:
+def _value_spans(text: str, secrets: Iterable[str]) -> Iterator[tuple[int, int]]:
+    for secret in secrets:
+        if secret in text and not _is_ordinary(secret):
             yield from _occurrences(secret, text)
 
 
@@ -233,7 +236,7 @@ def mask_log(text: str) -> str:
 
     The number of lines does not change.
     """
-    return _mask_spans(text, [*credential_spans(text), *_value_spans(text)])
+    return _mask_spans(text, [*credential_spans(text), *_value_spans(text, tuple(_masked))])
 
 
 def mask_source_line(line: str) -> str:

@@ -42,7 +42,7 @@ _NO_SECRET: Final = re.compile(
     re.IGNORECASE,
 )
 # Matches the end of a name that could be secret, in lower case. It makes searching a log fast.
-_CANDIDATE: Final = re.compile(rf"(?:{SECRET_WORDS}|pass|auth|pw)[\w.-]*")
+_CANDIDATE: Final = re.compile(rf"(?:{SECRET_WORDS}|pass|auth\b|pw)[\w.-]*")
 _LONGEST_NAME: Final = 100
 _NAME_START: Final = re.compile(r"[\w.-]*")
 _ASSIGNS: Final = re.compile(r"""[\\"']*[ \t]*(?:=>|[:=])[ \t]*""")
@@ -126,7 +126,10 @@ def credential_spans(text: str) -> Iterator[tuple[int, int]]:
     for pattern in _CREDENTIALS:
         yield from (match.span(1) for match in pattern.finditer(text))
     yield from (match.span(1) for match in _SQL_PASSWORD.finditer(_lower(text)))
+    end = 0
     for name, value in secret_labels(text):
+        if name < end:  # it is part of the previous value
+            continue
         # In a configuration file, an unquoted value can contain spaces and continuation lines.
         before = text[max(0, name - _LONGEST_NAME) : name].rpartition("\n")[2]
         is_setting = text[name] != "-" and not before.strip()
@@ -135,7 +138,8 @@ def credential_spans(text: str) -> Iterator[tuple[int, int]]:
         unquoted = _REST_OF_SETTING if is_setting else _WORD_VALUE
         match = _QUOTED_VALUE.match(text, value) or unquoted.match(text, value)
         if match and match.lastindex and not _NO_VALUE.fullmatch(match[match.lastindex]):
-            yield match.span(match.lastindex)
+            start, end = match.span(match.lastindex)
+            yield start, end
 
 
 def _lower(text: str) -> str:

@@ -283,7 +283,8 @@ class NodeLogs:
                 self._fetch(file, start, limits.get(file.inode, self._max_size), deadline)
             if self._output_supervisor:
                 self._fetch_output(self._output_supervisor, deadline)
-            for counted in tally(self._node, self._lines, self._rules, self._nodes):
+            counts = tally(self._node, self._lines, self._rules, self._nodes, redact=self._redact)
+            for counted in counts:
                 self._recorder.record(counted)
         self._lines = []
         self._collected = self._recorder.cluster_state.t
@@ -418,10 +419,8 @@ class NodeLogs:
         The time comes from journald or the container engine. The timestamp in the line itself can
         be in local time or missing.
         """
-        text = self._system.redact(line.text.encode())
-        parsed = self._parse(text)
-        decoded = text.decode("utf-8", "replace")
-        level, target, message = parsed[0][1:] if parsed else (line.level, line.target, decoded)
+        parsed = self._parse(line.text.encode())
+        level, target, message = parsed[0][1:] if parsed else (line.level, line.target, line.text)
         return line.time, level, target, message
 
     def _keep(self, kept: PurePosixPath, content: bytes) -> str:
@@ -443,8 +442,12 @@ class NodeLogs:
             out.write(mask_concealed(text).encode(errors="surrogateescape"))
         return str(path)
 
+    def _redact(self, message: str) -> str:
+        masked = self._system.redact(message.encode(errors="replace")).decode(errors="replace")
+        return mask_concealed(masked)
+
     def _parse_file_lines(self, lines: Sequence[bytes]) -> list[Line]:
-        return self._on_controller_clock(self._parse(self._system.redact(b"".join(lines))))
+        return self._on_controller_clock(self._parse(b"".join(lines)))
 
     def _on_controller_clock(self, records: Sequence[LogLine]) -> list[Line]:
         written = lru_cache(maxsize=1)(self._written)  # a flood of lines repeats timestamps
@@ -497,7 +500,6 @@ class NodeLogs:
         stamp, level, target, message = record
         for meaning, text in self._markers.items():
             if text.decode() in message:
-                masked = self._system.redact(message.encode()).decode("utf-8", "replace")
                 at = self._written(stamp)
                 self._recorder.record(
                     ev.LogLine(
@@ -505,7 +507,7 @@ class NodeLogs:
                         marker=meaning,
                         level=level,
                         target=target,
-                        message=masked[:_LONGEST_MESSAGE],
+                        message=self._redact(message)[:_LONGEST_MESSAGE],
                         at=at or Interval(0.0, float("inf")),
                         offset=offset,
                     )

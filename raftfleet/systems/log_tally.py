@@ -15,10 +15,10 @@ from raftfleet.analysis.log_wording import describes_error
 from raftfleet.journal.events import LogTally
 from raftfleet.journal.log_rules import LineBurst
 from raftfleet.record import Record
-from raftfleet.redaction import mask_concealed
+from raftfleet.redaction import mask_log
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from raftfleet.journal.log_rules import LogRule
     from raftfleet.journal.values import NodeIdentity
@@ -67,40 +67,43 @@ def tally(
     nodes: Sequence[NodeIdentity],
     *,
     t: float = 0.0,
+    redact: Callable[[str], str] = mask_log,
 ) -> Iterator[LogTally]:
     """Group one node's similar log lines, and yield the count and time ranges of each group.
 
     Lines are similar if they match the same log rule and differ only in numbers, addresses or
     quoted strings. The lines may be in any order. ``nodes`` is used to resolve ids and addresses in
-    messages to node names.
+    messages to node names. ``redact`` masks secrets after the lines have been classified, so that a
+    password cannot change which rule matches.
     """
     finder = _RuleFinder(rules, _names(nodes))
     counts: dict[tuple[str, ...], _Count] = {}
 
     @lru_cache(maxsize=4096)  # a node in a retry loop repeats a few messages many times
-    def classified(level: str, target: str, message: str) -> tuple[tuple[str, ...], str]:
+    def classified(level: str, target: str, message: str) -> tuple[str, ...]:
         rule, peer = finder.rule_of(Line(None, level, target, message))
-        masked = mask_concealed(message)  # before shortening, which could leave half of a secret
-        return (rule, level, target, template_of(masked), peer), masked[:_MAX_EXAMPLE_LENGTH]
+        return rule, level, target, template_of(message), peer
 
     for line in sorted(lines, key=lambda line: _NO_TIME if line.t is None else line.t):
-        key, example = classified(line.level, line.target, line.message)
+        key = classified(line.level, line.target, line.message)
         count = counts.setdefault(key, _Count(times=[], examples=[]))
         count.times.append(_NO_TIME if line.t is None else round(line.t, 4))
         if len(count.examples) < _MAX_EXAMPLES:
-            count.examples.append(example)
-    for (rule, level, target, template, peer), count in sorted(counts.items()):
-        notable = bool(rule) or level not in _ROUTINE or any(map(describes_error, count.examples))
+            count.examples.append(line.message)
+    for (rule, level, target, _, peer), count in sorted(counts.items()):
+        masked = list(map(redact, count.examples))  # before shortening, which can cut a secret
+        examples = tuple(message[:_MAX_EXAMPLE_LENGTH] for message in masked)
+        notable = bool(rule) or level not in _ROUTINE or any(map(describes_error, examples))
         yield LogTally(
             t=t,
             node=node,
             rule=rule,
             level=level,
             target=target,
-            template=template,
+            template=template_of(masked[0]),
             peer=peer,
             spells=tuple(_bursts(count.times, split=notable)),
-            examples=tuple(count.examples) if notable else (),
+            examples=examples if notable else (),
         )
 
 

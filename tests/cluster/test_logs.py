@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
@@ -27,7 +28,8 @@ from raftfleet.journal.events import (
     LogTally,
 )
 from raftfleet.journal.values import Interval
-from raftfleet.systems.protocol import OUTPUT
+from raftfleet.redaction import register_secrets
+from raftfleet.systems.protocol import OUTPUT, System
 from raftfleet.testing.system import FakeSystem
 from raftfleet.testing.transport import FakeTransport
 
@@ -173,6 +175,19 @@ def test_markers_match_in_coloured_text_but_not_in_continuation_lines(
         file.write(f"{stamp()} INFO toy: \x1b[31mterminating\x1b[0m\n")
     logged.logs.collect()
     assert [line.marker for line in logged.bench.all(LogLine)] == ["terminating"]
+
+
+def test_a_line_is_classified_before_its_secrets_are_masked(bench: Bench) -> None:
+    register_secrets({"db_password": "snapshotting"})
+    system = FakeSystem()
+    system.redact = partial(System.redact, system)  # type: ignore[method-assign]
+    logged = Logged(bench, system, raft_harmless_log_lines=["snapshotting failed"])
+    logged.logs.remember()
+    logged.write(f"snapshotting failed {'x' * 272} snapshotting")  # an example has 300 characters
+    logged.logs.collect()
+    (counted,) = bench.all(LogTally)
+    assert counted.rule
+    assert "snap" not in f"{counted.examples} {counted.template} {logged.kept}"
 
 
 def test_secrets_are_kept_neither_in_the_copy_nor_in_the_journal(logged: Logged) -> None:

@@ -9,9 +9,8 @@ from typing import TYPE_CHECKING
 
 from raftfleet.inventory import mark_of
 from raftfleet.journal.values import Interval, MayLose, Votes
-from raftfleet.playbook.engine.secrets import secret_values
 from raftfleet.playbook.templating import Scope, TemplatingError
-from raftfleet.redaction import HIDDEN
+from raftfleet.redaction import register_secrets
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, SeenStatus, System
 from raftfleet.systems.queries import Response
 from raftfleet.systems.reported_settings import ReportedSettings
@@ -89,7 +88,6 @@ class Described(System):
         self.choosers = tuple(store.systems) if (store := description.votes.store) else ()
         self.watchers_in = description.votes.hosts
         self.begins = description.first_start is not None
-        self._secrets: tuple[str, ...] = ()
         self._members = Members()
         self._latest = LatestLeader()
         self._leaders = GroupLeaders()
@@ -149,6 +147,7 @@ class Described(System):
         """
         self._members.all_ids = tuple(sorted(node.identity.id for node in nodes))
         for node in nodes:
+            register_secrets(settings_of(self.description, node))
             self._members.add(node, ports_of(self.description, node))
             if isinstance(self.writes, ClientWrites):
                 self.writes.check(node)
@@ -162,8 +161,6 @@ class Described(System):
             if self.timing:
                 self.timing.elections(node)
                 self.timing.exits(node)
-        settings = [Scope((settings_of(self.description, node),)) for node in nodes]
-        self._secrets = tuple({secret for scope in settings for secret in secret_values(scope)})
 
     def start_timeout(self, node: Node) -> float | None:
         """Return `start.within` of the YAML system description in seconds, or None if it is absent."""
@@ -394,12 +391,6 @@ class Described(System):
         """
         part = self.description.logs
         return DescribedLogs(self.description, part, zone) if part else None
-
-    def redact(self, text: bytes) -> bytes:
-        """Replace the values of secret inventory variables, such as passwords, in a log or file."""
-        for secret in self._secrets:
-            text = text.replace(secret.encode(), HIDDEN.encode())
-        return text
 
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
         """Query the node once, and return the role, leader and log position that it reports."""

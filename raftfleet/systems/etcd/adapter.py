@@ -63,6 +63,7 @@ class Etcd(System):
     driver = "etcd"
     keeps_learners = True
     learners_serve_clients = False
+    secret_variables = ("etcd_password",)
     inapplicable = ("listing", "peers")
 
     def __init__(self) -> None:
@@ -162,8 +163,8 @@ class Etcd(System):
         return Logs(zone)
 
     def redact(self, text: bytes) -> bytes:
-        """Mask the authentication tokens that etcd 3.4 writes to its log."""
-        return redact(text)
+        """Mask secrets, including the authentication tokens that etcd 3.4 writes to its log."""
+        return super().redact(redact(text))
 
 
 class _Writes:

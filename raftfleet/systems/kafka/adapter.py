@@ -56,6 +56,7 @@ class Kafka(System):
     keeps_learners = True
     discards = True
     discards_late = True
+    secret_variables = ("kafka_password",)
     port_variables = ("kafka_client_port", "kafka_controller_port")
     access_hint = (
         "Kafka closes the connection if the listener requires a SASL login: check `kafka_user`, "
@@ -198,7 +199,7 @@ class Kafka(System):
 
     def redact(self, text: bytes) -> bytes:
         """Mask the passwords in a Kafka configuration file or log."""
-        return redact(text)
+        return super().redact(redact(text))
 
     def _view(self, at: Access) -> _NodeView:
         with self._lock:

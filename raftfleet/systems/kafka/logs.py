@@ -28,7 +28,9 @@ _LINE: Final = re.compile(
     r"^\[(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d),(\d{3})\] ([A-Z]+) (.*?)(?: \(([\w.$]+)\))?\r?$",
     re.MULTILINE,
 )
-_SECRET: Final = re.compile(rb"""((?:password|secret|\buser_[\w.-]+)=)(?:"[^"\n]*"|[^\s"]+)""")
+_JAAS_USER: Final = re.compile(
+    rb"""(\buser_[\w.-]+[ \t]*=[ \t]*)(?:"[^"\n]*"|'[^'\n]*'|[^\s";]+)"""
+)
 
 
 class Logs:
@@ -61,5 +63,5 @@ class Logs:
 
 
 def redact(text: bytes) -> bytes:
-    """Mask the passwords in Kafka's properties files, including those in JAAS configurations."""
-    return _SECRET.sub(rb"\1***", text)
+    """Mask the passwords that a JAAS configuration lists as `user_NAME="PASSWORD"`."""
+    return _JAAS_USER.sub(rb"\1***", text)

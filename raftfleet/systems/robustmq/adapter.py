@@ -60,6 +60,12 @@ class RobustMQ(System):
     """
 
     name = "robustmq"
+    secret_variables = (
+        "robustmq_config.admin.password",
+        "robustmq_config.admin.jwt_secret",
+        "robustmq_config.llm_client.token",
+        "robustmq_config.mqtt_runtime.auth.default_password",
+    )
     groups = ("metadata_0", "offset_0", "data_0")
     vote_order = VOTE_ORDER
     messaging = LISTENERS
@@ -126,7 +132,7 @@ class RobustMQ(System):
 
     def redact(self, text: bytes) -> bytes:
         """Mask the secrets in a RobustMQ log or configuration file, such as passwords and API tokens."""
-        return logs.redact(text)
+        return super().redact(logs.redact(text))
 
     def recording(self, folder: Path) -> Recording | None:
         """Load a RobustMQ drill that another tool recorded in ``folder``, for `raftfleet import`.

@@ -311,5 +311,5 @@ def test_logs_are_parsed_in_the_time_zone_of_their_host(kafka: System) -> None:
 def test_passwords_are_masked(kafka: System) -> None:
     text = b'ssl.key.password=one\nx=Module required username="a" password="t w o" user_b="three";'
     assert kafka.redact(text) == (
-        b'ssl.key.password=***\nx=Module required username="a" password=*** user_b=***;'
+        b'ssl.key.password=********\nx=Module required username="a" password="********" user_b=***;'
     )
