@@ -53,17 +53,30 @@ ports: {amqp: "{{ rabbitmq_port }}", distribution: "{{ rabbitmq_distribution_por
 programs: [beam.smp rabbit boot]
 data: "{{ rabbitmq_data_dir }}"
 
-# rabbitmq-env.conf names its variables with or without RABBITMQ_. The environment takes precedence.
+# rabbitmq-env.conf names its variables with or without RABBITMQ_. The environment takes precedence. Drills use TLS if
+# rabbitmq.conf turns the plain AMQP listener off.
 discovery:
   files: >-
-    [environment.RABBITMQ_CONF_ENV_FILE | default(environment.SYS_PREFIX | default('') ~ '/etc/rabbitmq/rabbitmq-env.conf')]
+    [environment.RABBITMQ_CONF_ENV_FILE | default(directory ~ '/rabbitmq-env.conf'),
+    main_file | regex_replace('([.]conf)?$', '.conf', count=1), more_files | regex_replace('(/[^/]*[*][^/]*|/?)$', '/*.conf', count=1)]
   values:
+    directory: environment.SYS_PREFIX | default('') ~ '/etc/rabbitmq'
+    main_file: >-
+      environment.RABBITMQ_CONFIG_FILE | default(config.RABBITMQ_CONFIG_FILE) | default(config.CONFIG_FILE)
+      | default(directory ~ '/rabbitmq')
+    more_files: >-
+      environment.RABBITMQ_CONFIG_FILES | default(config.RABBITMQ_CONFIG_FILES) | default(config.CONFIG_FILES)
+      | default(directory ~ '/conf.d')
     name: environment.RABBITMQ_NODENAME | default(config.RABBITMQ_NODENAME) | default(config.NODENAME)
   rabbitmq_node_name: name | regex_replace('@.*[$`].*', '')
   rabbitmq_system_user: environment.USER | default('root' if options.home == '/root' else none)
   rabbitmq_erlang_cookie_file: options.home ~ '/.erlang.cookie'
   rabbitmq_erl: options.root ~ '/bin/erl'
   rabbitmq_erl_args: environment.RABBITMQ_CTL_ERL_ARGS | default(config.RABBITMQ_CTL_ERL_ARGS) | default(config.CTL_ERL_ARGS)
+  tls:
+    ports: "['amqp'] if config['listeners.tcp'] | default('') is match('none\\b') else []"
+    ca: config['ssl_options.cacertfile']
+    certificate: config['ssl_options.certfile']
 
 # One hidden Erlang node stays running on each host. It listens on no port and starts no epmd. It reads the node's name and
 # cookie, and then has the node evaluate each query. It reports errors without exiting, so it outlives a node that is down.
@@ -73,6 +86,7 @@ ways:
     login: "{{ '{' }}{{ [rabbitmq_node_name, rabbitmq_erlang_cookie, rabbitmq_erlang_cookie_file] | map('string') | map('to_json') | join(', ') }}}."
     mark: '"{{ mark }}".'
     timeout: 20
+    quotes: json
     error: "error: "
     program:
       - env
@@ -208,6 +222,24 @@ messaging:
     port: "{{ rabbitmq_port }}"
     options: {user: "{{ rabbitmq_user }}", password: "{{ rabbitmq_password }}", vhost: "{{ rabbitmq_vhost }}"}
     default: true
+    # If a policy and a queue's own argument both set a limit, the lower value applies. A test message has less than 1 KiB.
+    limits:
+      ask:
+        erlang: >-
+          rabbit_json:encode(lists:usort([
+            Bound#{setting => iolist_to_binary(io_lib:format("a RabbitMQ policy sets ~s to ~w", [Key, Value]))}
+            || Name <- [{{ partitions | join(', ') }}],
+              {ok, Queue} <- [{ok, _} = rabbit_amqqueue:lookup(
+                rabbit_misc:r(<<{{ rabbitmq_vhost | to_json(ensure_ascii=false) }}/utf8>>, queue, list_to_binary(Name)))],
+              Drops <- [lists:member(rabbit_policy:get(<<"overflow">>, Queue), [undefined, <<"drop-head">>, <<"reject-publish-dlx">>])],
+              Key <- ["delivery-limit", "message-ttl", "expires"] ++ [Length || Length <- ["max-length", "max-length-bytes"], Drops],
+              Value <- [rabbit_policy:get(list_to_binary(Key), Queue)], is_integer(Value), Value >= 0,
+              Bound <- [case Key of
+                "delivery-limit" -> #{};
+                "max-length" -> #{messages => Value};
+                "max-length-bytes" -> #{messages => Value div 1024};
+                _ -> #{seconds => Value / 1000} end]])).
+      value: json
 
 lacks:
   writes: RabbitMQ stores messages, not keys

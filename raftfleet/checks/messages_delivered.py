@@ -2,14 +2,19 @@
 
 If the settings allow a message to be lost, its loss is only a warning, unless it exceeds the user's
 limit (`max_data_loss`). A message that arrives late is not lost. If the final drain could not tell
-the two apart, the drill is inconclusive.
+the two apart, the drill is inconclusive. It is also inconclusive if messages are missing and the
+drill may have reached a limit that the broker imposes on its queues, such as a RabbitMQ policy with
+`max-length`.
 
 The check applies to every drill that sends messages.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Final
+
+from raftfleet.journal.messaging_events import MessageSent, RetentionLimited
 
 from .finding import Check, Severity
 from .message_findings import count_of, messaging_finding
@@ -34,7 +39,14 @@ _HINT: Final = (
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     for result in window.messaging:
         losses = result.losses
-        if losses.lost.count:
+        if losses.lost.count and (limits := _reachable_limits(window, result)):
+            text = (
+                f"{_lost(result, losses.lost)} ({_details(result, losses.lost)}). The broker may "
+                f"have dropped them as configured, because {' and '.join(limits)}"
+            )
+            hint = "exempt the queues named raftfleet-* from that limit, and run the drill again"
+            yield messaging_finding(_NAME, result, Severity.GAP, text, hint, t=losses.lost.t)
+        elif losses.lost.count:
             text = (
                 f"{_lost(result, losses.lost)} ({_details(result, losses.lost)}), although the "
                 f"settings guarantee delivery: {result.described.settings}"
@@ -47,6 +59,22 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         if losses.late:
             text = f"{count_of(losses.late, 'message')} arrived late, during the final drain"
             yield messaging_finding(_NAME, result, Severity.NOTE, text)
+
+
+def _reachable_limits(window: DrillFacts, result: MessagingResult) -> list[str]:
+    """Describe the broker's retention limits that the drill's messages can have exceeded."""
+    sent = Counter(
+        send.partition for send in window.of(MessageSent) if send.workload == result.name
+    )
+    most_messages = max((sent[name] for name in result.losses.lost.partitions), default=0)
+    settings = (
+        limit.setting
+        for event in window.of(RetentionLimited)
+        if event.workload == result.name
+        for limit in event.limits
+        if limit.messages < most_messages and limit.seconds < window.end - result.described.t
+    )
+    return list(dict.fromkeys(settings))
 
 
 def _lost(result: MessagingResult, missing: Missing) -> str:

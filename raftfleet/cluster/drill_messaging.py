@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import os
+from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.concurrently import on_each
-from raftfleet.errors import TaskError, UsageError
-from raftfleet.journal.messaging_events import MessagingOmitted
+from raftfleet.errors import TaskError, UnreachableError, UsageError
+from raftfleet.journal.messaging_events import MessagingOmitted, RetentionLimit, RetentionLimited
+from raftfleet.systems.protocol import AccessError
+from raftfleet.workload.connection import ClientError
 from raftfleet.workload.messaging.sample import sample_delivery
 from raftfleet.workload.messaging.settings import Selection, Workload
 from raftfleet.workload.messaging.traffic import MessagingTraffic
@@ -21,6 +24,7 @@ if TYPE_CHECKING:
 
 __all__ = ["DrillMessaging"]
 
+_LOGIN_TIMEOUT: Final = 10.0
 _SIMULATED: Final = "the nodes run the simulator, which carries no messages"
 
 
@@ -40,6 +44,35 @@ class DrillMessaging:
     def is_running(self) -> bool:
         """Whether the current drill has a messaging workload."""
         return bool(self._traffic)
+
+    def check_access(self) -> bool:
+        """Log in with each messaging client that drills run, on every node. This changes nothing.
+
+        Returns whether there is such a client. Raises `UnreachableError` if a client cannot connect
+        or is missing a permission, and `UsageError` if it cannot be loaded.
+        """
+        workloads = self.selection().workloads
+        for workload in workloads:
+            self._check_access(workload)
+        return bool(workloads)
+
+    def _check_access(self, workload: Workload) -> None:
+        cluster = self._cluster
+        context = Context(workload, self._new_prefix(), cluster.recorder, cluster.clock)
+
+        def check(node: str) -> None:
+            with closing(context.connection(node, _LOGIN_TIMEOUT)) as connection:
+                try:
+                    connection.check_permissions()
+                except ClientError as error:
+                    raise UnreachableError(
+                        f"{node or cluster.name}: the messaging client {workload.name}, which every drill needs, failed: {error}",
+                        hint=context.hint(node, str(error))
+                        or "check its settings in `raft_messaging`",
+                    ) from None
+
+        for _, error in sorted(on_each(workload.addresses, check).items()):
+            raise error
 
     def begin(self, *, needed: bool) -> str | None:
         """Start the producers and consumers, and wait for the first messages to be delivered.
@@ -70,7 +103,24 @@ class DrillMessaging:
                 traffic.remove(has_quorum=True)
                 cluster.recorder.record(MessagingOmitted(workloads=(name,), reason=problem))
                 del self._traffic[name]
+        for traffic in self._traffic.values():
+            if traffic.can_send and (limits := self._retention_limits(traffic)):
+                name = traffic.workload.name
+                cluster.recorder.record(RetentionLimited(workload=name, limits=tuple(limits)))
         return None if usable else _joined(problems)
+
+    def _retention_limits(self, traffic: MessagingTraffic) -> Sequence[RetentionLimit]:
+        """Return the limits that the broker imposes on a workload's partitions, such as policies."""
+        cluster, failure = self._cluster, "no node is running"
+        listener = cluster.system.messaging.get(traffic.workload.name)
+        if listener is None or listener.limits is None:
+            return ()
+        for node in cluster.recorder.cluster_state.live():
+            try:
+                return listener.limits(cluster.access(node), traffic.partitions)
+            except AccessError as error:
+                failure = f"{node}: {error}"
+        return [RetentionLimit(setting=f"its retention limits could not be read ({failure})")]
 
     def _new_prefix(self) -> str:
         self._started += 1

@@ -17,6 +17,7 @@ from raftfleet.cluster.host_shell import plain
 from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
 from raftfleet.journal.values import Role
 from raftfleet.session.session import Session
+from raftfleet.systems.drivers import MissingLibraryError
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError
 from raftfleet.transport import Command
 
@@ -41,7 +42,8 @@ def verify(options: RunOptions, *, writes: bool) -> str:
     """Test that a drill could start with a generated inventory, without changing the cluster.
 
     This logs in to the hosts and reads every node's status. If ``writes`` is true, the cluster
-    must also have a leader and permit a drill's reads and writes.
+    must also have a leader and permit a drill's reads and writes. A product without keys must
+    accept the messaging clients that its drills run.
 
     Returns a summary of what was tested, with any warnings. Raises a `RaftfleetError` that names
     the cause if a drill could not start.
@@ -56,14 +58,36 @@ def verify(options: RunOptions, *, writes: bool) -> str:
                 if time.monotonic() > until:
                     raise error
                 time.sleep(_RETRY)
+            checked, warnings = "SSH login and status", []
+            if writes and control.system.writes:
+                checked = "SSH login, status and write access"
+            elif writes:
+                try:
+                    if _check_messaging(control):
+                        checked = "SSH login, status and messaging access"
+                except MissingLibraryError as missing:  # not a fault of the inventory
+                    warnings.append(f"warning: drills cannot start yet: {missing}")
         except RaftfleetError as failure:
             failure.hint = ". ".join(filter(None, (failure.hint, _unread_config(control)))) or None
             raise
-        checked = "SSH login, status and write access"
-        if not (writes and control.system.writes):
-            checked = "SSH login and status"
         summary = f"checked {checked} on {', '.join(control.cluster.names)}"
-        return "\n".join([summary, *(_missing_logs(control) if writes else ())])
+        return "\n".join([summary, *warnings, *(_missing_logs(control) if writes else ())])
+
+
+def _check_messaging(control: Control) -> bool:
+    """Log in with the drills' messaging clients, and return whether the product has any.
+
+    Raises `UnreachableError` if a client keeps failing.
+    """
+    control.cluster.settings.compare_running()  # the nodes report their ports
+    until = time.monotonic() + _PATIENCE
+    while True:
+        try:
+            return control.writes.messaging.check_access()
+        except UnreachableError:
+            if time.monotonic() > until:
+                raise
+        time.sleep(_RETRY)
 
 
 def _missing_logs(control: Control) -> Iterator[str]:

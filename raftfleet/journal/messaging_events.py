@@ -32,6 +32,8 @@ __all__ = [
     "ProducerStarted",
     "ProducerStopped",
     "ReplicasAwaited",
+    "RetentionLimit",
+    "RetentionLimited",
     "SampleBegan",
     "UnexpectedMessage",
 ]
@@ -91,6 +93,29 @@ class MessagingDescribed(Event, frozen=True, kw_only=True, tag="messaging.descri
     lossless: str = ""
     timeout: float = 0.0
     addresses: tuple[str, ...] = ()
+
+
+class RetentionLimit(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """A setting of the broker that lets it drop acknowledged messages from a drill's partitions.
+
+    If both ``messages`` and ``seconds`` are 0, the broker can drop a message in any drill.
+
+    Attributes:
+        setting: A sentence that names the setting, such as "the policy `all` sets max-length to 5".
+        messages: The number of messages that a partition can hold without dropping any.
+        seconds: For how long a partition keeps a message.
+    """
+
+    setting: str
+    messages: int = 0
+    seconds: float = 0.0
+
+
+class RetentionLimited(Event, frozen=True, kw_only=True, tag="messaging.retention_limited"):
+    """The broker imposes ``limits`` on a workload's partitions, whatever the client's options are."""
+
+    workload: str
+    limits: tuple[RetentionLimit, ...]
 
 
 class MessagingOmitted(Event, frozen=True, kw_only=True, tag="messaging.omitted"):

@@ -16,7 +16,7 @@ from .cluster_variables import cluster_variable
 from .messages import say
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
     from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
@@ -30,6 +30,7 @@ __all__ = ["SessionMessaging"]
 
 _SETTINGS: Final = "raft_messaging"
 _CLIENTS: Final = "raft_messaging_clients"
+_TLS_SETTINGS: Final = ("ca", "ca_file", "cert_file", "key_file", "server_name")
 
 
 class SessionMessaging:
@@ -68,20 +69,24 @@ class SessionMessaging:
         ports = {port.name: port.number for port in self._fleet.system.ports(node)}
         name = next((name for name in ports if ports[name] == number), "")
         settings = api_settings_of(node, ports)
-        options: Mapping[str, object] = {}
+        options: dict[str, object] = {}
         if name in settings.tls_ports(ports):
-            names = ("ca_file", "cert_file", "key_file", "server_name")
-            options = {"tls": True} | {key: getattr(settings, key) for key in names}
-        options = {key: value for key, value in options.items() if value}
+            options = {key: value for key in _TLS_SETTINGS if (value := getattr(settings, key))}
+            options |= {"tls": True} if settings.verify else {"tls": True, "verify": False}
+        variables = {key: f"api_{key}" for key in _TLS_SETTINGS} | {
+            "tls_on": f"api_scheme: {{{name}: https}}",
+            "tls_off": f"api_scheme: {{{name}: http}}",
+        }
+        variables = variables if name else {}  # they apply only to the product's own ports
         address, number = settings.address, settings.ports.get(name, number)
         tunnel = "" if name in settings.ports else settings.tunnels.get(name, "")
         if settings.via != "ssh" and tunnel in {"", address or node.identity.address}:
-            return Route(address or node.identity.address, number, None, options)
+            return Route(address or node.identity.address, number, None, options, variables)
         host = replace(self._fleet.hosts[node.name], variables=node.variables)
         if options:
             options = {"server_name": address or node.identity.address, **options}
         transport = self._connections.for_tunnels(host)
-        return Route(tunnel or address or "127.0.0.1", number, transport, options)
+        return Route(tunnel or address or "127.0.0.1", number, transport, options, variables)
 
     def report(self, say: Callable[[str], None]) -> None:
         """Describe each messaging client and whether drills would run it, for `--plan`.

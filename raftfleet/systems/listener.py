@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
+
+    from raftfleet.journal.messaging_events import RetentionLimit
 
 __all__ = ["Listener"]
 
@@ -23,6 +25,9 @@ class Listener(Generic[NodeT]):
         port: Returns the port of a node to which the client connects.
         options: Returns the client's options, given the node that it connects to and all nodes.
             The inventory variable `raft_messaging` overrides them.
+        variables: The inventory variable behind each option and behind ``port``, for error hints.
+        limits: Given a node's `Access` and the names of the drill's partitions, returns the limits
+            that the broker imposes on them. It raises `AccessError`. None means that it imposes none.
         accepts: Returns whether a node serves this protocol. By default, all nodes do.
         default: Whether drills run this client even without the option `--messaging`.
         client: ``FILE.py:Class`` or ``module:Class``, or "" for the built-in client of that name.
@@ -31,6 +36,8 @@ class Listener(Generic[NodeT]):
 
     port: Callable[[NodeT], int]
     options: Callable[[NodeT, Sequence[NodeT]], Mapping[str, object]] = lambda _node, _nodes: {}
+    variables: Mapping[str, str] = field(default_factory=dict)
+    limits: Callable[[Any, Sequence[str]], Sequence[RetentionLimit]] | None = None
     accepts: Callable[[NodeT], bool] = lambda _node: True
     default: bool = False
     client: str = ""

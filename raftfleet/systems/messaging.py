@@ -104,6 +104,12 @@ class MessagingClient(BaseClient):
     def acknowledge(self, messages: Sequence[Message]) -> None:
         """Tell the broker that these messages were processed."""
 
+    def check_permissions(self) -> None:
+        """Raise an exception if the broker would deny the drill's requests. Change nothing.
+
+        `raftfleet init` calls this after `open`. The default checks nothing.
+        """
+
     def redelivery_delay(self) -> float:
         """Return how many seconds the broker can wait before it repeats an unacknowledged delivery.
 

@@ -69,6 +69,36 @@ def test_an_acknowledged_message_that_is_never_delivered_fails() -> None:
     )
 
 
+@pytest.mark.parametrize(
+    ("bounds", "severity"),
+    [
+        ({}, Severity.GAP),
+        ({"messages": 5}, Severity.GAP),
+        ({"seconds": 1}, Severity.GAP),
+        ({"messages": 100}, Severity.VIOLATION),
+        ({"seconds": 3600}, Severity.VIOLATION),
+    ],
+    ids=str,
+)
+def test_a_loss_is_inconclusive_only_if_the_drill_can_have_reached_a_limit_of_the_broker(
+    bounds: dict[str, int], severity: Severity
+) -> None:
+    bus = MessagingStory()
+    bus.record(
+        ev.RetentionLimited, limits=(ev.RetentionLimit(setting="a policy applies", **bounds),)
+    )
+    message = only(
+        bus.works().run(1, losing={"p1"}).end("exhausted"), "messages-delivered", severity
+    )
+    assert ("a policy applies" in message) == (severity is Severity.GAP)
+
+
+def test_a_limit_of_the_broker_does_not_matter_without_a_loss() -> None:
+    bus = MessagingStory()
+    bus.record(ev.RetentionLimited, limits=(ev.RetentionLimit(setting="a policy applies"),))
+    assert not problems(bus.works().end())
+
+
 def test_every_subscription_must_receive_every_message() -> None:
     bus = MessagingStory(fan_out=True).works()
     journal = bus.receive(bus.send(), "c1").end("exhausted")

@@ -10,9 +10,10 @@ import pytest
 
 from raftfleet.cluster import UNREAD_CONFIG, make_nodes
 from raftfleet.discovery import verify as verifying
-from raftfleet.errors import RaftfleetError
+from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.systems import AccessError, system_named
+from raftfleet.systems.drivers import MissingLibraryError
 from raftfleet.transport import Exited
 
 LEADER, FOLLOWER = GroupStatus(role=Role.LEADER), GroupStatus(role=Role.FOLLOWER)
@@ -31,13 +32,16 @@ def verify(monkeypatch: pytest.MonkeyPatch, *statuses: object, **host: Any) -> s
     responses = dict(zip(("n1", "n2"), statuses, strict=True))
     monkeypatch.setattr(system, "status", lambda name, **_: respond(responses[name]))
     monkeypatch.setattr(system.writes, "read", lambda *_, **__: respond(host.get("read")))
+    if "messaging" in host:
+        monkeypatch.setattr(system, "writes", None)
+    messaging = SimpleNamespace(check_access=lambda: respond(host["messaging"]))
     logs = SimpleNamespace(all=lambda _: host.get("missing_logs", []))
     cluster = SimpleNamespace(
         system=system,
         nodes=nodes,
         names=tuple(responses),
         access=str,
-        settings=SimpleNamespace(as_running=lambda _: nodes[0]),
+        settings=SimpleNamespace(as_running=lambda _: nodes[0], compare_running=tuple),
         process=lambda _: SimpleNamespace(shell=SimpleNamespace(ask=lambda *_, **__: logs)),
     )
     login = SimpleNamespace(run=lambda *_, **__: Exited(status=host.get("login", 0)))
@@ -46,6 +50,7 @@ def verify(monkeypatch: pytest.MonkeyPatch, *statuses: object, **host: Any) -> s
         system=system,
         nodes=nodes,
         transport=lambda _: login,
+        writes=SimpleNamespace(messaging=messaging),
         node=lambda _: nodes[0],
     )
     session = nullcontext(SimpleNamespace(control=lambda: control))
@@ -57,6 +62,15 @@ def verify(monkeypatch: pytest.MonkeyPatch, *statuses: object, **host: Any) -> s
 
 def test_a_healthy_cluster_passes(monkeypatch: pytest.MonkeyPatch) -> None:
     assert verify(monkeypatch, LEADER, FOLLOWER).endswith("write access on n1, n2")
+
+
+def test_a_broker_passes_with_its_messaging_client(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert "messaging access" in verify(monkeypatch, LEADER, FOLLOWER, messaging=True)
+
+
+def test_a_missing_client_library_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
+    summary = verify(monkeypatch, LEADER, FOLLOWER, messaging=MissingLibraryError("no pika"))
+    assert summary.endswith("and status on n1, n2\nwarning: drills cannot start yet: no pika")
 
 
 def test_a_missing_log_file_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -73,6 +87,7 @@ def test_a_missing_log_file_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> Non
         ((FOLLOWER, FOLLOWER), {}, "no node of n1, n2 is leader"),
         ((GroupStatus(role=Role.LEADER, no_failover="paused"), FOLLOWER), {}, "fail over: paused"),
         ((LEADER, FOLLOWER), {"read": AccessError("no client")}, "test read failed.*no client"),
+        ((LEADER, FOLLOWER), {"messaging": UnreachableError("no login")}, "no login"),
     ],
 )
 def test_the_obstacle_is_named(

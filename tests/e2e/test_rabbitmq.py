@@ -8,9 +8,12 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from raftfleet.journal import read_journal
+from raftfleet.journal.messaging_events import RetentionLimited
+
 from .clean_drills import check_clean_drills
 from .conftest import REPOSITORY, only_in_soak
-from .rabbitmq import rabbitmq_fleet
+from .rabbitmq import command_line, rabbitmq_fleet
 from .test_existing_cluster import on
 from .test_idempotence import changed
 
@@ -64,6 +67,24 @@ PURGE_DRILL = """
       register: isolated
     - raft_wait: {for: failover, node: "{{ isolated.node }}"}
 """
+REQUEUING_CLIENT = """
+from raftfleet.systems.drivers.amqp import AmqpClient
+
+class RequeuingClient(AmqpClient):
+    def receive(self, timeout):
+        messages = super().receive(timeout)
+        if any(message.payload.endswith(b" p1 3") for message in messages):
+            raise ConnectionError("the consumer crashed")
+        return messages
+"""
+"""A client that disconnects whenever it gets one particular message, so that it is requeued."""
+WRITE_DRILL = """
+- hosts: n1
+  gather_facts: false
+  drill: {id: write, expects: [writes-survive], evidence: {acknowledged_writes: 10}, watch: 0}
+  tasks:
+    - raft_write: {count: 90}
+"""
 
 
 @pytest.fixture(scope="module")
@@ -89,6 +110,27 @@ def test_a_purge_loses_messages_and_a_failover_does_not(rabbitmq: Fleet) -> None
     assert "verdict: FAIL" in output.text, output.text
     assert messaging(rabbitmq)["lost"] == int((rabbitmq.folder / "count").read_text()) > 0
     assert "metadata" in {failover["group"] for failover in rabbitmq.summary()["failovers"]}
+
+
+def test_messages_that_a_policy_drops_do_not_fail_the_drill(rabbitmq: Fleet) -> None:
+    policy = json.dumps({"delivery-limit": 1, "message-ttl": 3_600_000})
+    operator_policy = json.dumps({"max-length": 100_000})
+    on(rabbitmq, "n1", command_line(f"rabbitmqctl set_policy all . '{policy}'"))
+    on(rabbitmq, "n1", command_line(f"rabbitmqctl set_operator_policy all . '{operator_policy}'"))
+    client = {"client": f"{rabbitmq.write('requeue.py', REQUEUING_CLIENT)}:RequeuingClient"}
+    variables = json.dumps({"raft_messaging": {"amqp": client}})
+    playbook = rabbitmq.write("write.yml", WRITE_DRILL)
+    try:
+        output = rabbitmq.run("drill", playbook, "-i", rabbitmq.inventory, "-e", variables)
+    finally:
+        on(rabbitmq, "n1", command_line("rabbitmqctl clear_policy all"))
+        on(rabbitmq, "n1", command_line("rabbitmqctl clear_operator_policy all"))
+    assert "verdict: INCONCLUSIVE" in output.text, output.text
+    (lost,) = (f for f in rabbitmq.summary()["findings"] if f["check"] == "messages-delivered")
+    assert lost["message"].endswith("because a RabbitMQ policy sets delivery-limit to 1")
+    (limited,) = read_journal(rabbitmq.runs / "latest").of(RetentionLimited)
+    bounds = {(limit.messages, limit.seconds) for limit in limited.limits}
+    assert bounds == {(0, 0), (0, 3600), (100_000, 0)}
 
 
 @only_in_soak

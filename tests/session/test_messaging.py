@@ -33,7 +33,10 @@ def _isolated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def session_with(directory: Path, *, all_messaging: bool = False, **variables: Any) -> Session:
-    hosts = {f"n{n}": {"ansible_host": f"127.0.0.{n}", "ansible_port": 1} for n in (1, 2, 3)}
+    hosts = {
+        f"n{n}": {"ansible_host": f"127.0.0.{n}", "ansible_port": 1, "raft_node_id": n}
+        for n in (1, 2, 3)
+    }
     inventory = {"raft": {"hosts": hosts, "vars": {"raft_system": "nats", **variables}}}
     (file := directory / "hosts.yml").write_text(yaml.safe_dump(inventory))
     return Session(RunOptions(inventories=[file], keep=False, all_messaging=all_messaging))
@@ -122,6 +125,18 @@ def test_clients_follow_the_ssh_and_tls_settings_of_the_nodes(tmp_path: Path) ->
     assert (address.target.address, address.target.options["tls"]) == ("127.0.0.1:4222", True)
     assert address.target.options["server_name"] == "127.0.0.2"
     assert own.servers == ("127.0.0.1:9,127.0.0.2:9,127.0.0.3:9",)
+
+
+def test_error_hints_name_the_variable_that_is_in_effect(tmp_path: Path) -> None:
+    variables: Any = {"raft_messaging": {"jetstream": {"user": "app"}}}
+    with session_with(tmp_path, raft_messaging_clients=True, **variables) as session:
+        settings = session.messaging.selection().workloads[0].addresses["n1"].settings
+    assert settings["user"] == "raft_messaging.jetstream.user"
+    assert (settings["password"], settings["port"]) == ("nats_password", "nats_port")
+    assert (settings["tls_on"], settings["ca_file"]) == (
+        "api_scheme: {client: https}",
+        "api_ca_file",
+    )
 
 
 def test_a_product_with_only_messages_skips_no_task_that_writes(tmp_path: Path) -> None:

@@ -264,6 +264,7 @@ class SetupSection(Record, frozen=True):
     missing: ReadSection
     create: WriteSection
     remove: WriteSection
+    definition: ReadSection | None = None
 
 
 class DigestSection(Record, frozen=True):
@@ -332,6 +333,7 @@ class MessagingSection(Record, frozen=True):
     options: Mapping[str, Any]
     default: bool
     client: str
+    limits: ReadSection | None = None
 
 
 class MayLoseSection(Record, frozen=True):

@@ -164,7 +164,7 @@ QUERY: Final = {
     "ask": _ASK,
     "value": "An expression that extracts the result from the response. Required.",
 }
-"""`version`, `cluster_id` and `setup.missing`"""
+"""`version`, `cluster_id`, `setup.missing`, `setup.definition` and `messaging.NAME.limits`"""
 
 SETTINGS: Final = {"ask": _ASK, "also": "Additional named queries, as in `status`."}
 """`settings`
@@ -262,12 +262,13 @@ If no node has a position, all nodes start concurrently.
 SETUP: Final = {
     "name": "What messages call the object.",
     "missing": "A query, and an expression that is true if the object does not exist.",
-    "create": "The request that creates the object. It can use `nodes`, the number of nodes.",
+    "create": "The request that creates the object. It can use `nodes`, the number of nodes, and `definition`, which is empty for a new object.",
     "remove": "The request that removes the object.",
+    "definition": "A query, and an expression for the object's configuration as text. It must be empty if the object holds any data. If the replicas of an existing object report different positions, a drill removes the object and passes this text to `create`.",
 }
 """`setup`
 
-All keys are required. If the object is missing, a drill creates it before it starts. The drill
+All keys but `definition` are required. If the object is missing, a drill creates it before it starts. The drill
 removes it afterwards, unless `keep_data` is set or raftfleet is killed.
 """
 
@@ -332,6 +333,7 @@ MESSAGING: Final = {
     "port": "The port of each node to which the client connects. It can be a template. Required.",
     "options": "The client's options. Templates can also use `nodes`, the number of nodes.",
     "default": "`true` if every drill runs the client.",
+    "limits": "A query for the broker's settings that drop messages whatever the client's options are. It can use `partitions`, the names of the drill's queues. Its `value` is a list of mappings with `setting`, a phrase for the verdict, and optionally `messages` or `seconds`, up to which nothing is dropped.",
     "client": "`FILE.py:Class` or `module:Class`, if NAME is not the name of a built-in client.",
 }
 """`messaging.NAME`"""

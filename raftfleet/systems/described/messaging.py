@@ -4,31 +4,45 @@ from __future__ import annotations
 
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
 
 from raftfleet.inventory.marked import mark_of, plain
+from raftfleet.journal.messaging_events import RetentionLimit
 from raftfleet.playbook.templating import Scope
+from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.systems.drivers import MESSAGING_DRIVERS
 from raftfleet.systems.messaging import Listener
+from raftfleet.systems.protocol import AccessError
 
 from . import keys
-from .description import MessagingSection
+from .client import NodeClient
+from .description import ANSWER, MessagingSection, ReadSection
 from .section import check_templates_in
 from .settings import port_number, settings_of
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Callable, Collection, Sequence
 
-    from raftfleet.systems.protocol import Node
+    from raftfleet.systems.protocol import Access, Node
 
-    from .description import Description
+    from .description import Description, QueryTemplate
     from .section import Section
 
 __all__ = ["listeners_of", "read_messaging"]
 
+_TIMEOUT: Final = 5.0
+_SHOWN: Final = 200
 
-def read_messaging(top: Section, names: Collection[str]) -> dict[str, MessagingSection]:
-    """Parse a description's `messaging` section. Its templates can use the variables in ``names``."""
+
+def read_messaging(
+    top: Section, names: Collection[str], read_ask: Callable[..., QueryTemplate]
+) -> dict[str, MessagingSection]:
+    """Parse a description's `messaging` section. Its templates can use the variables in ``names``.
+
+    ``read_ask`` parses the key `ask` of a section.
+    """
     clients, parsed = top.names("messaging"), {}
     for name in clients:
         section = clients.section(name, keys.MESSAGING)
@@ -38,11 +52,18 @@ def read_messaging(top: Section, names: Collection[str]) -> dict[str, MessagingS
             raise clients.error(name, "is not the name of a built-in messaging client", hint)
         options = section.names("options").given
         check_templates_in(options, (*names, "nodes"))
+        limits = None
+        if "limits" in section:
+            query = section.section("limits", keys.QUERY)
+            query.need("value")
+            ask = read_ask(query, values=("partitions",))
+            limits = ReadSection(ask, query.expression("value", (*names, *ANSWER)))
         parsed[name] = MessagingSection(
             port=section.template("port", names),
             options=options,
             default=section.switch("default"),
             client=section.text("client"),
+            limits=limits,
         )
     return parsed
 
@@ -59,10 +80,30 @@ def listeners_of(description: Description) -> dict[str, Listener[Node]]:
         scope = Scope(({"nodes": len(nodes)}, settings_of(description, node)))
         return plain(scope.template(description.messaging[name].options))
 
+    def variables(section: MessagingSection) -> dict[str, str]:
+        templates = {"port": section.port, **section.options}
+        used = {
+            key: description.variables.keys() & names_in(template)
+            for key, template in templates.items()
+            if isinstance(template, str)
+        }
+        return {key: names.pop() for key, names in used.items() if len(names) == 1}
+
+    def limits(query: ReadSection, at: Access, partitions: Sequence[str]) -> list[RetentionLimit]:
+        values = {"partitions": [*partitions]}
+        result = NodeClient(description, at).send(query.ask, values, timeout=_TIMEOUT)
+        try:
+            return msgspec.convert(plain(result.value(query.value)), list[RetentionLimit])
+        except msgspec.ValidationError as error:
+            answer = result.text("answer")[:_SHOWN]
+            raise AccessError(f"unexpected response {answer!r}: {error}") from None
+
     return {
         name: Listener(
             port=partial(port, name),
             options=partial(options, name),
+            variables=variables(section),
+            limits=partial(limits, section.limits) if section.limits else None,
             default=section.default,
             client=str(section.client),
             directory=Path(mark.file).parent if (mark := mark_of(section.client)) else Path(),

@@ -99,7 +99,7 @@ class _Reader:
             votes=self._votes(),
             settings=self._settings(),
             writes=self._writes(),
-            messaging=read_messaging(top, self._known),
+            messaging=read_messaging(top, self._known, self._ask),
             driver=top.word("driver", DRIVERS),
             setup=self._setup(),
             unreachable=top.text("unreachable"),
@@ -513,8 +513,9 @@ class _Reader:
         return SetupSection(
             section.text("name"),
             ReadSection(self._ask(missing), missing.expression("value", (*self._known, *ANSWER))),
-            self._change(section, "create", (), ("nodes",)),
+            self._change(section, "create", (), ("nodes", "definition")),
             self._change(section, "remove", ()),
+            self._query("definition", section),
         )
 
     def _digest(self) -> DigestSection | None:
@@ -534,10 +535,11 @@ class _Reader:
             reached.expression("size", names),
         )
 
-    def _query(self, key: str) -> ReadSection | None:
-        if key not in self._top:
+    def _query(self, key: str, parent: Section | None = None) -> ReadSection | None:
+        parent = self._top if parent is None else parent
+        if key not in parent:
             return None
-        section = self._top.section(key, keys.QUERY)
+        section = parent.section(key, keys.QUERY)
         section.need("value")
         return ReadSection(self._ask(section), section.expression("value", (*self._known, *ANSWER)))
 

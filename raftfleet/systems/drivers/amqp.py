@@ -14,7 +14,7 @@ import pika.exceptions
 from raftfleet.systems.messaging import Confirmed, Guarantees, Message, MessagingClient
 from raftfleet.systems.protocol import AccessError, Refused, Unknown, UnsentError
 
-from .settings import Settings, describe, invalid, silence
+from .settings import TRUST_OPTIONS, Settings, describe, invalid, silence
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -30,6 +30,8 @@ _NUMBERS: Final = ("partitions", "replicas", "prefetch", "delivery_limit")
 _QUEUE_TYPES: Final = ("quorum", "classic")
 _NO_DELIVERY_LIMIT: Final = 2**31 - 1
 """Overrides the default limit of 20 deliveries. Brokers before version 4.0 do not accept -1."""
+_OTHER_PROTOCOL: Final = ("ProtocolVersionMismatch", "InvalidFrameError", "FrameTooLargeError")
+"""The names of pika's exceptions for a response in another protocol. Older versions lack the last."""
 _MAX_PREFETCH: Final = 2**16 - 1
 _ADMIN_SECONDS: Final = 30.0
 _CLOSE_SECONDS: Final = 1.0
@@ -45,7 +47,7 @@ class AmqpClient(MessagingClient):
 
     def __init__(self, target: Target) -> None:
         super().__init__(target)
-        options = (*_SWITCHES, *_NUMBERS, "queue_type", "vhost")
+        options = (*_SWITCHES, *_NUMBERS, *TRUST_OPTIONS, "queue_type", "vhost")
         self._settings = settings = Settings(target, {"amqp": False, "amqps": True}, 5672, options)
         self._switches = {name: settings.flag(name, default=True) for name in _SWITCHES}
         self._queue_type = settings.text("queue_type", "quorum")
@@ -133,8 +135,7 @@ class AmqpClient(MessagingClient):
                 self._reply("confirm.select", deadline - time.monotonic())
         except AccessError as error:
             self.close()
-            hint = ": check the options `user` and `password`" * ("ACCESS_REFUSED" in str(error))
-            raise UnsentError(f"cannot connect to {server[0]}:{server[1]}: {error}{hint}") from None
+            raise UnsentError(f"cannot connect to {server[0]}:{server[1]}: {error}") from None
 
     def close(self) -> None:
         """Close the connection. The broker then requeues the unacknowledged messages."""
@@ -151,6 +152,21 @@ class AmqpClient(MessagingClient):
                 self._run_until(lambda: connection.is_closed, _CLOSE_SECONDS)
         self._connection = self._channel = None
         connection.ioloop.close()
+
+    def check_permissions(self) -> None:
+        """Try to delete, publish to and consume from a queue that does not exist.
+
+        The broker checks the user's permissions before it looks for the queue.
+        """
+        queue = self.partitions()[0]
+        self._channel.queue_delete(queue, callback=self._on_reply)
+        self._reply(f"queue.delete for {queue}", _ADMIN_SECONDS)
+        self.send(queue, b"")
+        try:
+            self.subscribe("", [queue])
+        except AccessError as error:
+            if "NOT_FOUND" not in str(error):
+                raise
 
     def set_up(self) -> None:
         """Declare the drill's queues, with their leaders spread over the nodes."""
@@ -291,6 +307,8 @@ def _reason(error: Any) -> str:
             return _reason(cause)
     if "Timeout" in type(error).__name__ and "Heartbeat" not in type(error).__name__:
         return "no response in time"
-    if isinstance(error, pika.exceptions.ProtocolVersionMismatch):
-        return "the server does not use AMQP 0-9-1 on this port"
+    if type(error).__name__ in _OTHER_PROTOCOL:
+        return "the server's response is not AMQP 0-9-1"
+    if isinstance(error, pika.exceptions.IncompatibleProtocolError):
+        return f"the server ended the AMQP handshake: {describe(error)}"
     return getattr(error, "reply_text", "") or describe(error)

@@ -15,7 +15,7 @@ from raftfleet.systems.messaging import Confirmed, Guarantees, Message, Messagin
 from raftfleet.systems.protocol import Refused, Unknown, UnsentError
 
 from .nats import NatsConnection, log_in
-from .settings import Settings, describe, invalid
+from .settings import TRUST_OPTIONS, Settings, describe, invalid
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["JetstreamClient"]
 
-_OPTIONS: Final = ("token", "partitions", "replicas", "deduplication", "ack_wait")
+_OPTIONS: Final = ("token", "partitions", "replicas", "deduplication", "ack_wait", *TRUST_OPTIONS)
 _DURABLE: Final = "raftfleet"
 """The name of the durable pull consumer that each of the drill's streams has."""
 _ATTEMPT: Final = 0.5

@@ -19,7 +19,7 @@ from raftfleet.redaction import conceal
 from raftfleet.systems.messaging import Confirmed, Guarantees, Message, MessagingClient
 from raftfleet.systems.protocol import AccessError, Refused, Unknown, UnsentError
 
-from .settings import Settings, invalid, silence
+from .settings import TRUST_OPTIONS, Settings, invalid, silence
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -85,7 +85,7 @@ class KafkaClient(MessagingClient):
         library = {name: value for name, value in target.options.items() if "." in name}
         options = {name: value for name, value in target.options.items() if "." not in name}
         self._settings = settings = Settings(
-            replace(target, options=options), {"kafka": False}, 9092, _OPTIONS
+            replace(target, options=options), {"kafka": False}, 9092, (*_OPTIONS, *TRUST_OPTIONS)
         )
         self._acks = settings.text("acks", "all").replace("-1", "all")
         if self._acks not in {"0", "1", "all"}:
@@ -149,6 +149,9 @@ class KafkaClient(MessagingClient):
             "sasl.username": settings.user,
             "sasl.password": settings.password,
             "ssl.ca.location": settings.file("ca_file"),
+            "ssl.ca.pem": settings.text("ca"),
+            "enable.ssl.certificate.verification": not settings.flag("verify", default=True)
+            and "false",
             "ssl.certificate.location": settings.file("cert_file"),
             "ssl.key.location": settings.file("key_file"),
         }
@@ -238,14 +241,23 @@ class KafkaClient(MessagingClient):
             with suppress(KafkaException):
                 consumer.close()
 
-    def set_up(self) -> None:
-        """Create the drill's topic, and wait until each of its partitions has a leader."""
-        admin = AdminClient(self._config({}))
+    def check_permissions(self) -> None:
+        """Have the cluster validate the creation of the drill's topic, without creating it."""
+        self._create_topic(AdminClient(self._config({})), validate_only=True)
+
+    def _create_topic(self, admin: Any, *, validate_only: bool = False) -> None:
         topic = NewTopic(
             self._topic, self._partitions, self._replicas or -1, config=self._topic_settings
         )
-        created = admin.create_topics([topic], request_timeout=_ADMIN_SECONDS)
+        created = admin.create_topics(
+            [topic], request_timeout=_ADMIN_SECONDS, validate_only=validate_only
+        )
         _await(created, f"create the topic {self._topic}", KafkaError.TOPIC_ALREADY_EXISTS)
+
+    def set_up(self) -> None:
+        """Create the drill's topic, and wait until each of its partitions has a leader."""
+        admin = AdminClient(self._config({}))
+        self._create_topic(admin)
         for _ in _attempts(_ADMIN_SECONDS):
             partitions = self._fetch_topic(admin, _ADMIN_SECONDS).partitions.values()
             if sum(partition.leader >= 0 for partition in partitions) >= self._partitions:

@@ -18,7 +18,7 @@ from paho.mqtt.reasoncodes import ReasonCode
 from raftfleet.systems.messaging import Confirmed, Guarantees, Message, MessagingClient
 from raftfleet.systems.protocol import Refused, Unknown, UnsentError
 
-from .settings import Settings, describe, invalid
+from .settings import TRUST_OPTIONS, Settings, describe, invalid
 
 if TYPE_CHECKING:
     import socket
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MqttClient"]
 
-_OPTIONS: Final = ("qos", "durable", "version", "partitions", "keepalive")
+_OPTIONS: Final = ("qos", "durable", "version", "partitions", "keepalive", *TRUST_OPTIONS)
 _VERSIONS: Final = {"5": MQTTProtocolVersion.MQTTv5, "3.1.1": MQTTProtocolVersion.MQTTv311}
 _SESSION_EXPIRY: Final = 24 * 3600
 _UNSPECIFIC_ERRORS: Final = (0x80, 0x83)

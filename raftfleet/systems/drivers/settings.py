@@ -22,19 +22,26 @@ if TYPE_CHECKING:
     from raftfleet.systems.client import Target
 
 __all__ = [
+    "TRUST_OPTIONS",
     "Server",
     "Settings",
     "connect_timeout",
     "container_name",
     "describe",
     "invalid",
+    "plaintext_servers",
     "silence",
 ]
 
 Server = tuple[str, int]
 """A server's host name or IP address, and its port."""
 
+TRUST_OPTIONS: Final = ("ca", "verify")
+"""The options through which messaging clients receive a node's `api_ca` and `api_verify`."""
+
+_TLS_SCHEME: Final = re.compile(r"(https|amqps|mqtts|rediss|tls)\b")
 _TLS_FILES: Final = ("ca_file", "cert_file", "key_file")
+_TRUE: Final = ("true", "yes", "1")
 _COMMON: Final = ("user", "password", "tls", "server_name", *_TLS_FILES)
 _ADDRESS: Final = re.compile(
     r"(?:(?P<scheme>[a-z+]+)://)?(?:(?P<user>[^:/]*)(?::(?P<password>.*))?@)?"
@@ -67,6 +74,23 @@ def describe(error: BaseException) -> str:
     return " ".join(text.split()) or type(error).__name__
 
 
+def plaintext_servers(target: Target) -> list[Server]:
+    """Return the servers in an address that name their port, or none if the client uses TLS."""
+    parts = _split(target.address)
+    if parts is None or _TLS_SCHEME.match(parts["scheme"] or ""):
+        return []
+    options = {**dict(parse_qsl(parts["query"] or "")), **target.options}
+    if str(options.get("tls", any(map(options.get, _TLS_FILES)))).lower() in _TRUE:
+        return []
+    servers = filter(None, map(_SERVER.fullmatch, parts["servers"].split(",")))
+    return [(each["ipv6"] or each["host"], int(each["port"])) for each in servers if each["port"]]
+
+
+def _split(address: str) -> re.Match[str] | None:
+    # A list of URLs repeats the scheme.
+    return _ADDRESS.fullmatch(re.sub(r",\s*(?:[a-z+]+://)?", ",", address.strip()))
+
+
 def silence(logger: str) -> None:
     """Keep a library's log messages off the terminal. Its errors are recorded as outcomes."""
     log = logging.getLogger(logger)
@@ -93,8 +117,7 @@ class Settings:
         self._target = target
         default = next(iter(schemes))
         forms = f"write it as HOST:PORT or {default}://HOST:PORT, with commas between several hosts"
-        # A list of URLs repeats the scheme.
-        parts = _ADDRESS.fullmatch(re.sub(r",\s*(?:[a-z+]+://)?", ",", target.address.strip()))
+        parts = _split(target.address)
         if parts is None:
             raise invalid(target, "`address` is not a valid address", forms)
         self.scheme = parts["scheme"] or default
@@ -135,11 +158,11 @@ class Settings:
     def flag(self, name: str, *, default: bool = False) -> bool:
         """Return the value of an option that is either true or false."""
         value = self.text(name, str(default)).lower()
-        if value not in {"true", "yes", "1", "false", "no", "0"}:
+        if value not in {*_TRUE, "false", "no", "0"}:
             raise invalid(
                 self._target, f"the option `{name}` cannot be {value!r}", "use true or false"
             )
-        return value in {"true", "yes", "1"}
+        return value in _TRUE
 
     def number(self, name: str, default: int) -> int:
         """Return the value of an option that is a non-negative integer."""
@@ -169,7 +192,9 @@ class Settings:
     def _tls_context(self) -> ssl.SSLContext:
         files = [self.file(name) for name in _TLS_FILES]
         try:
-            return _load_context(*files, *(Path(file).stat().st_mtime for file in files if file))
+            modified = tuple(Path(file).stat().st_mtime for file in files if file)
+            verify = self.flag("verify", default=True)
+            return _load_context((*files,), modified, self.text("ca"), verify=verify)
         except OSError as error:
             raise invalid(
                 self._target,
@@ -180,9 +205,16 @@ class Settings:
 
 @lru_cache(maxsize=32)  # loading the system's CAs for each new connection would take 20 ms
 def _load_context(
-    ca_file: str | None, cert_file: str | None, key_file: str | None, *_modified: float
+    files: tuple[str | None, ...], _modified: tuple[float, ...], ca: str, *, verify: bool
 ) -> ssl.SSLContext:
+    ca_file, cert_file, key_file = files
     context = ssl.create_default_context(cafile=ca_file)
+    if ca:  # it can be the server's own certificate, without its issuer
+        context.load_verify_locations(cadata=ca)
+        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+    if not verify:
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
     # Many private CAs omit extensions that Python requires by default since 3.13.
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     if cert_file:

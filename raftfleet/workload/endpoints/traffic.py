@@ -11,6 +11,7 @@ from raftfleet.analysis.endpoints import IN_A_ROW, works_since
 from raftfleet.clock import Deadline
 from raftfleet.journal import endpoint_events as ev
 from raftfleet.workload.connection import ClientError, Connector
+from raftfleet.workload.connection_hints import ENDPOINT_SETTINGS, connection_hint
 
 from .connection import Connection
 from .writer import CONNECTIONS, EndpointWriter
@@ -113,6 +114,9 @@ class EndpointTraffic:
         deadline = Deadline.after(_START_TIMEOUT, self._clock)
         with self._recorder.waiting(f"endpoint {endpoint.name} to work", deadline.seconds) as wait:
             problem = self._until(self._set_up, deadline) or self._first_operations(deadline)
+            if problem and not self._stop.is_set():
+                hint = connection_hint(problem, self._target, self._connector, ENDPOINT_SETTINGS)
+                problem = ". ".join(filter(None, (problem, hint)))
             problem = self._connector.bug or problem
             wait.met, wait.last_seen = problem is None, problem or ""
         return problem

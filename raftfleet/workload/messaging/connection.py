@@ -26,6 +26,10 @@ class MessagingConnection(BaseConnection):
     methods except `send` raise `ClientError` on failure.
     """
 
+    def check_permissions(self) -> None:
+        """Log in and check that the broker would permit the drill's requests. This changes nothing."""
+        self._call("check_permissions", extra_seconds=_ADMIN_SECONDS)
+
     def set_up(self) -> None:
         """Create the drill's topics or queues."""
         self._call("set_up", extra_seconds=_ADMIN_SECONDS)

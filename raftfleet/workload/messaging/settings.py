@@ -19,6 +19,7 @@ from raftfleet.systems.drivers import MESSAGING_DRIVERS, MissingLibraryError, lo
 from raftfleet.systems.messaging import Guarantees, Listener
 from raftfleet.systems.setting_errors import mark_at, nearest_hint
 from raftfleet.workload.connection import describe_error
+from raftfleet.workload.connection_hints import ENDPOINT_SETTINGS
 from raftfleet.workload.credentials import conceal_passwords, secret_setting_error
 
 if TYPE_CHECKING:
@@ -43,21 +44,27 @@ _HIGHEST_PORT: Final = 0xFFFF
 class Route:
     """How the controller reaches a node's port: directly, or through the SSH ``transport``.
 
-    ``options`` are the client options that this route requires, such as those for TLS.
+    ``options`` are the client options that this route requires, such as those for TLS. ``variables``
+    maps the keys of `ENDPOINT_SETTINGS` to the inventory variables that change this route.
     """
 
     host: str
     port: int
     transport: Transport | None = None
     options: Mapping[str, object] = field(default_factory=dict)
+    variables: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
 class Address:
-    """The settings of a messaging connection, and the SSH connection that it goes through, if any."""
+    """The settings of a messaging connection, and the SSH connection that it goes through, if any.
+
+    ``settings`` holds what the user writes to change each connection setting, for error hints.
+    """
 
     target: Target
     transport: Transport | None = None
+    settings: Mapping[str, str] = field(default_factory=ENDPOINT_SETTINGS.copy)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -245,8 +252,9 @@ class _Client:
                 _server(node.identity.address if way.transport else way.host, way.port)
                 for node, way in zip(nodes, routes.values(), strict=True)
             )
-            target = replace(addresses[nodes[0].name].target, address=",".join(servers))
-            addresses = {"": Address(target)}
+            first = addresses[nodes[0].name]
+            target = replace(first.target, address=",".join(servers))
+            addresses = {"": Address(target, None, {**first.settings, "tunnel": ""})}
         for address in addresses.values():
             self._try_out(client, address.target)
         return Workload(
@@ -274,7 +282,10 @@ class _Client:
             raise self._error(error.message, error.hint) from None
 
     def _settings(self, node: Node, nodes: Sequence[Node]) -> dict[str, Any]:
-        settings = {**self.listener.options(node, nodes), **plain(self.overrides)}
+        settings = dict(self.listener.options(node, nodes))
+        for name, value in plain(self.overrides).items():
+            are_mappings = isinstance(value, dict) and isinstance(settings.get(name), dict)
+            settings[name] = settings[name] | value if are_mappings else value
         conceal_passwords(settings)
         return settings
 
@@ -294,7 +305,19 @@ class _Client:
             prefix="raftfleet-",
             timeout=self._duration(settings, "timeout") or _TIMEOUT,
         )
-        return Address(target, route.transport)
+        return Address(target, route.transport, self._setting_names(route))
+
+    def _setting_names(self, route: Route) -> dict[str, str]:
+        """Return what the user writes to change each connection setting of this client."""
+        prefix = f"raft_messaging.{self.name}."
+        names = {key: text.replace("options.", prefix) for key, text in ENDPOINT_SETTINGS.items()}
+        names |= {"port": f"{prefix}port", "tunnel": "api_via: ssh"}
+        variables = {**route.variables, **self.listener.variables}
+        return names | {
+            key: variable
+            for key, variable in variables.items()
+            if key.removesuffix("_on").removesuffix("_off") not in self.overrides
+        }
 
     def _duration(self, settings: Mapping[str, Any], key: str) -> float | None:
         if (value := settings.get(key)) is None:

@@ -85,6 +85,11 @@ class MessagingTraffic:
         """Whether the broker has acknowledged at least one message."""
         return self._ledger.any_acknowledged
 
+    @property
+    def partitions(self) -> Sequence[str]:
+        """The names of the workload's partitions."""
+        return self._described.partitions
+
     def begin(self) -> str:
         """Start the clients and wait until messages are delivered. Return the problem, or ""."""
         name, since = self.workload.name, self._clock.monotonic()
@@ -92,6 +97,9 @@ class MessagingTraffic:
         self._recorder.record(self._described)
         with self._recorder.waiting(f"{name} messages to be delivered", timeout) as wait:
             problem = self._start(timeout) or self._until(lambda: self._stalled(since), timeout)
+            if problem and not (self.can_send or self._stop.is_set()):
+                node = (self._healthy_nodes() or self._nodes)[0]
+                problem = ". ".join(filter(None, (problem, self._context.hint(node, problem))))
             problem = self._context.bug or problem
             wait.met, wait.last_seen = not problem, problem
         self._works = not problem

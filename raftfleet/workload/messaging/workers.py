@@ -14,6 +14,7 @@ from msgspec import structs
 from raftfleet.journal import messaging_events as ev
 from raftfleet.systems.messaging import Confirmed
 from raftfleet.workload.connection import ClientError, Connector
+from raftfleet.workload.connection_hints import connection_hint
 from raftfleet.workload.writer import outcome_name
 
 from .connection import MessagingConnection
@@ -57,13 +58,19 @@ class Context:
             for node, address in workload.addresses.items()
         }
 
-    def connection(self, node: str) -> MessagingConnection:
+    def connection(self, node: str, min_timeout: float = 0.0) -> MessagingConnection:
         """Return a new, unopened messaging connection to a node.
 
         If ``node`` is "", the client library chooses among all nodes, as Kafka's does.
         """
-        target = replace(self.workload.addresses[node].target, prefix=self.prefix)
+        target = self.workload.addresses[node].target
+        target = replace(target, prefix=self.prefix, timeout=max(target.timeout, min_timeout))
         return MessagingConnection(target, self._connectors[node])
+
+    def hint(self, node: str, error: str) -> str:
+        """Return the cause of an error of a connection to ``node`` and the setting to change, or ""."""
+        address = self.workload.addresses[node]
+        return connection_hint(error, address.target, self._connectors[node], address.settings)
 
     def _found_bug(self, bug: str) -> None:
         if not self.bug:

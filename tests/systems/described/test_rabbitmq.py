@@ -14,6 +14,7 @@ from raftfleet.journal.values import Role
 from raftfleet.systems import AccessError, system_named
 from raftfleet.systems.described import Described
 from raftfleet.systems.described.client import NodeClient
+from raftfleet.systems.protocol import RunningProcess
 from raftfleet.systems.queries import ProgramQuery
 from tests.systems.described.examples import node, saying
 from tests.systems.described.test_discovery import discovered
@@ -112,6 +113,47 @@ def test_discovery_finds_the_node_name_and_the_cookie(
         "rabbitmq_erlang_cookie_file": "/srv/mq/.erlang.cookie",
         "rabbitmq_erl": "/usr/lib/erlang/bin/erl",
     }
+
+
+@pytest.mark.parametrize(
+    ("line", "path"),
+    [
+        ("", "/etc/rabbitmq/rabbitmq.conf"),
+        ("", "/etc/rabbitmq/conf.d/*.conf"),
+        ("CONFIG_FILE=/srv/mq", "/srv/mq.conf"),
+        ("RABBITMQ_CONFIG_FILE=/srv/mq.conf", "/srv/mq.conf"),
+        ("CONFIG_FILES=/srv/mq.d/", "/srv/mq.d/*.conf"),
+        ("CONFIG_FILES=/srv/mq.d/*.conf", "/srv/mq.d/*.conf"),
+    ],
+)
+def test_discovery_reads_the_configuration_files(line: str, path: str) -> None:
+    discovery = rabbitmq().discovery
+    assert discovery is not None
+    files = {"/etc/rabbitmq/rabbitmq-env.conf": line}
+    assert path in discovery.config_files(RunningProcess(SERVER.split(), {}, files=files))
+
+
+@pytest.mark.parametrize("plain", [True, False])
+def test_tls_is_used_if_there_is_no_plain_listener(*, plain: bool) -> None:
+    lines = "listeners.ssl.default = 5671\nssl_options.cacertfile = /ca.crt\n"
+    files = {"/etc/rabbitmq/rabbitmq.conf": lines + ("" if plain else "listeners.tcp = none\n")}
+    variables = discovered("rabbitmq", SERVER, files)
+    expected = (None, None) if plain else ({"amqp": "https"}, "/ca.crt")
+    assert (variables.get("api_scheme"), variables.get("api_ca_file")) == expected
+
+
+def test_error_hints_name_the_variables_of_the_client() -> None:
+    assert rabbitmq().messaging["amqp"].variables == {
+        name: f"rabbitmq_{name}" for name in ("port", "user", "password", "vhost")
+    }
+
+
+def test_an_error_is_not_taken_for_the_absence_of_policies() -> None:
+    limits = rabbitmq().messaging["amqp"].limits
+    assert limits is not None
+    assert not limits(saying(node("n1"), "[]"), ["raftfleet-queue-0"])
+    with pytest.raises(AccessError):
+        limits(saying(node("n1"), "error: no response in time"), ["raftfleet-queue-0"])
 
 
 def test_a_stopped_node_is_queried_with_the_erlang_that_the_role_uses() -> None:

@@ -180,7 +180,7 @@ def test_a_login_without_a_response_times_out(broker: Broker) -> None:
 def test_a_wrong_password_is_reported(broker: Broker) -> None:
     broker.replies["Connection.StartOk"] = ["Connection.Close denied"]
     broker.replies["Connection.CloseOk"] = []
-    with pytest.raises(UnsentError, match=r"ACCESS_REFUSED.*`password`"):
+    with pytest.raises(UnsentError, match="ACCESS_REFUSED"):
         broker.client()
 
 
@@ -202,3 +202,18 @@ def test_a_missing_queue_is_reported(broker: Broker) -> None:
     broker.replies["Basic.Consume"] = ["Channel.Close missing"]
     with pytest.raises(AccessError, match="NOT_FOUND - no queue"):
         broker.client().subscribe("all", [QUEUE])
+
+
+def test_permissions_are_checked_without_creating_a_queue(broker: Broker) -> None:
+    broker.replies["Basic.Publish"] = ["Basic.Return", "Basic.Ack"]
+    broker.replies["Basic.Consume"] = ["Channel.Close missing"]
+    broker.client().check_permissions()
+    assert {"Queue.Delete", "Basic.Publish", "Basic.Consume"} <= broker.requests.keys()
+    assert "Queue.Declare" not in broker.requests
+
+
+@pytest.mark.parametrize("request_name", ["Queue.Delete", "Basic.Publish", "Basic.Consume"])
+def test_a_missing_permission_is_reported(broker: Broker, request_name: str) -> None:
+    broker.replies[request_name] = [spec.Channel.Close(403, "ACCESS_REFUSED", 0, 0)]
+    with pytest.raises(AccessError, match="ACCESS_REFUSED"):
+        broker.client().check_permissions()

@@ -9,10 +9,12 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.systems import Ack, Refused, UnsentError
+from raftfleet.systems.client import Target
 from raftfleet.transport.via import Via
 from tests.e2e.conftest import only_in_soak
 from tests.transport.conftest import ssh, sshd  # noqa: F401 - fixtures
 from tests.transport.sshd import free_port
+from tests.workload.test_connection_hints import hint_for
 
 from .servers import HERE, PATIENCE, Server, eventually, mariadb, psql, redis_cli, serving
 
@@ -72,6 +74,29 @@ def test_a_wrong_password_or_certificate_refuses_the_write(
     assert isinstance(outcome, Refused)
     words = ("certificate",) if "server_name" in wrong else ("password", "Authorization")
     assert any(word in outcome.reason for word in words), outcome
+
+
+@pytest.mark.usefixtures("client")
+@pytest.mark.parametrize(
+    ("wrong", "setting"),
+    [
+        ({"password": "wrong"}, "options.password"),
+        ({"server_name": "other.test"}, "options.server_name"),
+        ({"ca_file": None, "tls": True}, "options.ca_file"),
+        ({"ca_file": None}, "options.ca_file"),
+    ],
+    ids=str,
+)
+def test_a_connection_error_names_the_setting_to_change(
+    server: Server, wrong: dict[str, object], setting: str
+) -> None:
+    if server.driver == "zookeeper" and "password" in wrong:
+        pytest.skip("ZooKeeper accepts any digest login")
+    if server.driver == "postgresql" and wrong == {"ca_file": None}:
+        pytest.skip("this server also accepts plaintext")
+    options = {name: value for name, value in (server.options | wrong).items() if value}
+    target = Target(name="app", address=server.address, options=options)
+    assert f"`{setting}`" in hint_for(type(server.client()), target)
 
 
 @pytest.mark.usefixtures("client")
