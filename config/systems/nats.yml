@@ -96,8 +96,8 @@ setup:
   create:
     ask:
       client: "{% set inbox = '_INBOX.' ~ 999999999999 | random -%}
-        {% set stream = {'name': 'raftfleet', 'subjects': ['raftfleet.>'], 'num_replicas': [nodes, 5] | min,
-          'max_msgs_per_subject': 1, 'allow_direct': true} | to_json -%}
+        {% set stream = definition | urldecode or {'name': 'raftfleet', 'subjects': ['raftfleet.>'],
+          'num_replicas': [nodes, 5] | min, 'max_msgs_per_subject': 1, 'allow_direct': true} | to_json -%}
         {{ nats_hello }}UNSUB 1\r\nSUB {{ inbox }} 1\r\n\
         PUB $JS.API.STREAM.CREATE.raftfleet {{ inbox }} {{ stream | length }}\r\n{{ stream }}\r\n"
     acknowledged: answer is search('"created"')
@@ -106,6 +106,14 @@ setup:
       client: "{% set inbox = '_INBOX.' ~ 999999999999 | random -%}
         {{ nats_hello }}UNSUB 1\r\nSUB {{ inbox }} 1\r\nPUB $JS.API.STREAM.DELETE.raftfleet {{ inbox }} 0\r\n\r\n"
     acknowledged: answer is search('"success":true|stream not found')
+  # After a crash, a server of version 2.9.10 stores one message twice for each write that the stream had rejected. Its
+  # `last_seq` then stays ahead of the leader's until the stream is recreated.
+  definition:
+    ask: {monitoring: "/jsz?accounts=1&streams=1&config=1"}
+    value: >-
+      json.account_details | map(attribute='stream_detail', default=[]) | sum(start=[])
+      | selectattr('name', 'equalto', 'raftfleet') | rejectattr('state.messages') | rejectattr('state.consumer_count')
+      | map(attribute='config') | map('to_json') | join
 
 version: {ask: {monitoring: /varz}, value: json.version}
 

@@ -3,6 +3,9 @@
 They must report the same leader, term and voters. Each node must also have applied all entries that
 existed a few seconds before the end. Applied indices are not compared directly, because they differ
 while writes continue.
+
+The nodes are compared once more after the drill has deleted its test data, this time without an
+allowance for recent entries. A disagreement that remains then is a warning.
 """
 
 from __future__ import annotations
@@ -13,6 +16,7 @@ from raftfleet.analysis.log_evidence import missing
 from raftfleet.analysis.spans import overlapping
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import SETTLES, group_disagreements
+from raftfleet.journal.cleanup_events import DisagreementRemained, SetupReplaced
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import reaction_of
 
@@ -31,6 +35,29 @@ _NAME = "converges"
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
+    at_end = list(_at_end(window))
+    yield from at_end
+    if not any(finding.severity is Severity.VIOLATION for finding in at_end):
+        yield from _after_clean_up(window)
+
+
+def _after_clean_up(window: DrillFacts) -> Iterator[Finding]:
+    replaced = [event.name for event in window.afterwards if isinstance(event, SetupReplaced)]
+    hint = (
+        "run `raftfleet status`, and repair the cluster: no drill starts while the nodes disagree"
+    )
+    if replaced:
+        hint = (
+            f"raftfleet has recreated {replaced[0]}, so that later drills can start. Check whether "
+            "your own data has diverged too, and see the product's known defects in docs/products/"
+        )
+    for event in window.afterwards:
+        if isinstance(event, DisagreementRemained):
+            text = f"the nodes still disagreed {event.timeout:g} s after the drill's clean-up: {event.text}"
+            yield Finding(_NAME, Severity.WARNING, text, hint=hint)
+
+
+def _at_end(window: DrillFacts) -> Iterator[Finding]:
     cluster_state = window.after
     nodes = [
         name for name, node in cluster_state.nodes.items() if node.process is not ProcessState.DOWN

@@ -140,6 +140,26 @@ class Waits:
             return None
         return disagreement(self._recorder.cluster_state) or "they did not agree in time"
 
+    def settled(self, timeout: float) -> str | None:
+        """Wait until all live nodes agree, and have applied every entry that any node has applied now.
+
+        Unlike `agreement`, this allows no lag for recent entries. It therefore finds a replica that
+        is ahead of its leader as soon as the writes have stopped. Returns None on success, or a
+        description of the disagreement on timeout.
+        """
+        clock = self._cluster.clock
+        with self._cluster.observing():
+            self._cluster.await_fresh_status()
+            began = clock.monotonic()
+
+            def unmet(cluster_state: ClusterState) -> str | None:
+                now = clock.monotonic()
+                return disagreement(cluster_state, now=now, settles=min(SETTLES, now - began))
+
+            if self.until(unmet, "all live nodes to converge", timeout):
+                return None
+            return unmet(self._recorder.cluster_state)
+
     def failover(self, victim: str, timeout: float | None = None) -> str | None:
         """Wait for a failover away from ``victim``, the leader into which a fault was injected.
 

@@ -13,6 +13,7 @@ from raftfleet.faults import injected, undo, undo_first
 from raftfleet.journal import phrases
 from raftfleet.journal.events import DrillEnded, DrillStarted, UndoIncomplete
 
+from .convergence import record_disagreement
 from .setup import set_up
 
 if TYPE_CHECKING:
@@ -78,6 +79,8 @@ def run_drill(
                 _run_with_probes(declaration, control, run_tasks, probes)
         finally:
             control.writes.forget(keep_data=declaration.keep_data)
+        if declaration.leaves != "down":
+            record_disagreement(control)
 
 
 def _run_with_probes(

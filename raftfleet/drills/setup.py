@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import time
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Protocol, runtime_checkable
 
 from raftfleet.cluster import is_setup_missing
 from raftfleet.errors import TaskError
+from raftfleet.journal import lag
+from raftfleet.journal.cleanup_events import SetupReplaced
 from raftfleet.systems.protocol import AccessError
+
+from .convergence import CONVERGES_WITHIN
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -24,17 +28,41 @@ _PATIENCE: Final = 20.0
 _RETRY: Final = 0.25
 
 
+@runtime_checkable
+class _Replaceable(Protocol):
+    """A `Setup` whose resource can be deleted and created again with the same configuration."""
+
+    name: str
+
+    def definition(self, at: Access, *, timeout: float) -> str:
+        """Return the resource's configuration, or "" if deleting the resource would lose data."""
+
+    def create(self, at: Access, nodes: int, *, timeout: float, definition: str = "") -> None:
+        """Create the resource from ``definition``."""
+
+    def remove(self, at: Access, *, timeout: float) -> None:
+        """Delete the resource."""
+
+
 @contextmanager
 def set_up(control: Control, *, keep: bool) -> Iterator[None]:
     """Provide the resource that test writes go to, such as a stream, during a `with` block.
 
-    Nothing is done if the product needs no such resource, or if it already exists. A resource that
-    was created here is removed afterwards, unless ``keep`` is true. Raises `TaskError` if it cannot
-    be created or removed.
+    Nothing is done if the product needs no such resource. A resource that was created here is
+    removed afterwards, unless ``keep`` is true. An existing resource is replaced if it is empty and
+    its replicas have diverged. Raises `TaskError` if it cannot be created or removed.
     """
     setup = control.system.setup
     if setup is None or not is_setup_missing(control.cluster):
+        if not isinstance(setup, _Replaceable):
+            yield
+            return
+        control.look()
+        if lag(control.recorder.cluster_state, control.cluster.names):
+            control.waits.settled(CONVERGES_WITHIN)
+            _replace_if_diverged(control, setup)
         yield
+        _replace_if_diverged(control, setup)
         return
     nodes = len(control.nodes)
     _until_done(
@@ -49,6 +77,26 @@ def set_up(control: Control, *, keep: bool) -> Iterator[None]:
         raise
     if not keep:
         _until_done(control, f"remove {setup.name}", lambda at: setup.remove(at, timeout=_TIMEOUT))
+
+
+def _replace_if_diverged(control: Control, setup: _Replaceable) -> None:
+    """Recreate an empty resource whose replicas report different positions, which blocks drills."""
+    cluster, cluster_state = control.cluster, control.recorder.cluster_state
+    reason, definition = lag(cluster_state, cluster.names), ""
+    if not (reason and (leader := cluster_state.leader(control.system.groups[0]))):
+        return
+    with suppress(AccessError):
+        definition = setup.definition(cluster.access(leader.node), timeout=_TIMEOUT)
+    if not definition:
+        return
+    _until_done(control, f"remove {setup.name}", lambda at: setup.remove(at, timeout=_TIMEOUT))
+    _until_done(
+        control,
+        f"create {setup.name} again from {definition}",
+        lambda at: setup.create(at, len(cluster.names), timeout=_TIMEOUT, definition=definition),
+    )
+    control.recorder.record(SetupReplaced(name=setup.name, reason=reason))
+    control.waits.settled(cluster.settings.wait_timeout)
 
 
 def _until_done(control: Control, action: str, act: Callable[[Access], None]) -> None:

@@ -13,6 +13,7 @@ from typing import Any, Union
 import msgspec
 
 from . import (
+    cleanup_events,
     endpoint_events,
     events,
     load_events,
@@ -39,6 +40,7 @@ TRAFFIC: tuple[type[Event], ...] = (
 
 _MODULES = (
     events,
+    cleanup_events,
     endpoint_events,
     load_events,
     messaging_events,

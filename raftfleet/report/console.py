@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final, Self
 
 from raftfleet.journal import events as ev
+from raftfleet.journal.cleanup_events import SetupReplaced
 from raftfleet.journal.probe_events import ProbeTripped
 from raftfleet.journal.values import Role
 
@@ -222,6 +223,7 @@ _VIEWS: dict[type[ev.Event], Callable[[LiveConsole, Any], None]] = {
     ev.TaskResult: LiveConsole._result,  # noqa: SLF001
     ev.SettingsDiffer: LiveConsole._event_warning,  # noqa: SLF001
     ev.UndoIncomplete: LiveConsole._event_warning,  # noqa: SLF001
+    SetupReplaced: LiveConsole._event_warning,  # noqa: SLF001
     ev.WritesRemoved: LiveConsole._event_warning,  # noqa: SLF001
 }
 

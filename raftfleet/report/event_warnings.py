@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from raftfleet.journal import events as ev
+from raftfleet.journal.cleanup_events import SetupReplaced
 
 __all__ = ["warning_of"]
 
@@ -11,6 +12,8 @@ def warning_of(event: ev.Event) -> str:
     """Return the warning that an event carries, or "" if it carries none."""
     if isinstance(event, ev.SettingsDiffer | ev.UndoIncomplete):
         return event.text
+    if isinstance(event, SetupReplaced):
+        return f"recreated {event.name}, which was empty, because its replicas had diverged: {event.reason}"
     if isinstance(event, ev.WritesRemoved) and event.left.count:
         return (
             f"could not delete all test keys named {event.prefix}* ({event.left.count} left): "

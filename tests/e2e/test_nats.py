@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import shutil
 import socket
 from functools import partial
 from itertools import count
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 import pytest
+from nats import connect
+from nats.js.errors import APIError
 
 from raftfleet.inventory import load_inventory
 from raftfleet.journal import messaging_events, read_journal
@@ -45,6 +48,14 @@ NO_FAULT = """
   gather_facts: false
   drill: {id: no-fault, expects: [terms-monotonic], watch: 0.5}
   tasks: []
+"""
+CRASH_FOLLOWER = """
+- hosts: n1
+  gather_facts: false
+  tasks:
+    - raft_stop: {node: follower, signal: KILL}
+    - raft_start:
+    - raft_wait: {for: converged}
 """
 
 
@@ -97,6 +108,44 @@ def check_that_messages_are_delivered_and_their_streams_removed(nats: Fleet) -> 
     assert [drain.outcome for drain in journal.of(messaging_events.DrainEnded)] == ["complete"]
     assert len({receipt.partition for receipt in journal.of(messaging_events.MessageReceived)}) == 3
     assert [event.reason for event in journal.of(messaging_events.MessagingRemoved)] == [""]
+
+
+def make_a_replica_diverge(nats: Fleet) -> None:
+    """Crash a follower after a rejected write, which version 2.9.10 then replays incorrectly."""
+    (host, *_) = load_inventory([nats.inventory]).select("raft")
+
+    async def write() -> None:
+        connection = await connect(f"nats://{host.variables['ansible_host']}")
+        jetstream, only_new = connection.jetstream(), {"Nats-Expected-Last-Subject-Sequence": "0"}
+        await jetstream.publish("raftfleet.a")
+        with pytest.raises(APIError):
+            await jetstream.publish("raftfleet.a", headers=only_new)
+        for number in range(5):
+            await jetstream.publish(f"raftfleet.{number}")
+        await connection.close()
+
+    asyncio.run(write())
+    playbook = nats.write("crash.yml", CRASH_FOLLOWER)
+    output = nats.run("play", playbook, "-i", nats.inventory)
+    assert output.code == 0, output.text
+    asked(nats, "STREAM.PURGE.raftfleet", '{"filter": "raftfleet.*"}')
+
+
+@only_in_soak
+def test_a_diverged_stream_is_reported_and_does_not_block_later_drills(nats: Fleet) -> None:
+    if "v2.9.10" not in on(nats, "n1", "nats-server -v"):
+        pytest.skip("this needs a defect of NATS 2.9.10")
+    config = {**cast("Any", asked(nats, "STREAM.INFO.raftfleet")["config"]), "description": "ours"}
+    asked(nats, "STREAM.UPDATE.raftfleet", json.dumps(config))
+    make_a_replica_diverge(nats)
+    assert "not in agreement" in nats.run("status", "-i", nats.inventory).text
+    output = nats.run("drill", "crash", "-i", nats.inventory, "-e", "victim=follower")
+    assert output.code in {0, 3}, output.text
+    assert "recreated the stream `raftfleet`" in output.text
+    # The drill's own compare-and-swap writes and its crash trigger the defect again.
+    assert "converges" in {finding["check"] for finding in nats.summary()["findings"]}
+    assert "not in agreement" not in nats.run("status", "-i", nats.inventory).text
+    assert asked(nats, "STREAM.INFO.raftfleet")["config"] == config
 
 
 @pytest.mark.parametrize("drill", ["a-remove", pytest.param("d-rolling", marks=only_in_soak)])

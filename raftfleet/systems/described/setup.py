@@ -44,12 +44,20 @@ class DescribedSetup:
             raise _unexpected(result)
         return missing
 
-    def create(self, at: Access, nodes: int, *, timeout: float) -> None:
+    def definition(self, at: Access, *, timeout: float) -> str:
+        """Return the object's configuration for `create`, or "" if the object must not be deleted.
+
+        Raises `AccessError` if the node does not respond.
+        """
+        part = self._part.definition
+        return self._client_for(at).send(part.ask, timeout=timeout).text(part.value) if part else ""
+
+    def create(self, at: Access, nodes: int, *, timeout: float, definition: str = "") -> None:
         """Create the object that drills write to, such as a stream, in a cluster of ``nodes`` nodes.
 
         Raises `AccessError` on failure.
         """
-        self._change(at, self._part.create, {"nodes": nodes}, timeout)
+        self._change(at, self._part.create, {"nodes": nodes, "definition": definition}, timeout)
 
     def remove(self, at: Access, *, timeout: float) -> None:
         """Delete the temporary object that a drill wrote to, such as a stream.
@@ -59,7 +67,7 @@ class DescribedSetup:
         self._change(at, self._part.remove, {}, timeout)
 
     def _change(
-        self, at: Access, part: WriteSection, values: dict[str, int], timeout: float
+        self, at: Access, part: WriteSection, values: dict[str, int | str], timeout: float
     ) -> None:
         result = self._client_for(at).send(part.ask, values, timeout=timeout)
         if not result.holds(part.acknowledged):

@@ -164,3 +164,20 @@ def test_a_server_is_added_by_scaling_the_stream_down_and_up(
     membership.promote(at, node("n3"), timeout=1)
     assert isinstance(at.questions[-1], TcpQuery)
     assert at.questions[-1].send.endswith(f'{{"num_replicas": {requested}}}\r\n')
+
+
+@pytest.mark.parametrize(("messages", "consumers"), [(0, 0), (1, 0), (0, 1)])
+def test_only_an_unused_stream_is_recreated_from_its_configuration(
+    messages: int, consumers: int
+) -> None:
+    setup: Any = system_named("nats").setup
+    config = {"name": "raftfleet", "storage": "memory"}
+    state = {"messages": messages, "consumer_count": consumers}
+    stream = {"name": "raftfleet", "config": config, "state": state}
+    at = saying(node("n1"), json.dumps({"account_details": [{"stream_detail": [stream]}]}))
+    definition = setup.definition(at, timeout=1)
+    assert definition == ("" if messages or consumers else json.dumps(config))
+    at = saying(node("n1"), '"created"')
+    setup.create(at, 3, timeout=1, definition=definition)
+    assert isinstance(at.questions[-1], TcpQuery)
+    assert (definition or '"num_replicas": 3') in at.questions[-1].send

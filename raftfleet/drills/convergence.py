@@ -1,0 +1,28 @@
+"""Checks that a drill leaves its cluster in a state in which the next drill can start."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.journal.agreement import SETTLES
+from raftfleet.journal.cleanup_events import DisagreementRemained
+
+if TYPE_CHECKING:
+    from raftfleet.cluster import Control
+
+__all__ = ["CONVERGES_WITHIN", "record_disagreement"]
+
+CONVERGES_WITHIN: Final = 2 * SETTLES
+"""The seconds after which replicas that still differ count as diverged, rather than as lagging."""
+
+
+def record_disagreement(control: Control) -> None:
+    """Wait for the running nodes to converge after a drill's clean-up, and record it if they do not.
+
+    Nothing is expected of a cluster that has no quorum, or in which a fault is still active.
+    """
+    cluster_state = control.recorder.cluster_state
+    if cluster_state.faults or not cluster_state.live() or control.writes.without_quorum():
+        return
+    if text := control.waits.settled(CONVERGES_WITHIN):
+        control.recorder.record(DisagreementRemained(text=text, timeout=CONVERGES_WITHIN))
