@@ -1,6 +1,7 @@
 # Drill B: start a stopped node. It must recover its data, rejoin as the same member and catch up.
 #
-# If every node is up, the drill first stops a follower.
+# If every node is up, the drill first stops a follower. An externally managed node that is already down is started only with
+# `-e allow_stopped_nodes=true`.
 #
 #   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)

@@ -12,6 +12,7 @@
     - name: Start every node that is down
       raft_start:
         node: "{{ ansible_play_hosts }}"
+        left_down: "{{ nodes_left_down | default(omit) }}"    # set if the start is only a step towards a drill
 
     - name: Report that no leader can be elected yet
       debug:

@@ -12,12 +12,13 @@ from raftfleet.checks.summary_json import series_json
 from raftfleet.clock import SystemClock
 from raftfleet.errors import ExitCode, RaftfleetError, worst
 from raftfleet.report.series import show_run_of_series, show_series
-from raftfleet.session import Session, Step
+from raftfleet.session import Session
 from raftfleet.session.ctrl_c import signals_as_ctrl_c
 from raftfleet.session.exports import write_series_junit
+from raftfleet.session.left_down import nodes_left_down
 from raftfleet.session.messages import warn
 from raftfleet.session.series import begin_series, continue_series, make_runs, read_series
-from raftfleet.shipped import shipped
+from raftfleet.session.shipped_drills import restart_step
 
 from .run_and_show import run_live, show_notices
 
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from raftfleet.checks.series import Series
-    from raftfleet.session import RunOptions, RunResult
+    from raftfleet.session import RunOptions, RunResult, Step
     from raftfleet.session.series import Request
 
     from .output import OutputOptions
@@ -60,8 +61,11 @@ def repeat_and_show(
     codes: list[ExitCode] = []
 
     def run(series: Series) -> RunResult:
-        down = bool(series.runs) and series.runs[-1].left_down
-        first = [Step(shipped("playbooks", "start.yml"))] if down else []
+        first = [
+            restart_step(nodes_left_down(folder / last.judgement.run))
+            for last in series.runs[-1:]
+            if last.left_down
+        ]
         result = run_live(run_options, [*first, *steps], shown)
         codes.append(result.exit_code)
         return result

@@ -27,6 +27,7 @@ from .other_clusters import OtherClusters
 from .quorum_guard import check_fault_allowed, is_too_soon, may_stop
 from .selection import view_of
 from .status_check import describe_no_status, status_errors
+from .stopped_by_others import HOW_TO_PROCEED, describe_stopped_by_others, stopped_by_others
 from .triggers import Triggers
 from .upgrades import Upgrades
 from .waits import Waits, silent_nodes
@@ -227,7 +228,8 @@ class Control:
     def await_steady(self, precheck: Callable[[RaftView], None] | None = None) -> str | None:
         """Wait until the running nodes agree on the leader and the rest of the cluster state.
 
-        Returns None on success, or a message that explains why they do not agree.
+        Returns None on success, or a message that explains why they do not agree. Externally managed
+        nodes also have to be running, unless this run stopped them.
 
         ``precheck`` is an optional check that raises an error if the drill cannot run on this
         cluster. It is called with the cluster state after the wait, and also before the wait if a
@@ -238,6 +240,8 @@ class Control:
             return f"{phrases.NO_NODE_UP}: {', '.join(view.down)} not running"
         if precheck and view.down:
             precheck(view)
+        if others := stopped_by_others(self.nodes, view.down, self.stopped):
+            return f"{describe_stopped_by_others(others)}; {HOW_TO_PROCEED}"
         # Without a quorum of running nodes, no election can complete.
         hopeless = len(view.up) < view.quorum or self._awaits_after_start()
         unsteady = self.waits.agreement(_WITHOUT_QUORUM if hopeless else None)

@@ -15,7 +15,7 @@ from raftfleet.shipped import shipped
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["FULL", "Step", "drills", "full_run", "playbook_of", "steps_of"]
+__all__ = ["FULL", "Step", "drills", "full_run", "playbook_of", "restart_step", "steps_of"]
 
 FULL = "full"
 UPGRADE = "upgrade"
@@ -65,6 +65,15 @@ def playbook_of(name: str) -> Path:
     )
 
 
+def restart_step(left_down: Sequence[str] = ("all",)) -> Step:
+    """Return the playbook that starts the nodes before a drill, although the user did not ask to.
+
+    Externally managed nodes are started only if all the nodes ``left_down`` are still down. The
+    playbook fails if any other such node is down.
+    """
+    return Step(shipped("playbooks", "start.yml"), {"nodes_left_down": list(left_down)})
+
+
 def full_run(rounds: int | None = None) -> list[Step]:
     """Return the playbooks that `raftfleet drill full` runs, in order.
 
@@ -103,7 +112,7 @@ def steps_of(
     if clean:
         steps = [Step(shipped("playbooks", playbook)) for playbook in ("clean.yml", "start.yml")]
     elif FULL in names:
-        steps = [Step(shipped("playbooks", "start.yml"))]
+        steps = [restart_step()]
     for name in names:
         if name == UPGRADE and given.get("then"):
             steps += [

@@ -17,12 +17,12 @@ from raftfleet.record import Record
 from raftfleet.redaction import mask_concealed
 from raftfleet.report import LiveConsole, Terminal
 from raftfleet.report.event_warnings import warning_of
-from raftfleet.session import ExportOptions, Session, Step
+from raftfleet.session import ExportOptions, Session
 from raftfleet.session.applicability import assess
 from raftfleet.session.heal import heal
+from raftfleet.session.left_down import nodes_left_down
 from raftfleet.session.messages import say, warn
-from raftfleet.session.shipped_drills import drills
-from raftfleet.shipped import shipped
+from raftfleet.session.shipped_drills import drills, restart_step
 
 from .objectives import accepted_failures, limits_of
 from .record import ClusterPlan, PlannedDrill
@@ -168,7 +168,13 @@ def warn_of_unusable_clients(run: str, journal: Journal) -> None:
 
 
 class Recover(Record, frozen=True):
-    """A job that undoes the faults of earlier runs and starts the nodes that are down."""
+    """A job that undoes the faults of earlier runs and starts the nodes that are down.
+
+    Externally managed nodes are started only if a drill stopped them. ``last_run`` is the name of
+    the cluster's latest run directory, or "".
+    """
+
+    last_run: str = ""
 
     def run(self, options: RunOptions, context: Context) -> str:
         """Undo remaining faults and start stopped nodes.
@@ -181,8 +187,9 @@ class Recover(Record, frozen=True):
                 heal(session, say if options.verbose else lambda _: None)
                 down = session.control().view.down
             if down:
+                left = nodes_left_down(options.runs / self.last_run) if self.last_run else ()
                 with _unsaved_session(options) as session:
-                    session.run(session.prepare([Step(shipped("playbooks", "start.yml"))]))
+                    session.run(session.prepare([restart_step(left)]))
                 with _unsaved_session(options) as session:
                     _remove_messaging_residue(session)
             with _unsaved_session(options) as session:

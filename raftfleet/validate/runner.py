@@ -141,7 +141,7 @@ class Runner:
             )
         for name, plan in unfinished.items():  # one at a time, because they may share hosts
             if any(drill.attempts for drill in plan.drills):
-                self._on_each({name: Recover()}, replace(self._options, runs=folder))
+                self._on_each({name: _recovery(plan)}, replace(self._options, runs=folder))
         for fresh in self.survey([cluster for cluster in clusters if cluster.name in unfinished]):
             stored = unfinished[fresh.name]
             if fresh.limits != stored.limits and any(drill.attempts for drill in stored.drills):
@@ -171,9 +171,13 @@ class Runner:
 
         def start(cluster: str, drill: str | None) -> None:
             suite = None if drill is None else self._drills[drill]
-            clients = next(plan.messaging for plan in validation.clusters if plan.name == cluster)
-            more = [f"--messaging={','.join(clients)}"] if clients else []
-            job = Recover() if suite is None else Drill(suite, (*argv_of(cluster, suite), *more))
+            plan = next(plan for plan in validation.clusters if plan.name == cluster)
+            more = [f"--messaging={','.join(plan.messaging)}"] if plan.messaging else []
+            job = (
+                _recovery(plan)
+                if suite is None
+                else Drill(suite, (*argv_of(cluster, suite), *more))
+            )
             self._workers.start(cluster, job, options)
 
         state = _Run(
@@ -379,6 +383,11 @@ class _Run:
                 for name, activity in self.running.items()
             },
         )
+
+
+def _recovery(plan: ClusterPlan) -> Recover:
+    runs = (attempt.run for drill in plan.drills for attempt in drill.attempts)
+    return Recover(max(runs, default=""))  # the name of a run begins with its time
 
 
 def _text_of(reply: Finished | Failure) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import signal
+import threading
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
@@ -13,6 +14,8 @@ import pytest
 from raftfleet.errors import SandboxError
 from raftfleet.inventory import load_inventory
 from raftfleet.sandbox.tools import require_systemd
+from raftfleet.session import RunOptions
+from raftfleet.validate.jobs import Context, Recover
 from tests.e2e.client_loop import EtcdMember
 from tests.e2e.conftest import REPOSITORY, SOAK, Fleet, need_hosts, only_in_soak
 from tests.e2e.many_kills import check_many_kills
@@ -155,6 +158,38 @@ FAILOVERS = 20 if SOAK else 8
 @only_in_soak
 def test_failover_times_agree_with_an_independent_client(existing: Fleet) -> None:
     check_many_kills(existing, EtcdMember, FAILOVERS, group="etcd")
+
+
+def recover(fleet: Fleet, last_run: str) -> str:
+    """Run the job with which `validate` restores a cluster after a drill."""
+    options = RunOptions(inventories=(fleet.inventory,), runs=fleet.folder / "runs")
+    return Recover(last_run).run(options, Context(threading.Event(), print))
+
+
+def test_a_node_that_was_stopped_for_maintenance_stays_down(existing: Fleet) -> None:
+    on(existing, "n3", "systemctl stop etcd")
+    try:
+        for drill, code in {"full": 2, "b-rejoin": 6}.items():
+            output = existing.run("drill", drill, "-i", existing.inventory)
+            assert output.code == code, output.text
+            assert "n3 not running, possibly because of maintenance" in output.unwrapped
+        assert recover(existing, "") == "n3 not running"
+        assert on(existing, "n3", "systemctl is-active etcd || true") != "active"
+    finally:
+        on(existing, "n3", "systemctl start etcd")
+
+
+@only_in_soak
+def test_the_nodes_that_a_drill_left_down_are_started_again(existing: Fleet) -> None:
+    output = existing.run("drill", "c-shutdown", "--repeat", "2", "-i", existing.inventory)
+    assert output.code == 0, output.text
+    (last,) = sorted((existing.folder / "runs").glob("*/2*c-shutdown*"))[-1:]
+    assert recover(existing, str(last)) == ""
+    on(existing, "n3", "systemctl stop etcd")
+    assert recover(existing, str(last)) == "n3 not running", "n3 was stopped again by its operator"
+    allow = ("-e", "allow_stopped_nodes=true")
+    output = existing.run("drill", "b-rejoin", *allow, "-i", existing.inventory)
+    assert output.code == 0, output.text
 
 
 def test_an_externally_managed_cluster_is_started_but_never_deployed_or_wiped(

@@ -6,6 +6,11 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.cluster import select
+from raftfleet.cluster.stopped_by_others import (
+    HOW_TO_PROCEED,
+    describe_stopped_by_others,
+    stopped_by_others,
+)
 from raftfleet.errors import TaskError
 from raftfleet.faults import PowerOff
 from raftfleet.playbook.module import Argument, Result, Status
@@ -35,6 +40,9 @@ class RaftStart(RaftModule):
         until: The state to wait for. ``ready`` (the default) means up as defined above,
             ``answering`` that the node responds to status requests, and ``started`` that its
             process exists. Use `raft_wait` afterwards to wait for further conditions.
+        left_down: The nodes that an earlier run left stopped. If it is set, an externally managed
+            node is started only if it is one of them, and all of them are still down. The task
+            fails for any other such node, because it may have been stopped for maintenance.
 
     The result has the key `nodes` (the started nodes). Check mode changes nothing, and reports
     "changed" if a node would be started.
@@ -46,6 +54,7 @@ class RaftStart(RaftModule):
             "node": Argument("raw", default="down"),
             "timeout": Argument("float"),
             "until": Argument(default="ready", choices=("ready", "answering", "started")),
+            "left_down": Argument("raw"),
         }
     )
 
@@ -54,11 +63,18 @@ class RaftStart(RaftModule):
         control = self.checked_control(context)
         view = control.look()
         down = (node for node in select(view, arguments["node"]) if node in view.down)
-        wanted = self.within_limit(down)
+        wanted, refused = self.within_limit(down), []
+        if arguments["left_down"] is not None:
+            left = select(view, arguments["left_down"])
+            untouched = left if set(left) <= set(view.down) else ()
+            refused = stopped_by_others(control.nodes, wanted, untouched)
+            wanted = [node for node in wanted if node not in refused]
         if wanted and not context.check_mode:
             context.progress(f"starting {', '.join(wanted)}")
             PowerOff.restore(control, wanted)
             self._start(control, wanted, arguments["timeout"], arguments["until"])
+        if refused:
+            raise TaskError(describe_stopped_by_others(refused), hint=HOW_TO_PROCEED)
         status = Status.CHANGED if wanted else Status.OK
         return Result(status, values={"nodes": wanted}, acted_on=tuple(wanted))
 

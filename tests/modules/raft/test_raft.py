@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, cast
 
@@ -155,6 +156,29 @@ def run(
         check_mode=check, progress=lambda *_: None, become=become, leave_after=background
     )
     return module.run(given, cast("ModuleContext", context))
+
+
+@pytest.mark.parametrize(
+    ("variables", "down", "left_down", "started"),
+    [
+        ({"raft_service": "db"}, ("n1", "n2", "n3"), ["all"], ("n1", "n2", "n3")),
+        ({"raft_service": "db"}, ("n3",), ["all"], ()),
+        ({"raft_service": "db"}, ("n3",), [], ()),
+        ({"raft_service": "db"}, ("n2", "n3"), ["n2"], ("n2",)),
+        ({"raft_service": "db", "allow_stopped_nodes": "true"}, ("n3",), [], ("n3",)),
+        ({}, ("n3",), ["all"], ("n3",)),
+    ],
+)
+def test_a_restart_spares_external_nodes_that_someone_else_stopped(
+    variables: dict[str, str], down: tuple[str, ...], left_down: list[str], started: tuple[str, ...]
+) -> None:
+    control = Scene(down=down)
+    control.nodes = tuple(
+        cast("Node", SimpleNamespace(name=name, variables=variables)) for name in control.view.nodes
+    )
+    with nullcontext() if started == down else pytest.raises(TaskError, match=r"^n3 not running"):
+        run(control, "raft_start", left_down=left_down)
+    assert control.did == ([("start", *started, None)] if started else [])
 
 
 def test_start_skips_running_nodes() -> None:
