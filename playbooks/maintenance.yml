@@ -3,6 +3,9 @@
 # On etcd, compaction IRREVERSIBLY discards all earlier revisions of every key, including the keys of your application.
 # `raftfleet validate` skips such commands unless you pass `--allow damage-data`. No snapshot file is left behind.
 #
+# A command is skipped if it could fill a node's disk. On a large database, it runs only if the variable
+# `allow_risky_maintenance` is true.
+#
 #   -e discard_history=false    whether to run commands that delete data irreversibly (default: true)
 #   -e operations=defragment    the commands to run, separated by commas (default: all; `--plan` lists them)
 #   -e victim=follower          the nodes that run them: all, leader, follower, any or a node name (default: all)

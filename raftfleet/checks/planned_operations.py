@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
+from raftfleet.analysis.operations import MAINTENANCE, PRECAUTION, SWITCHOVER
 from raftfleet.analysis.spans import overlapping, within
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import describe_group, reaction_of
@@ -68,8 +68,11 @@ def _judge_maintenance(window: DrillFacts) -> Iterator[Finding]:
     for event in window.of(ev.OperationSkipped):
         skipped.setdefault((event.name, event.reason), []).append(event.node)
     for (name, reason), nodes in skipped.items():
-        text = f"`{name}` was skipped on {', '.join(sorted(set(nodes)))}: {reason}"
-        yield Finding(_MAINTENANCE, Severity.NOTE, text)
+        text = f"`{name}` was skipped on {', '.join(sorted(set(nodes)))}"
+        if reason.startswith(PRECAUTION):
+            yield Finding(_MAINTENANCE, Severity.WARNING, f"{text} {reason}")
+        else:
+            yield Finding(_MAINTENANCE, Severity.NOTE, f"{text}: {reason}")
 
 
 def _failure(window: DrillFacts, check: str, operation: Operation, text: str) -> Finding:
@@ -110,6 +113,6 @@ MAINTENANCE_COMPLETES = Check(
 )
 """`maintenance-completes`: no maintenance command may fail or time out.
 
-An election during maintenance is a warning. The check applies to every drill that runs a
-maintenance command.
+An election during maintenance is a warning. So is a command that was skipped as a precaution. The
+check applies to every drill that runs a maintenance command.
 """

@@ -11,6 +11,8 @@ from raftfleet.journal import events as ev
 from raftfleet.journal import no_failover, no_successor
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown, UnsentError
 
+from .maintenance_guard import why_unsafe
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -56,6 +58,10 @@ class Operations:
             return command.why_unavailable(self._cluster.access(node), timeout=_CHECK_TIMEOUT)
         except AccessError:
             return ""
+
+    def why_unsafe(self, operation: MaintenanceOperation, node: str, *, during_fault: bool) -> str:
+        """Return why a maintenance command could harm a node now, or "" if it can run."""
+        return why_unsafe(self._cluster, operation, node, during_fault=during_fault)
 
     def await_successor(self, leader: str) -> None:
         """Wait until another node is eligible to replace a leader. Raise `TaskError` if none is."""

@@ -124,6 +124,11 @@ class Triggers:
         """Whether a drill is running, in which case the nodes are observed continuously."""
         return self.cluster.recorder.cluster_state.drill is not None
 
+    @property
+    def armed(self) -> bool:
+        """Whether a fault is waiting in the background for a node state."""
+        return not all(future.done() for future in self._background)
+
     def arm(
         self, fault: str, condition: str, who: str | Sequence[str], within: float | None
     ) -> Trigger:

@@ -214,8 +214,8 @@ def dry_run(
             first node is leader.
         lacks: The reason why a fault cannot be injected, by (fault kind, node).
         seen: The detailed status of the real nodes, if they were queried.
-        supervised: Whether to read the nodes' systemd or container settings from the hosts.
-            Otherwise no host is contacted.
+        supervised: Whether to read the nodes' systemd or container settings from the hosts, and
+            to ask running nodes for the risks of maintenance. Otherwise no host is contacted.
     """
     system, nodes = session.fleet.system, session.nodes_as_started
     view = view or fresh_view(system, nodes)
@@ -228,6 +228,10 @@ def dry_run(
     )
     if supervised and any(is_supervised(supervisor_of(system, node, "")) for node in nodes):
         _add_supervision(cluster, session.control())
+    if supervised and system.maintenance:
+        control = session.control()
+        if session.fleet.externally_managed or control.recorder.cluster_state.live():
+            cluster.operations.real = control.operations
     for step in steps:
         yield _dry_run_step(session, step, cluster)
 

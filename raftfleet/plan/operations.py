@@ -6,12 +6,15 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from msgspec.structs import replace
 
+from raftfleet.analysis.operations import PRECAUTION
+
 from .waits import USUAL
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from raftfleet.cluster import RaftView
+    from raftfleet.cluster.operations import Operations
     from raftfleet.systems.protocol import MaintenanceOperation, Switchover
 
 __all__ = ["DryRunOperations"]
@@ -40,17 +43,22 @@ class DryRunOperations:
     """Records each switchover and maintenance command of a dry run as a step of the plan.
 
     It has the same interface as `raftfleet.cluster.operations.Operations`. ``warn`` adds a warning
-    to the plan.
+    to the plan. If the attribute ``real`` is set, the nodes are queried for the risks of commands.
     """
 
     def __init__(self, cluster: _Cluster, warn: Callable[[str], None]) -> None:
         self._cluster = cluster
         self._warn = warn
+        self.real: Operations | None = None
 
     def why_unavailable(self, command: Switchover | MaintenanceOperation, node: str) -> str:
         """Return "", because a dry run assumes that every node can run every command."""
         del command, node
         return ""
+
+    def why_unsafe(self, operation: MaintenanceOperation, node: str, *, during_fault: bool) -> str:
+        """Return why a maintenance command could harm a node, or "" if it can run."""
+        return self.real.why_unsafe(operation, node, during_fault=during_fault) if self.real else ""
 
     def await_successor(self, leader: str) -> None:
         """Do nothing, because a dry run assumes that another node can become leader."""
@@ -80,11 +88,13 @@ class DryRunOperations:
         if operation.discards:
             undo = "none: it cannot be undone"
             self._warn(f"`{operation.name}` irreversibly discards {operation.discards}")
-        does = f"run `{operation.name}`, if the node permits and needs it"
+        does = f"run `{operation.name}`, if the node permits and needs it, and if it is safe"
         outage = cluster.reaction if cluster.view.led_by(node) else 0.0
         cluster.note(node, does, timeout, undo, harm=operation.name, outage=outage)
         return ""
 
     def skip(self, operation: MaintenanceOperation, node: str, reason: str) -> None:
         """Record in the dry run's plan that a maintenance command is left out, and why."""
+        if reason.startswith(PRECAUTION):
+            self._warn(f"`{operation.name}` would be skipped on {node} {reason}")
         self._cluster.note(node, f"skip `{operation.name}`: {reason}", usual=0.0)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from raftfleet.analysis.operations import PRECAUTION
 from raftfleet.checks.evidence import NEEDS
 from raftfleet.cluster.operations import why_unsupported
 from raftfleet.drills.declaration import Declaration
@@ -52,10 +53,12 @@ class Applicability(Record, frozen=True):
     """Whether a drill applies to a cluster, and how long it is expected to take there.
 
     ``reason`` explains why the drill does not apply. It is empty if the drill applies.
+    ``precautions`` has a warning for each maintenance command that would be skipped as unsafe.
     """
 
     reason: str = ""
     seconds: float = 0.0
+    precautions: tuple[str, ...] = ()
 
 
 def declarations(playbook: Playbook) -> list[Declaration]:
@@ -90,7 +93,8 @@ def assess(session: Session, drills: Sequence[tuple[Step, Playbook]]) -> Iterato
             yield Applicability(reason)
             continue
         (plan,) = dry_run(session, [step], healthy, unsupported, supervised=True)
-        yield Applicability(_why_incomplete(plan), impact_of(plan.actions).seconds)
+        precautions = tuple(effect for effect in plan.side_effects if PRECAUTION in effect)
+        yield Applicability(_why_incomplete(plan), impact_of(plan.actions).seconds, precautions)
 
 
 def why_fault_inapplicable(control: Control, module: str, requirements: Iterable[str]) -> str:
@@ -195,10 +199,11 @@ def _maintenance(control: Control, *, discarding: bool = False) -> str:
     commands = [each for each in system.maintenance if bool(each.discards) is discarding]
     if not commands and discarding:
         return f"no maintenance command of {system.name} discards history"
-    reasons = []
+    reasons, operations = [], control.operations
     for command in commands or system.maintenance:
         for node in control.cluster.names:
-            if not (reason := control.operations.why_unavailable(command, node)):
+            reason = operations.why_unavailable(command, node)
+            if not (reason := reason or operations.why_unsafe(command, node, during_fault=False)):
                 return ""
             reasons.append(reason)
     return "; ".join(dict.fromkeys(reasons)) or why_unsupported(system, "maintenance")

@@ -117,6 +117,8 @@ class Survey(Record, frozen=True):
         for drill, applicability in zip(plan.drills, assess(session, prepared), strict=True):
             drill.inapplicable = applicability.reason
             drill.seconds = 0.0 if applicability.reason else applicability.seconds + _OVERHEAD
+            for precaution in applicability.precautions:
+                warn(f"cluster {plan.name}: {precaution.removeprefix('warning: ')}")
         session.check_failover([playbook for _, playbook in prepared])
 
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from msgspec.structs import replace
 
+from raftfleet.analysis.operations import PRECAUTION
 from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import MayLose
@@ -114,3 +115,16 @@ def test_a_failed_maintenance_command_fails_and_an_election_is_a_warning() -> No
     story = ended(requested("maintenance").let(1).elect("n2", term=2), problem="disk full")
     journal = story.end().journal()
     assert checks(journal) == checks(journal, Severity.WARNING) == ["maintenance-completes"]
+
+
+@pytest.mark.parametrize(
+    ("reason", "warnings"),
+    [(f"{PRECAUTION}the disk is nearly full", ["maintenance-completes"]), ("no AOF", [])],
+)
+def test_a_command_that_was_skipped_as_a_precaution_is_a_warning(
+    reason: str, warnings: list[str]
+) -> None:
+    story = ended(requested("maintenance", "n2", "maintenance-completes"), "n2")
+    story.record(ev.OperationSkipped(name="defragment", node="n1", reason=reason))
+    journal = story.end().journal()
+    assert (judge(journal).verdict, checks(journal, Severity.WARNING)) == (Verdict.PASS, warnings)

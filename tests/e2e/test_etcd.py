@@ -79,6 +79,39 @@ def test_validate_runs_both_planned_operations_but_does_not_compact(etcd: Fleet)
     assert [event.name for event in read_journal(run.parent).of(OperationSkipped)] == ["compact"]
 
 
+DURING_A_FAULT = """
+- hosts: raft
+  gather_facts: false
+  drill: {id: during, expects: [maintenance-completes], watch: 0}
+  tasks:
+    - raft_kill: {node: follower}
+    - raft_maintenance: {node: leader}
+"""
+
+
+@only_in_soak
+def test_only_a_fixed_release_is_defragmented_during_a_fault(etcd: Fleet) -> None:
+    output = etcd.run("drill", etcd.write("during.yml", DURING_A_FAULT), "-i", etcd.inventory)
+    assert output.code == 0, output.text
+    warning = "as a precaution, because etcd 3.4"
+    warned = any(warning in finding["message"] for finding in etcd.summary()["findings"])
+    assert warned is ("etcd 3.4" in output.text)
+
+
+@only_in_soak
+def test_a_member_with_a_nearly_full_disk_is_not_defragmented(etcd: Fleet) -> None:
+    on_n1 = ("sandbox", "ssh", "--name", etcd.name, "n1")
+    fill = "fallocate -l $(($(df -k --output=avail /opt | tail -1) - 40000))K /opt/filler"
+    assert etcd.run(*on_n1, fill).code == 0
+    try:
+        for words in (("--plan",), ()):
+            output = etcd.run("validate", "--drill", "maintenance", "-i", etcd.inventory, *words)
+            assert output.code == 0, output.text
+            assert "skipped on n1 as a precaution" in output.unwrapped
+    finally:
+        etcd.run(*on_n1, "rm /opt/filler")
+
+
 def test_maintenance_compacts_once_and_then_runs_node_by_node(etcd: Fleet) -> None:
     def oldest_revision_is_kept() -> bool:
         address = sandbox.load(etcd.name).host("n1").address

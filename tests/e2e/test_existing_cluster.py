@@ -162,7 +162,7 @@ def test_failover_times_agree_with_an_independent_client(existing: Fleet) -> Non
 
 def recover(fleet: Fleet, last_run: str) -> str:
     """Run the job with which `validate` restores a cluster after a drill."""
-    options = RunOptions(inventories=(fleet.inventory,), runs=fleet.folder / "runs")
+    options = RunOptions(inventories=(fleet.inventory,), runs=fleet.runs)
     return Recover(last_run).run(options, Context(threading.Event(), print))
 
 
@@ -183,7 +183,7 @@ def test_a_node_that_was_stopped_for_maintenance_stays_down(existing: Fleet) -> 
 def test_the_nodes_that_a_drill_left_down_are_started_again(existing: Fleet) -> None:
     output = existing.run("drill", "c-shutdown", "--repeat", "2", "-i", existing.inventory)
     assert output.code == 0, output.text
-    (last,) = sorted((existing.folder / "runs").glob("*/2*c-shutdown*"))[-1:]
+    (last,) = sorted(existing.runs.glob("*/2*c-shutdown*"))[-1:]
     assert recover(existing, str(last)) == ""
     on(existing, "n3", "systemctl stop etcd")
     assert recover(existing, str(last)) == "n3 not running", "n3 was stopped again by its operator"

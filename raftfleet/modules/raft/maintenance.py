@@ -5,9 +5,11 @@ from __future__ import annotations
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
+from raftfleet.analysis.operations import PRECAUTION
 from raftfleet.cluster import select
 from raftfleet.cluster.operations import why_unsupported
 from raftfleet.errors import TaskError
+from raftfleet.faults import injected
 from raftfleet.playbook.module import Argument
 
 from .base import RaftModule
@@ -24,9 +26,11 @@ __all__ = ["RaftMaintenance"]
 class RaftMaintenance(RaftModule):
     """Run each maintenance command of the product on one running node at a time, the leader last.
 
-    After each command, the task waits until the nodes have caught up. It ends at the first command
-    that fails, and a drill then fails its check `maintenance-completes`. Outside a drill, the task
-    fails. A command that a node cannot run, for example without a permission, is skipped.
+    Before and after each command, the task waits until the nodes have caught up. It ends at the
+    first command that fails, and a drill then fails its check `maintenance-completes`. Outside a
+    drill, the task fails. A command is skipped if a node cannot run it, for example without a
+    permission, or if it could fill the node's disk. A risky command, such as the defragmentation of
+    a large database, is skipped unless the variable `allow_risky_maintenance` is true.
 
     Arguments:
         node: The nodes on which to run the commands (default: all).
@@ -55,12 +59,14 @@ class RaftMaintenance(RaftModule):
             return self.skipped(reason)
         chosen = self._chosen(arguments["operations"])
         nodes = self.within_limit(select(control.look(), arguments["node"]))
+        if lag := control.waits.converged(None, control.view.up):
+            return self.skipped(f"the nodes did not catch up before the first command: {lag}")
         maintained, skipped, problem = [], [], ""
         for operation, node in self._steps(chosen, nodes):
             if operation.discards and not arguments["discard_history"]:
                 reason = f"it discards {operation.discards}, and `discard_history` is false"
             else:
-                reason = control.operations.why_unavailable(operation, node)
+                reason = self._why_skipped(operation, node)
             if reason:
                 control.operations.skip(operation, node, reason)
                 skipped.append(reason)
@@ -83,6 +89,14 @@ class RaftMaintenance(RaftModule):
             return self.skipped(reasons or "no maintenance command applies to the selected nodes")
         maintained = list(dict.fromkeys(maintained))
         return self.operation_result(problem, {"nodes": maintained}, maintained)
+
+    def _why_skipped(self, operation: MaintenanceOperation, node: str) -> str:
+        control = self.control
+        if reason := control.operations.why_unavailable(operation, node):
+            return reason
+        during_fault = bool(control.view.down or injected(control) or control.triggers.armed)
+        reason = control.operations.why_unsafe(operation, node, during_fault=during_fault)
+        return reason and f"{PRECAUTION}{reason}"
 
     def _chosen(self, names: Sequence[str] | None) -> list[MaintenanceOperation]:
         system = self.control.system

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import re
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
@@ -10,12 +11,14 @@ import msgspec
 
 from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import AuthenticationError
+from raftfleet.systems.maintenance import MaintenanceImpact
 from raftfleet.systems.protocol import AccessError, Ack, MaintenanceOperation, Refused, Switchover
 
-from .digest import read_file_size, read_revision
+from .digest import read_file_size, read_revision, read_size
 from .gateway import GatewayError, call
 from .login import USER, post
 from .membership import change_member
+from .status import read_version
 
 if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access, Node, WriteOutcome
@@ -24,6 +27,10 @@ __all__ = ["MAINTENANCE", "MoveLeader"]
 
 _MAX_SNAPSHOT: Final = 40_000_000
 """The largest database, in bytes, whose Base64-encoded snapshot fits into one HTTP response."""
+_LARGE: Final = 100_000_000
+"""The bytes in use above which a defragmentation can block a member for a second or more."""
+_SAFE_DURING_SNAPSHOT: Final = {(3, 4): 38, (3, 5): 23, (3, 6): 5}
+"""The first patch release in which a snapshot during a defragmentation cannot corrupt the data."""
 
 
 def _why_not_root(at: Access, timeout: float) -> str:
@@ -77,9 +84,29 @@ class _Defragment(MaintenanceOperation):
     def why_unavailable(self, at: Access, *, timeout: float) -> str:
         return _why_not_root(at, timeout)
 
+    def impact(self, at: Access, *, timeout: float) -> MaintenanceImpact:
+        size, version = read_size(at, timeout=timeout), read_version(at, timeout=timeout)
+        large = f"a member serves no requests while it copies its data, which exceeds {_LARGE // 10**6} MB"
+        corrupts = f"etcd {version} can corrupt its data if a fault causes a snapshot transfer during a defragmentation"
+        return MaintenanceImpact(
+            writes=size,
+            risk=large if size > _LARGE else "",
+            risk_during_faults="" if _is_safe_during_snapshot(version) else corrupts,
+        )
+
     def run(self, at: Access, *, timeout: float) -> WriteOutcome:
         call(at, "maintenance/defragment", {}, msgspec.Raw, timeout=timeout)
         return Ack()
+
+
+def _is_safe_during_snapshot(version: str) -> bool:
+    match = re.match(r"(\d+)\.(\d+)\.(\d+)", version)
+    if match is None:
+        return False
+    major, minor, patch = map(int, match.groups())
+    if (major, minor) in _SAFE_DURING_SNAPSHOT:
+        return patch >= _SAFE_DURING_SNAPSHOT[major, minor]
+    return (major, minor) > max(_SAFE_DURING_SNAPSHOT)
 
 
 class _Chunk(msgspec.Struct, frozen=True):
