@@ -56,6 +56,7 @@ __all__ = [
     "Discovery",
     "ExitTimes",
     "FastWrites",
+    "LeaderlessWatches",
     "Leadership",
     "Listing",
     "Locks",
@@ -876,6 +877,17 @@ class Watches(Protocol):
         If ``after`` is None, the watch begins after the node's latest revision. Raises
         `AuthenticationError` if the user is not permitted to watch, and otherwise `AccessError`.
         """
+        ...
+
+
+@runtime_checkable
+class LeaderlessWatches(Protocol):
+    """An optional extension of `Watches`, for a product whose watches can outlast the leader."""
+
+    def open_leaderless(
+        self, at: StreamingAccess, prefix: str, after: int | None, *, timeout: float
+    ) -> Subscription:
+        """Like `Watches.open`, but the watch stays open while the node has no leader."""
         ...
 
 

@@ -6,14 +6,12 @@ them in order, exactly once and without gaps, also to a client that reconnects t
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple, Protocol, runtime_checkable
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from .protocol import StreamingAccess
-
-__all__ = ["Change", "LeaderlessWatches", "ResponseStream", "Subscription"]
+__all__ = ["Change", "ResponseStream", "Subscription"]
 
 
 class Change(NamedTuple):
@@ -53,15 +51,4 @@ class Subscription(Protocol):
 
     def close(self) -> None:
         """End the watch. Any thread is allowed to call this, and it wakes a waiting `receive`."""
-        ...
-
-
-@runtime_checkable
-class LeaderlessWatches(Protocol):
-    """An optional extension of `Watches`, for a product whose watches can outlast the leader."""
-
-    def open_leaderless(
-        self, at: StreamingAccess, prefix: str, after: int | None, *, timeout: float
-    ) -> Subscription:
-        """Like `Watches.open`, but the watch stays open while the node has no leader."""
         ...

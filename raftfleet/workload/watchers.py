@@ -16,8 +16,12 @@ from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Role
 from raftfleet.journal.watch_events import Delivery, WatchClosed, WatchOpened, WatchReceived
-from raftfleet.systems.protocol import AccessError, CompactedError, StreamingAccess
-from raftfleet.systems.watches import LeaderlessWatches
+from raftfleet.systems.protocol import (
+    AccessError,
+    CompactedError,
+    LeaderlessWatches,
+    StreamingAccess,
+)
 
 from .load.padding import PaddedSystem
 
