@@ -61,6 +61,8 @@ LIMITS: Final = {
     "max_data_loss": ("what the configuration allows", "The maximum period whose acknowledged writes a failover or a power failure loses (RPO). `0` allows no loss."),
     "accepted_failures": ("", "Known failures that do not fail `raftfleet validate`, as a list of `{drill, reason, expires}` with an optional `check`. See docs/guides/validate.md."),
     "allow_host_reset": ("`false`", "Whether to inject faults into a node that uses a watchdog device, although that resets its host."),
+    "allow_risky_maintenance": ("`false`", "Whether to run a maintenance command on a large database, or during a fault on a release with a known defect. See docs/guides/planned-operations.md."),
+    "allow_stopped_nodes": ("`false`", "Whether drills run although an externally managed node is down, and are allowed to start it."),
 }
 """Limits
 
