@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster.watchdogs import Watchdog
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Inventory
-    from raftfleet.journal import ClusterState
+    from raftfleet.journal import ClusterState, Recorder
     from raftfleet.playbook import Playbook, PlayExtension
     from raftfleet.playbook.module import Module
     from raftfleet.systems.protocol import Node, System
@@ -91,6 +91,7 @@ class Session(Protocol):
 
     inventory: Inventory
     clock: SystemClock
+    recorder: Recorder
 
     @property
     def fleet(self) -> Fleet: ...
@@ -228,10 +229,10 @@ def dry_run(
     )
     if supervised and any(is_supervised(supervisor_of(system, node, "")) for node in nodes):
         _add_supervision(cluster, session.control())
-    if supervised and system.maintenance:
-        control = session.control()
-        if session.fleet.externally_managed or control.recorder.cluster_state.live():
-            cluster.operations.real = control.operations
+    # A plan for nodes that raftfleet deploys also has to work before their hosts exist.
+    is_running = session.fleet.externally_managed or session.recorder.cluster_state.live()
+    if supervised and is_running and system.maintenance:
+        cluster.operations.real = session.control().operations
     for step in steps:
         yield _dry_run_step(session, step, cluster)
 
