@@ -336,6 +336,13 @@ class System(Protocol):
 
     A key inside a variable is written with dots, as in ``toy_config.admin.password``.
     """
+    required_variables: tuple[str, ...] = ()
+    """The variables for which no default is safe, because the quorum guard or a verdict uses them.
+
+    A drill is inconclusive unless the inventory sets them or `own_settings` returns them.
+    """
+    timing_variables: tuple[str, ...] = ()
+    """The variables for timeouts that `discovery` reads. A drill warns if it has to assume them."""
     access_hint: str = ""
     """A sentence for the user on what to check if a running node does not respond to requests."""
     reads_environment: bool = True
@@ -348,6 +355,8 @@ class System(Protocol):
     """The minimum seconds between two status polls of a node, if a poll is costly for the product."""
     says_when_stuck: bool = False
     """Whether `status` can report that a failover is impossible (`GroupStatus.no_failover`)."""
+    stop_needs_quorum: bool = False
+    """Whether a node's graceful shutdown hangs unless the first Raft group has a quorum."""
     stop_signal: str = "TERM"
     """The signal that stops a node gracefully, used unless a stop command is configured."""
     begins: bool = False
@@ -613,6 +622,14 @@ class System(Protocol):
         path from `Deploy.data_paths`.
         """
         return str(self.deploy.data_paths(node)[0]) if self.deploy else ""
+
+    def other_data_folders(self, node: Node) -> Sequence[str]:
+        """Return the node's further data directories, such as one for its write-ahead log.
+
+        Disk faults affect the file systems of all data directories. The default is the remaining
+        paths from `Deploy.data_paths`.
+        """
+        return [str(path) for path in self.deploy.data_paths(node)[1:]] if self.deploy else ()
 
     def data_size(self, at: Access, *, timeout: float) -> int | None:
         """Return the size of the node's data in bytes, or None (the default) if it is unknown.
