@@ -83,6 +83,8 @@ class Described(System):
         self.why_lacking = description.lacks
         templates = " ".join(description.ports.values())
         self.port_variables = tuple(name for name in description.variables if name in templates)
+        self.required_variables = description.settings.required if description.settings else ()
+        self.timing_variables = _discovered_timeouts(description)
         self.access_hint = description.unreachable
         self.stop_signal = description.stop_signal or self.stop_signal
         self.choosers = tuple(store.systems) if (store := description.votes.store) else ()
@@ -225,12 +227,21 @@ class Described(System):
 
     def data_folder(self, node: Node) -> str:
         """Return the node's data directory, or "" if the YAML system description has no `data` key."""
+        return self._data_folders(node)[0]
+
+    def other_data_folders(self, node: Node) -> Sequence[str]:
+        """Return the directories after the first, if `data` evaluates to a list."""
+        return [directory for directory in self._data_folders(node)[1:] if directory]
+
+    def _data_folders(self, node: Node) -> list[str]:
         template = self.description.data
-        directory = str(Scope((settings_of(self.description, node),)).template(template) or "")
-        if directory and not directory.startswith("/"):
-            text = f"{node.name}: in the YAML system description, `data` must be an absolute path, not {directory!r}"
-            raise setting_error(text, mark_of(template))
-        return directory.rstrip("/") or directory
+        value = Scope((settings_of(self.description, node),)).template(template) or ""
+        directories = [str(path or "") for path in (value if isinstance(value, list) else [value])]
+        for directory in directories:
+            if directory and not directory.startswith("/"):
+                text = f"{node.name}: in the YAML system description, `data` must be an absolute path, not {directory!r}"
+                raise setting_error(text, mark_of(template))
+        return [directory.rstrip("/") or directory for directory in directories]
 
     def _number(self, node: Node, key: str, expression: str) -> int | None:
         if not expression:
@@ -442,6 +453,13 @@ class Described(System):
 
     def _leader_for(self, named: str) -> str:
         return self._members.find(named) if named else self._latest.leader
+
+
+def _discovered_timeouts(description: Description) -> tuple[str, ...]:
+    """Return the variables under `discovery` from which the expected failover time is computed."""
+    span = description.timing.failover if description.timing else None
+    templates = " ".join(seconds.template for seconds in span or ())
+    return tuple(name for name in description.discovery.variables if name in templates)
 
 
 def _unreported(status: StatusSection) -> Iterator[str]:

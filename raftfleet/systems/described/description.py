@@ -120,12 +120,14 @@ class SettingsSection(Record, frozen=True):
     """How to read a running node's configuration: the `settings` section of a YAML description.
 
     ``ask`` is the main query, and ``also`` holds additional queries. ``variables`` maps each
-    inventory variable to the expression that extracts its value from the responses.
+    inventory variable to the expression that extracts its value from the responses. ``required``
+    names the variables whose defaults a drill must not assume.
     """
 
     ask: QueryTemplate
     also: Mapping[str, QueryTemplate]
     variables: Mapping[str, str]
+    required: tuple[str, ...] = ()
 
 
 class GroupsSection(Record, frozen=True):

@@ -37,7 +37,7 @@ TOP: Final = {
     "programs": "The names by which `raftfleet init` finds nodes. An entry is the name of a binary or, under an interpreter or JVM, of the script, module, jar file or main class. Words after the name have to appear on the command line, as in `kv server`.",
     "processes": "The node's processes that can outlive each other, supervisor first. Faults target all of them, unless `raft_process` or the `pid` of `raft_commands` selects one.",
     "unreachable": "A sentence that is shown if a running node does not respond, such as which setting enables its API.",
-    "data": "The data directory. The default is the directory of the largest file that the node has open for writing, other than logs.",
+    "data": "The data directory, or a template for a list that begins with it. Disk faults affect the file systems of all listed directories. The default is the directory of the largest file that the node has open for writing, other than logs.",
     "watchdog": "An expression for the watchdog device that a node opens as leader, or none. `config` is the YAML file or directory that is the last argument of the node's command line.",
     "ways": "The connection methods for querying a node, by name.",
     "status": "How to read a node's local view of the cluster. Required.",
@@ -74,7 +74,7 @@ WAY: Final = {
     "mark": "Required with `program`: a query that prints `{{ mark }}` on a line of its own, which marks the end of a response.",
     "user": "With `program`: the Unix user that runs it.",
     "timeout": "With a `program` that is slow to start: the minimum seconds that it is given to respond. The program should then time out its queries by itself.",
-    "error": "With a `program` that keeps running while the node is down: a regular expression for the start of its error messages. Such output counts as no response.",
+    "error": "With `http` or `program`: a regular expression for the start of error messages that reveal nothing about the node's state, such as those of a rate limit, or of a client that keeps running while the node is down. Such output counts as no response.",
     "login": 'With `tcp` or `program`: text that is sent first to every new connection, unless it is empty: `login: "AUTH {{ kv_password }}"`.',
     "denied": "Patterns for responses that deny access, each with a hint: `{^-NOAUTH: set kv_password}`. HTTP 401 and 403 are always recognised.",
     "quotes": "How keys and values are quoted: `sql` (`'it''s'`), `backslash` (`\"it's\"`, with `\\\"`, `\\\\` and `\\n`), `shell`, `json`, `url` or `base64`. With the last two, the `length` of `value` counts bytes. Your own variables are not quoted.",
@@ -166,7 +166,11 @@ QUERY: Final = {
 }
 """`version`, `cluster_id`, `setup.missing`, `setup.definition` and `messaging.NAME.limits`"""
 
-SETTINGS: Final = {"ask": _ASK, "also": "Additional named queries, as in `status`."}
+SETTINGS: Final = {
+    "ask": _ASK,
+    "also": "Additional named queries, as in `status`.",
+    "required": "The variables whose defaults must not be assumed, such as those that `votes` and `may_lose` use. A drill is inconclusive if no node reports one of them and the inventory does not set it.",
+}
 """`settings`
 
 Every other key is one of the description's variables, with an expression for its value:

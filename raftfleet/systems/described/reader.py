@@ -180,7 +180,7 @@ class _Reader:
         kind = kinds[0]
         unsupported = {
             "program": ("until", "greeting", "hosts"),
-            "http": ("until", "login", "greeting", "mark", "user", "hosts", "timeout", "error"),
+            "http": ("until", "login", "greeting", "mark", "user", "hosts", "timeout"),
             "tcp": ("mark", "user", "timeout", "error"),
         }
         for key in unsupported[kind]:
@@ -207,7 +207,8 @@ class _Reader:
             way = ConnectionMethod(
                 name, kind, port, until=until, quotes=quotes, login=login, denied=denied
             )
-            return replace(way, greeting=greeting, hosts=section.word("hosts", self._variables))
+            hosts = section.word("hosts", self._variables)
+            return replace(way, greeting=greeting, hosts=hosts, error=section.pattern("error"))
         if "mark" not in section:
             raise SourceError(
                 f"`{section.where}` is missing `mark`, which raftfleet needs to find the end of each response",
@@ -464,7 +465,14 @@ class _Reader:
         expressions = {
             name: section.expression(name, names) for name in self._variables if name in section
         }
-        return SettingsSection(self._ask(section), also, expressions)
+        required = section.texts("required")
+        if unread := [name for name in required if name not in expressions]:
+            raise section.error(
+                "required",
+                f"lists {unread[0]}, which has no expression under `settings`",
+                "add the expression that reads the variable, or remove it from the list",
+            )
+        return SettingsSection(self._ask(section), also, expressions, required)
 
     def _writes(self) -> WritesSection | ClientSection | None:
         if "writes" not in self._top:
