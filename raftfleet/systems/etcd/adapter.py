@@ -56,6 +56,7 @@ class Etcd(System):
     """The adapter for etcd, which has a single Raft group and identifies nodes by member name."""
 
     name = "etcd"
+    timing_variables = ("etcd_heartbeat_interval", "etcd_election_timeout")
     groups = (GROUP,)
     answers_alone = False
     logs_when_idle = False
@@ -123,6 +124,13 @@ class Etcd(System):
     def cluster_id(self, at: Access, *, timeout: float) -> str:
         """Return the ID of the member's cluster."""
         return read_cluster_id(at, timeout=timeout)
+
+    def other_data_folders(self, node: Node) -> Sequence[str]:
+        """Return the member's `wal-dir`, if it has one."""
+        settings = settings_of(node)
+        wal = settings.variables.environment.get(variable_of("wal-dir"))
+        wal = wal or settings.options.get("wal-dir")
+        return [str(node.home / str(wal))] if wal else ()
 
     def tunable_settings(self, node: Node, version: str) -> Sequence[Setting]:
         """Return the etcd settings that raftfleet gives tuning advice on, such as `pre-vote`.

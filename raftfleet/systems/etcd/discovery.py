@@ -88,7 +88,10 @@ class Discovery:
         variables |= {
             name: int(options[option]) for option, name in _NUMBERS.items() if option in options
         }
-        if kept := {name: options[name] for name in _KEPT if name in options}:
+        kept = {name: options[name] for name in _KEPT if name in options}
+        if wal := options.get("wal-dir"):
+            kept["wal-dir"] = str(PurePosixPath(process.folder, wal))
+        if kept:
             variables[f"{PREFIX}config"] = kept
         return variables
 
