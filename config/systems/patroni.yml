@@ -23,6 +23,10 @@ variables:
   patroni_retry_timeout: 10
   # The replication mode: `asynchronous`, `synchronous` (`synchronous_mode`) or `strict` (also `synchronous_mode_strict`).
   patroni_mode: asynchronous
+  # PostgreSQL's `synchronous_commit`. With `local` or `off`, a commit does not wait for a replica in any replication mode.
+  patroni_synchronous_commit: "on"
+  # PostgreSQL's `wal_writer_delay`, in milliseconds. With `synchronous_commit: off`, a commit reaches the disk within three times that.
+  patroni_wal_writer_delay: 200
   # With failsafe_mode, the primary stays writable during a DCS outage as long as it reaches all other members.
   patroni_failsafe_mode: false
   # The data directory. If it is empty, it is read from PostgreSQL.
@@ -119,6 +123,8 @@ settings:
   ask: {api: /config}
   also:
     folder: {sql: SHOW data_directory;}
+    commit: {sql: SHOW synchronous_commit;}
+    delay: {sql: "SELECT setting FROM pg_settings WHERE name = 'wal_writer_delay';"}
     logs:
       sql: >-
         SELECT CASE current_setting('logging_collector') WHEN 'on' THEN
@@ -132,9 +138,12 @@ settings:
   patroni_maximum_lag_on_failover: json.maximum_lag_on_failover
   patroni_failsafe_mode: json.failsafe_mode | default(false) | bool
   patroni_postgresql_logs: logs.answer
+  # Patroni reads on, true, yes and 1 as true, in any letter case and also in quotes. Version 4 adds the mode `quorum`.
   patroni_mode: >-
-    'asynchronous' if not json.synchronous_mode | default(false)
-    else 'strict' if json.synchronous_mode_strict | default(false) else 'synchronous'
+    'asynchronous' if json.synchronous_mode | default(false) | string | lower not in ['on', 'true', 'yes', '1', 'quorum']
+    else 'strict' if json.synchronous_mode_strict | default(false) | bool else 'synchronous'
+  patroni_synchronous_commit: commit.answer if commit.answer in ['on', 'off', 'local', 'remote_write', 'remote_apply'] else none
+  patroni_wal_writer_delay: delay.answer | int or none
 
 status:
   ask: {api: /primary}             # every node returns its own state; only the lock holder returns 200
@@ -159,8 +168,8 @@ status:
         SELECT CASE
         WHEN pg_is_in_recovery() OR NOT has_function_privilege('pg_read_file(text,bigint,bigint,boolean)', 'execute') THEN 0
         WHEN query_to_xml($$
-        SELECT coalesce(pg_read_file('patroni.dynamic.json', 0, 1000000, true)::json ->> 'synchronous_mode', 'false')
-        IN ('false', 'off') $$, false, false, '')::text LIKE '%true%' THEN 0
+        SELECT lower(coalesce(pg_read_file('patroni.dynamic.json', 0, 1000000, true)::json ->> 'synchronous_mode', ''))
+        NOT IN ('on', 'true', 'yes', '1', 'quorum') $$, false, false, '')::text LIKE '%true%' THEN 0
         WHEN current_setting('synchronous_standby_names') <> '*'
         AND EXISTS (SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum'))
         THEN ceil(extract(epoch FROM pg_conf_load_time()))
@@ -170,7 +179,7 @@ status:
 # A node stays leader as long as it can renew its lock in the DCS, whether or not it reaches the other nodes.
 votes:
   chosen_by: store
-  replicas: 1 if patroni_mode == 'strict' else 0
+  replicas: 1 if patroni_mode == 'strict' and patroni_synchronous_commit not in ['local', 'off', false] else 0
   max_lag: patroni_maximum_lag_on_failover
   failsafe: patroni_failsafe_mode | bool
   # `raftfleet init` finds the DCS in Patroni's configuration file and environment. The script prints SYSTEM
@@ -232,8 +241,14 @@ writes:
     acknowledged: answer == 'DO'
     refused: answer is search('read-only transaction|during recovery')
   may_lose:
-    why: "'replication is asynchronous' if patroni_mode == 'asynchronous' else ''"
+    why: >-                        # YAML reads an unquoted `off` in an inventory as false
+      'replication is asynchronous' if patroni_mode == 'asynchronous'
+      else 'synchronous_commit is ' ~ (patroni_synchronous_commit or 'off') ~ ', so a commit does not wait for a replica'
+      if patroni_synchronous_commit in ['local', 'off', false] else ''
     seconds: "{{ patroni_ttl }}"   # a leader that cannot renew its lock has demoted itself by then
+  may_forget:
+    why: "'synchronous_commit is off, so a commit does not wait for the disk' if patroni_synchronous_commit in ['off', false] else ''"
+    seconds: 3 * patroni_wal_writer_delay / 1000
 
 # Patroni shuts the primary down cleanly before it promotes a replica, so even asynchronous replication loses no write.
 switchover:
@@ -352,6 +367,8 @@ recommendations:
     setting: synchronous_mode
     current: patroni_mode != 'asynchronous'
     when: patroni_mode == 'asynchronous'
+    requires:
+      synchronous_commit is neither local nor off: patroni_synchronous_commit | default('on') not in ['local', 'off', false]
     proposed: "true"
     symptom: {figure: data_loss, over: 0}
     trade_off: every commit waits for a replica, and only that replica can be promoted

@@ -32,7 +32,7 @@ discovery:
     certificate: config['tls-cert-file']
     client_certificate: >-
       config['tls-client-cert-file'] | default(config['tls-cert-file'])
-      if config['tls-auth-clients'] | default('yes') == 'yes' else none
+      if config['tls-auth-clients'] | default('yes') | lower == 'yes' else none
     client_key: config['tls-client-key-file'] | default(config['tls-key-file'])
 
 ways:

@@ -60,12 +60,12 @@ discovery:
     certificate: config['tls-cert-file']
     client_certificate: >-
       config['tls-client-cert-file'] | default(config['tls-cert-file'])
-      if config['tls-auth-clients'] | default('yes') == 'yes' else none
+      if config['tls-auth-clients'] | default('yes') | lower == 'yes' else none
     client_key: config['tls-client-key-file'] | default(config['tls-key-file'])
   unsupported:
     this server is part of a Redis Cluster (`cluster-enabled yes`), which raftfleet does not support:
       when: >-
-        '[cluster]' in arguments or options['cluster-enabled'] | default(config['cluster-enabled']) == 'yes'
+        '[cluster]' in arguments or options['cluster-enabled'] | default(config['cluster-enabled']) | lower == 'yes'
       hint: the system `redis` drills one master with its replicas and Sentinels, but not the shards of a Redis Cluster
 
 ways:

@@ -52,7 +52,7 @@ discovery:
     listener: (listeners | reject('search', '(?<!_)address\s*=\s*"(127\.|localhost)') | list + listeners)[0]
     merged: config.listener.tcp
     address: (listener | regex_findall('(?<!_)address\s*=\s*"(.*)"'))[0] if listener is defined else merged.address
-    plain: listener is search('tls_disable\s*=\s*"?(true|1)') if listener is defined else merged.tls_disable | default(false) | bool
+    plain: listener is search('(?i)tls_disable\s*=\s*"?(true|t|1)\b') if listener is defined else merged.tls_disable | default(false) | string | lower in ['true', 't', '1']
   files: paths + paths | map('regex_replace', '/?$', '/*.hcl', count=1) | list + paths | map('regex_replace', '/?$', '/*.json', count=1) | list
   vault_port: address.rpartition(':')[2] | int or none
   vault_cluster_port: merged.cluster_address.rpartition(':')[2] | int or none
