@@ -19,6 +19,8 @@ variables:
   galera_logs: output
   # The data directory. If it is empty, it is read from the server.
   galera_data_dir: ""
+  # The directories of InnoDB's files, the binary log and the GCache, if they are elsewhere. They are read from the server.
+  galera_other_data_dirs: []
   # The value of `innodb_flush_log_at_trx_commit`.
   galera_flush_log: 1
   # The value of `evs.suspect_timeout` in `wsrep_provider_options`, in seconds.
@@ -32,7 +34,7 @@ variables:
 ports: {client: "{{ galera_port }}", cluster: "{{ galera_cluster_port }}"}
 beside: {ist: "{{ galera_ist_port }}", sst: "{{ galera_sst_port }}"}      # open only during a state transfer
 programs: [mariadbd, mysqld]
-data: "{{ galera_data_dir }}"
+data: "{{ [galera_data_dir] + galera_other_data_dirs }}"
 
 discovery:
   files: >-
@@ -66,10 +68,15 @@ version: {ask: {sql: SELECT VERSION();}, value: answer}
 
 # Variables that the inventory does not set are read from the cluster.
 settings:
+  required: [galera_arbitrators, galera_flush_log]
   ask: {sql: SELECT @@wsrep_provider_options;}
   also:
     folder: {sql: SELECT @@datadir;}
     members: {sql: "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_incoming_addresses');"}
+    paths:
+      sql: >-
+        SELECT CONCAT_WS(';', @@innodb_log_group_home_dir, @@innodb_data_home_dir, @@innodb_undo_directory,
+        REGEXP_REPLACE(@@log_bin_basename, '[^/]*$', ''));
     flush: {sql: SELECT @@innodb_flush_log_at_trx_commit;}
     server: {sql: "SHOW VARIABLES WHERE Variable_name IN ('port', 'log_error', 'wsrep_sst_receive_address');"}
   galera_port: server.fields.port | int or none
@@ -83,6 +90,9 @@ settings:
     [members.fields.wsrep_cluster_size | int - members.fields.wsrep_incoming_addresses.split(',') | select | list | length, 0] | max
   galera_flush_log: flush.answer | int if flush.answer is match('\d$') else none
   galera_data_dir: folder.answer if folder.answer is match('/') else none
+  galera_other_data_dirs: >-
+    (paths.answer.split(';') + answer | regex_findall('gcache.dir = ([^;]*)'))
+    | select('match', '/') | reject('equalto', folder.answer) | unique | list or none
   galera_suspect_timeout: answer.partition('evs.suspect_timeout = ')[2].partition(';')[0] | iso8601_seconds
   galera_keepalive_period: answer.partition('evs.keepalive_period = ')[2].partition(';')[0] | iso8601_seconds
   galera_inactive_check_period: answer.partition('evs.inactive_check_period = ')[2].partition(';')[0] | iso8601_seconds
