@@ -44,6 +44,8 @@ variables:
   rabbitmq_distribution_port: 25672
   # The data directory. If it is empty, it is read from the server.
   rabbitmq_data_dir: ""
+  # The directories of the quorum queues and their write-ahead log, if they are elsewhere. They are read from the server.
+  rabbitmq_other_data_dirs: []
   # The path or glob of the node's log files.
   rabbitmq_logs: /var/log/rabbitmq/*@*.log
   # The value of `raft.adaptive_failure_detector.poll_interval`, in milliseconds.
@@ -51,7 +53,7 @@ variables:
 
 ports: {amqp: "{{ rabbitmq_port }}", distribution: "{{ rabbitmq_distribution_port }}"}
 programs: [beam.smp rabbit boot]
-data: "{{ rabbitmq_data_dir }}"
+data: "{{ [rabbitmq_data_dir] + rabbitmq_other_data_dirs }}"
 
 # rabbitmq-env.conf names its variables with or without RABBITMQ_. The environment takes precedence. Drills use TLS if
 # rabbitmq.conf turns the plain AMQP listener off.
@@ -158,11 +160,13 @@ settings:
       rabbit_json:encode(#{
         ports => maps:from_list([{element(3, L), element(6, L)} || L <- rabbit_networking:node_listeners(node())]),
         data_dir => unicode:characters_to_binary(rabbit:data_dir()),
+        ra_dirs => [unicode:characters_to_binary(Dir) || Key <- [data_dir, wal_data_dir], {ok, Dir} <- [application:get_env(ra, Key)]],
         logs => [unicode:characters_to_binary(File) || File = "/" ++ _ <- rabbit:log_locations()],
         poll_interval => application:get_env(aten, poll_interval, null)}).
   rabbitmq_port: json.ports.amqp | default(json.ports['amqp/ssl'])
   rabbitmq_distribution_port: json.ports.clustering
   rabbitmq_data_dir: json.data_dir | regex_replace('/[^/]*@[^/]*$', '')
+  rabbitmq_other_data_dirs: json.ra_dirs | select('match', '/') | reject('match', json.data_dir | regex_escape) | unique | list or none
   rabbitmq_logs: (json.logs + ['output'])[0] | regex_replace('@[^/]*[.]log$', '@*.log')
   rabbitmq_poll_interval: json.poll_interval
 
