@@ -16,6 +16,8 @@ variables:
   zookeeper_logs: output
   # The data directory.
   zookeeper_data_dir: /var/lib/zookeeper
+  # The value of `dataLogDir`, if it is set.
+  zookeeper_data_log_dir: ""
   # The client program for writes and reads. Debian has it in the package zookeeper-bin.
   zookeeper_client: /usr/lib/zookeeper/bin/cli_mt
   # The user for digest authentication, or empty if none is required.
@@ -32,7 +34,7 @@ variables:
 ports: {client: "{{ zookeeper_client_port }}", election: "{{ zookeeper_election_port }}"}
 beside: {quorum: "{{ zookeeper_quorum_port }}"}      # only the leader listens there
 programs: [org.apache.zookeeper.server.quorum.QuorumPeerMain]
-data: "{{ zookeeper_data_dir }}"
+data: "{{ [zookeeper_data_dir, zookeeper_data_log_dir] }}"
 
 # A server's own entry is `server.ID=HOST:QUORUM_PORT:ELECTION_PORT[:ROLE][;[HOST:]CLIENT_PORT]`, with the ID from `myid`.
 discovery:
@@ -46,6 +48,7 @@ discovery:
   zookeeper_quorum_port: peer_ports[0] | int
   zookeeper_election_port: peer_ports[1] | int
   zookeeper_data_dir: config.dataDir
+  zookeeper_data_log_dir: config.dataLogDir if config.dataLogDir is match('/') else none
   zookeeper_tick_time: config.tickTime | int
   zookeeper_init_limit: config.initLimit | int
   zookeeper_sync_limit: config.syncLimit | int
