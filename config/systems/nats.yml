@@ -118,10 +118,11 @@ setup:
 version: {ask: {monitoring: /varz}, value: json.version}
 
 settings:
+  required: [nats_sync_always]
   ask: {monitoring: /varz}
   nats_connections: json.connections
   nats_sync_interval: json.jetstream.config.sync_interval / 1000000000
-  nats_sync_always: json.jetstream.config.sync_always | default(false)
+  nats_sync_always: json.jetstream.config.sync_always | default(false) if json.jetstream is defined else none
   nats_store_dir: json.jetstream.config.store_dir if json.jetstream.config.store_dir is match('/') else none
 
 # A server that has just started reports itself as leader, with no replicas. The replica list always omits the queried
