@@ -14,6 +14,7 @@ from raftfleet.journal.events import SettingsDiffer
 from raftfleet.systems.protocol import AccessError, UnsentError
 from raftfleet.systems.reported_settings import unreadable_in
 from raftfleet.systems.setting_errors import mark_at, setting_error
+from raftfleet.systems.unread_config import UNREAD_CONFIG
 
 from .concurrently import on_each
 from .start_script import Deployed, describe_differences, differences
@@ -113,6 +114,19 @@ class NodeSettings:
         return tuple(self._silent.get(node.name, node) for node in self.nodes)
 
     @property
+    def unknown(self) -> str:
+        """A message that names the settings that a drill needs but could not read, or ""."""
+        names = ", ".join(
+            f"`{name}`"
+            for name in self._system.required_variables
+            if not all(name in node.variables for node in self.nodes)
+        )
+        return names and (
+            f"cannot read {names} from the nodes, and a default could make the drill unsafe or its "
+            "verdict wrong. Allow raftfleet to read the nodes' settings, or set these variables in the inventory"
+        )
+
+    @property
     def missing_timing_hint(self) -> str:
         """A hint that tells the user how to set the election timeout, or "" if it is known."""
         return missing_timing_hint(self._system, self.nodes[0])
@@ -196,14 +210,35 @@ class NodeSettings:
         fallback = next(
             iter(reported.values()), {}
         )  # assume that silent nodes have the same settings
+        required = {
+            name: settings[name]
+            for settings in reported.values()
+            for name in self._system.required_variables
+            if name in settings
+        }
         self.nodes = tuple(
-            replace(node, variables={**reported.get(node.name, fallback), **node.variables})
+            replace(
+                node, variables={**required, **reported.get(node.name, fallback), **node.variables}
+            )
             for node in self.nodes
         )
         for node in self.nodes:
             self._logs[node.name].node = node
-        if reported and (text := self.missing_timing_hint):
-            yield self._record_warning(text)
+        if reported:
+            texts = (self.unknown, self.missing_timing_hint, self._assumed_timing())
+            yield from map(self._record_warning, filter(None, texts))
+
+    def _assumed_timing(self) -> str:
+        """Return a warning if the expected failover time rests on defaults for an unreadable file."""
+        node = self.nodes[0]
+        path = node.variables.get(UNREAD_CONFIG)
+        names = [name for name in self._system.timing_variables if name not in node.variables]
+        if not (path and names):
+            return ""
+        return (
+            f"{node.name}: cannot read {path}, so the expected failover time assumes the defaults of "
+            f"{', '.join(f'`{name}`' for name in names)}. Set these variables in the inventory"
+        )
 
     def _warn_of_unreadable(self, reported: Mapping[str, Mapping[str, object]]) -> Iterator[str]:
         names: dict[str, list[str]] = {}

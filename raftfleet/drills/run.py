@@ -66,13 +66,16 @@ def run_drill(
     with set_up(control, keep=declaration.keep_data), control.cluster.observing():
         control.inconclusive_reason = ""
         unsteady = control.await_steady(precheck)
+        if not unsteady and control.cluster.settings.unknown:
+            control.cluster.settings.compare_running()  # the nodes may have been starting before
+            control.cluster.describe()
         control.cluster.sample()  # observation coverage is measured from this sample
         control.recorder.record(_started(declaration, control))
         if unsteady:
             _end(control, declaration, f"{phrases.NO_STEADY_STATE}: {unsteady}")
             return
-        if control.inconclusive_reason:
-            _end(control, declaration, control.inconclusive_reason)
+        if reason := control.inconclusive_reason or control.cluster.settings.unknown:
+            _end(control, declaration, reason)
             return
         try:
             with control.cluster.sampling(), control.watch_dcs(), using_api_servers(control):

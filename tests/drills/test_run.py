@@ -67,7 +67,7 @@ class Scene:
             start=self.restart,
             supervision=lambda **_: {},
             restore_dependents=lambda: None,
-            settings=SimpleNamespace(compare=lambda: self.did.append("compare")),
+            settings=SimpleNamespace(compare=lambda: self.did.append("compare"), unknown=""),
             describe=lambda: self.did.append("describe"),
             observing=self.observing,
             sampling=self.sampling,
@@ -177,6 +177,17 @@ def test_a_drill_runs_heals_watches_and_collects_in_this_order() -> None:
     assert ended.aborted == ""
     assert scene.guarded_while_running
     assert not scene.guarded
+
+
+@pytest.mark.parametrize("later", ["", "cannot read `x`"])
+def test_a_drill_runs_only_if_its_required_settings_can_be_read(later: str) -> None:
+    scene = Scene()
+    settings = scene.cluster.settings
+    settings.unknown = "cannot read `x`"
+    settings.compare_running = lambda: setattr(settings, "unknown", later)
+    assert scene.run_drill(DRILL, scene.stops("n2")).aborted == later
+    assert ("tasks" in scene.did) == (not later)
+    assert scene.did.count("describe") == 2
 
 
 def test_a_drill_that_a_task_gave_up_records_why_and_is_healed() -> None:
