@@ -70,6 +70,7 @@ discovery:
 ways:
   api:
     http: api
+    error: (?=.*rate limit quota exceeded)    # status 429, which a healthy node also returns
     denied:
       permission denied: >-
         {{ 'check that `vault_token` is valid' if vault_token else 'set `vault_token` to a token' }} that can write to
@@ -78,6 +79,7 @@ ways:
 version: {ask: {api: /v1/sys/seal-status}, value: json.version}
 
 settings:
+  required: [vault_shamir_threshold]
   ask: {api: /v1/sys/seal-status}
   vault_shamir_threshold: json.t if json.type == 'shamir' and not json.recovery_seal else 0
 

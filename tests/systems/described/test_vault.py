@@ -85,6 +85,12 @@ def test_a_sealed_node_is_not_ready() -> None:
     assert "n2 is not ready, because it is sealed (`vault_unseal_keys` is not" in problem.message
 
 
+def test_a_rate_limited_status_request_has_no_result() -> None:
+    limited = '{"errors":["request path \\"sys/leader\\": rate limit quota exceeded"]}\n'
+    with pytest.raises(AccessError, match="rate limit quota exceeded"):
+        vault().status(saying(node("n1"), limited, 429), timeout=1)
+
+
 def test_key_shares_are_sent_until_the_node_is_unsealed() -> None:
     step = vault().after_start
     assert step
