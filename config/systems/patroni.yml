@@ -278,6 +278,11 @@ switchover:
 maintenance:
   vacuum:                          # the whole database `patroni_database`
     leader_only: true
+    also:
+      size: {sql: SELECT pg_database_size(current_database());}
+    risk: >-
+      none if size.answer is match('[0-9]{1,9}$')
+      else 'the database may hold more than 1 GB, so an unthrottled VACUUM can saturate its disk and delay the replicas'
     ask: {sql: VACUUM;}
     acknowledged: answer is match('VACUUM')
     refused: answer is search('ERROR')

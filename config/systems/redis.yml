@@ -213,6 +213,11 @@ maintenance:
       save: {redis: CONFIG GET save}
       access: {redis: BGSAVE raftfleet-nothing}
       before: {redis: INFO persistence}
+      memory: {redis: INFO memory}
+    disk_space: memory.fields.used_memory       # by default, a server whose save has failed refuses all writes
+    risk: &large_fork >-
+      'the server uses more than 1 GB of memory, so its fork can stall it or exhaust the memory of its host'
+      if memory.fields.used_memory | int > 10 ** 9 else none
     unavailable: >-
       'the server does not permit BGSAVE' if access.answer is match('-NOPERM|-ERR unknown command')
       else 'the server keeps no RDB snapshots (`save` is empty)' if save.answer is not search('save\s+\$[1-9]') else none
@@ -229,6 +234,9 @@ maintenance:
     also:
       access: {redis: "ACL DRYRUN {{ redis_user or 'default' }} BGREWRITEAOF"}
       before: {redis: INFO persistence}
+      memory: {redis: INFO memory}
+    disk_space: memory.fields.used_memory
+    risk: *large_fork
     unavailable: >-
       'the server keeps no append-only file (`appendonly no`)' if before.fields.aof_enabled != '1'
       else 'the server does not permit BGREWRITEAOF'

@@ -519,6 +519,8 @@ class MaintenanceSection(Record, frozen=True):
     operation: OperationSection
     leader_only: bool
     discards: str
+    disk_space: str
+    risk: str
 
 
 class Description(Record, frozen=True):

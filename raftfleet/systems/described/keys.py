@@ -394,6 +394,8 @@ MAINTENANCE: Final = {
     "confirm": "For a command that runs in the background: how to wait for its end.",
     "leader_only": "`true` if the command runs only on the leader. In a system without a leader, it then runs on one node.",
     "discards": "The data that the command deletes irreversibly. `--plan` warns about it, and `validate` runs it only with `--allow damage-data`.",
+    "disk_space": "An expression for the bytes that the command writes to the data directory. The command is skipped on a node that does not have that space. It can use the responses of `also`.",
+    "risk": "An expression for the reason why the command could harm the node, such as a large database. The command then runs only with `allow_risky_maintenance`.",
 }
 """`maintenance.NAME`
 

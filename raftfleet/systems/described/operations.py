@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING, Any, Final
 
+from raftfleet.systems.maintenance import MaintenanceImpact
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown
 
 from .client import Expressions, response_variables
@@ -38,9 +39,12 @@ class _Operation:
         """Evaluate the command's `unavailable` expression: why the node cannot run it, or ""."""
         if not self._part.unavailable:
             return ""
+        return self._expressions(at, timeout).text(self._part.unavailable)
+
+    def _expressions(self, at: Access, timeout: float) -> Expressions:
         client = self._client_for(at)
         responses = self._preliminary(client, time.monotonic() + timeout)
-        return Expressions((responses, client.variables)).text(self._part.unavailable)
+        return Expressions((responses, client.variables))
 
     def _preliminary(self, client: NodeClient, until: float) -> dict[str, Any]:
         return {
@@ -106,6 +110,17 @@ class DescribedMaintenance(_Operation):
         self.name = part.name
         self.leader_only = part.leader_only
         self.discards = part.discards
+        self._disk_space, self._risk = part.disk_space, part.risk
+
+    def impact(self, at: Access, *, timeout: float) -> MaintenanceImpact:
+        """Evaluate the command's `disk_space` and `risk` expressions for a node."""
+        if not (self._disk_space or self._risk):
+            return MaintenanceImpact()
+        expressions = self._expressions(at, timeout)
+        writes, risk = expressions.number(self._disk_space), expressions.text(self._risk)
+        if self._disk_space and writes is None:
+            risk = risk or "the disk space that the command needs is unknown"
+        return MaintenanceImpact(writes or 0, risk)
 
     def run(self, at: Access, *, timeout: float) -> WriteOutcome:
         """Run the maintenance command on a node, and return `Ack` once it has completed."""

@@ -426,12 +426,15 @@ class _Reader:
         return tuple(
             MaintenanceSection(
                 name,
-                self._operation(section, ()),
+                operation,
                 section.switch("leader_only"),
                 str(section.text("discards")),
+                section.expression("disk_space", (*self._known, *operation.also)),
+                section.expression("risk", (*self._known, *operation.also)),
             )
             for name in commands
             for section in [commands.section(name, keys.MAINTENANCE)]
+            for operation in [self._operation(section, ())]
         )
 
     def _operation(self, section: Section, values: Collection[str]) -> OperationSection:

@@ -8,6 +8,7 @@ import pytest
 
 from raftfleet.errors import SourceError
 from raftfleet.systems import Ack, Refused, Unknown, system_named
+from raftfleet.systems.maintenance import AssessedMaintenance
 from raftfleet.systems.queries import ProgramQuery
 from tests.systems.described.examples import STORE, described, node, saying
 
@@ -86,3 +87,24 @@ def test_patroni_needs_credentials_only_if_it_demands_them(status: int, reason: 
     assert switchover
     given = switchover.why_unavailable(saying(node("n1"), "{}", status), timeout=30)
     assert reason in given if reason else not given
+
+
+@pytest.mark.parametrize(
+    ("product", "name", "response", "writes", "risk"),
+    [
+        ("redis", "bgsave", "used_memory:5000000", 5_000_000, ""),
+        ("redis", "bgrewriteaof", "used_memory:2000000000", 2_000_000_000, "more than 1 GB"),
+        ("redis", "bgsave", "-NOPERM", 0, "is unknown"),
+        ("patroni", "vacuum", "8000000", 0, ""),
+        ("patroni", "vacuum", "2000000000", 0, "more than 1 GB"),
+        ("patroni", "vacuum", "ERROR", 0, "more than 1 GB"),
+    ],
+)
+def test_heavy_commands_report_their_impact(
+    product: str, name: str, response: str, writes: int, risk: str
+) -> None:
+    (command,) = (each for each in system_named(product).maintenance if each.name == name)
+    assert isinstance(command, AssessedMaintenance)
+    impact = command.impact(saying(node("n1"), response), timeout=30)
+    assert (impact.writes, bool(impact.risk)) == (writes, bool(risk))
+    assert risk in impact.risk
