@@ -101,7 +101,9 @@ def assert_safe_restart(summary: dict[str, Any]) -> None:
     """Assert that the drill `d-rolling` restarted every node, and that the cluster kept working."""
     violated = {f["check"] for f in summary["findings"] if f["severity"] == "violation"}
     assert not violated & SAFE_RESTART
-    assert summary["drills"][0]["evidence"]["stops"] == len(NODES)
+    evidence = summary["drills"][0]["evidence"]
+    assert evidence["stops"] == evidence["starts"] == len(NODES)
+    assert evidence["acknowledged_after"]
 
 
 @contextmanager
@@ -327,20 +329,26 @@ def test_rabbitmq(tmp_path: Path) -> None:
         assert after.recommended == {}
 
 
+GALERA_WAN = {
+    "evs.keepalive_period": "PT3S",
+    "evs.inactive_timeout": "PT1M",
+    "evs.install_timeout": "PT1M",
+}
+"""The vendor's settings for a WAN, with which no node starts if the suspect timeout is PT5S."""
+
+
 @only_in_soak
-def test_galera(tmp_path: Path) -> None:
-    """With the vendor's keepalive period for a WAN, no node could restart with PT5S."""
+@pytest.mark.parametrize(
+    ("options", "current", "proposed"), [({}, "PT12S", "PT5S"), (GALERA_WAN, "PT30S", "PT9S")]
+)
+def test_galera(tmp_path: Path, options: dict[str, str], current: str, proposed: str) -> None:
     need("galera_new_cluster")
-    wan = {
-        "evs.keepalive_period": "PT3S",
-        "evs.suspect_timeout": "PT30S",
-        "evs.inactive_timeout": "PT1M",
-        "evs.install_timeout": "PT1M",
-    }
-    with shipped_fleet(tmp_path, "galera", mariadb_provider_options=wan) as galera:
+    setting = "evs.suspect_timeout"
+    before, after = (options | {setting: timeout} for timeout in (current, proposed))
+    with shipped_fleet(tmp_path, "galera", mariadb_provider_options=before) as galera:
         slow = Drill(galera, "crash -e victim=n3", once=True)
-        assert slow.recommended == {"evs.suspect_timeout": ("PT30S", "PT9S")}
-        apply_recommendation(galera, mariadb_provider_options=wan | {"evs.suspect_timeout": "PT9S"})
+        assert slow.recommended == {setting: (current, proposed)}
+        apply_recommendation(galera, mariadb_provider_options=after)
         fast = Drill(galera, "crash -e victim=n3", once=True)
         assert fast.outage[1] < slow.outage[0]
         assert fast.recommended == {}
