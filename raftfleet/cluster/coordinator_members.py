@@ -9,6 +9,8 @@ from raftfleet.errors import TaskError
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, majority
 
+from .stopped_by_others import HOW_TO_PROCEED, describe_stopped_by_others, stopped_by_others
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -33,6 +35,9 @@ def stop_store_members(
     """
     store, record = find_store(), control.recorder.record
     view = store.look()
+    if others := stopped_by_others(store.nodes, view.down, store.stopped):
+        reason = describe_stopped_by_others(others)
+        raise TaskError(f"no member of the DCS was stopped: {reason}", hint=HOW_TO_PROCEED)
     members = tuple(sorted(view.leaders_last, key=view.voters.__contains__))[::-1]
     breaks_quorum = len(view.voters) - majority(len(view.voters)) + 1
     count = breaks_quorum if count is None else count

@@ -31,9 +31,12 @@ class Scene:
         self.dependent_nodes = SimpleNamespace(check=lambda _: None)
         self.now = 1.0
         self.interrupted = False
+        self.nodes = [SimpleNamespace(name="e3", variables={"raft_service": "etcd"})]
+        self.down: tuple[str, ...] = ()
+        self.stopped = ()
 
     def look(self) -> SimpleNamespace:
-        return RaftView(("e3", "e1", "e2"), ("raft",), {"raft": "e2"}, ())
+        return RaftView(("e3", "e1", "e2"), ("raft",), {"raft": "e2"}, self.down)
 
     def acquire_lock(self) -> None:
         self.did.append("lock")
@@ -84,6 +87,14 @@ def test_dcs_members_are_always_restarted() -> None:
         stop(scene, None, 60)
     assert scene.did[-2:] == ["start e2 e3", "release"]
     assert len(scene.recorder.journal().of(FaultUndone)) == 1
+
+
+def test_a_member_that_was_stopped_for_maintenance_is_not_started() -> None:
+    scene = Scene()
+    scene.down = ("e3",)
+    with pytest.raises(TaskError, match="e3 not running"):
+        stop(scene, None, 60)
+    assert scene.did == []
 
 
 @pytest.mark.parametrize("count", [0, 4])
