@@ -139,6 +139,14 @@ def test_error_hints_name_the_variable_that_is_in_effect(tmp_path: Path) -> None
     )
 
 
+def test_a_kafka_topic_does_not_inherit_the_retention_of_the_brokers(tmp_path: Path) -> None:
+    variables: Any = {"raft_messaging": {"kafka": {"topic": {"retention.ms": 5}}}}
+    with session_with(tmp_path, raft_system="kafka", **variables) as session:
+        (address,) = session.messaging.selection().workloads[0].addresses.values()
+    expected = {"cleanup.policy": "delete", "retention.bytes": -1, "retention.ms": 5}
+    assert address.target.options["topic"] == expected
+
+
 def test_a_product_with_only_messages_skips_no_task_that_writes(tmp_path: Path) -> None:
     tasks = "[raft_write: {count: 3, kind: register}, raft_read_back: ]"
     drill = tmp_path / "drill.yml"

@@ -85,6 +85,7 @@ class Kafka(System):
                 port=lambda node: read_variables(node).client_port,
                 accepts=lambda node: read_variables(node).is_broker,
                 options=_client_options,
+                variables={"user": "kafka_user", "password": "kafka_password"},
                 default=True,
             )
         }
@@ -247,6 +248,9 @@ def _client_options(node: Node, _nodes: Sequence[Node]) -> dict[str, object]:
     variables = read_variables(node)
     # After a broker hangs, a request and then a consumer's session of 45 s have to time out.
     options: dict[str, object] = {"recovery_timeout": "150s"}
+    # These are Kafka's own defaults. The brokers' `log.*` settings could delete unread messages.
+    week = 7 * 24 * 3600 * 1000
+    options["topic"] = {"cleanup.policy": "delete", "retention.ms": week, "retention.bytes": -1}
     if variables.client_sasl:
         options |= {"user": variables.user, "password": variables.password}
         options["sasl.mechanism"] = variables.client_sasl
