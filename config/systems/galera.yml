@@ -1,6 +1,7 @@
 # MariaDB Galera. Every node accepts writes, so there is no leader. The keys are documented in docs/reference/description-keys.md.
 about: MariaDB Galera
 driver: mysql
+secret_variables: []                # drills log in through the local socket, without a password
 
 variables:
   # The port for SQL clients.

@@ -12,6 +12,7 @@
 #   cluster {permissions: {export: {deny: "$JS.API.DIRECT.GET.raftfleet.>"}}}
 about: NATS JetStream
 driver: nats
+secret_variables: [nats_password, nats_token]
 
 variables:
   # The port for clients.

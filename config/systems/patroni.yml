@@ -1,6 +1,7 @@
 # PostgreSQL managed by Patroni. Each host runs both, and the leader lock is kept in a DCS such as etcd or Consul.
 about: PostgreSQL under Patroni
 driver: postgresql
+secret_variables: [patroni_api_password, postgresql_password]
 
 variables:
   # The port of Patroni's REST API.

@@ -10,6 +10,7 @@
 # they do not report the leader of the metadata store, and their requests for queue leaders hang during a partition.
 about: RabbitMQ with quorum queues
 shared_prefix: true                 # Ansible roles for RabbitMQ name their variables rabbitmq_* too
+secret_variables: [rabbitmq_password, rabbitmq_erlang_cookie]
 
 variables:
   # The user for the drills. RabbitMQ accepts `guest` only from the node's own host. The role creates this user in a new

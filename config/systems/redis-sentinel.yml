@@ -1,5 +1,6 @@
 # Redis Sentinels as a separate cluster, so that a drill of the Redis servers can stop them.
 about: the Sentinels that choose the leader of Redis
+secret_variables: [redis_sentinel_password]
 
 variables:
   # The port of the Sentinels.

@@ -2,6 +2,7 @@
 # docs/reference/description-keys.md.
 about: Redis or Valkey with Sentinel
 driver: redis
+secret_variables: [redis_password, redis_sentinel_password]
 
 # The defaults are those of Redis. All times are in seconds, even if Redis configures them in milliseconds.
 variables:

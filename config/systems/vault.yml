@@ -14,6 +14,7 @@
 about: HashiCorp Vault with integrated storage
 driver: vault
 shared_prefix: true                 # by convention, the secrets in ansible-vault files are named vault_* too
+secret_variables: [vault_token, vault_unseal_keys]
 
 variables:
   # The port of the API.

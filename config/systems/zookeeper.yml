@@ -2,6 +2,7 @@
 # org.apache.zookeeper.server.NIOServerCnxn to WARN.
 about: ZooKeeper
 driver: zookeeper
+secret_variables: [zookeeper_password]
 
 variables:
   # The port for clients.

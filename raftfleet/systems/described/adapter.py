@@ -85,6 +85,7 @@ class Described(System):
         self.port_variables = tuple(name for name in description.variables if name in templates)
         self.required_variables = description.settings.required if description.settings else ()
         self.timing_variables = _discovered_timeouts(description)
+        self.secret_variables = description.secret_variables
         self.access_hint = description.unreachable
         self.stop_signal = description.stop_signal or self.stop_signal
         self.choosers = tuple(store.systems) if (store := description.votes.store) else ()

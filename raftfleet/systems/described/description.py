@@ -574,5 +574,6 @@ class Description(Record, frozen=True):
     switchover: SwitchoverSection | None = None
     maintenance: tuple[MaintenanceSection, ...] = ()
     recommendations: tuple[Rule, ...] = ()
+    secret_variables: tuple[str, ...] = ()
     shared_prefix: bool = False
     """Whether other tools use variables with the system's prefix, so that unknown ones are ignored."""

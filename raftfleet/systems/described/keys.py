@@ -31,6 +31,7 @@ TOP: Final = {
     "about": "A short title for the system.",
     "driver": "The driver that client endpoints use by default, such as `postgresql`. See docs/reference/clients.md.",
     "variables": "The variables that an inventory can set, with their defaults. Their names must start with the system's name and `_`.",
+    "secret_variables": "The variables whose values are masked in all output, such as passwords. It can include variables of the product's role.",
     "shared_prefix": "`true` if other tools use variables with that prefix too. Unknown variables are then ignored instead of rejected as typos.",
     "ports": "The node's ports, by name.",
     "beside": "The ports of companion processes, such as an agent. `lose-store` and `store-outage` partition nodes from the port named `store`.",

@@ -119,6 +119,7 @@ class _Reader:
             membership=self._membership(),
             switchover=self._switchover(),
             maintenance=self._maintenance(),
+            secret_variables=self._secret_variables(),
             shared_prefix=top.switch("shared_prefix"),
         )
 
@@ -155,6 +156,18 @@ class _Reader:
                     hint=f"rename it to {prefix}{name}; the prefix lets raftfleet detect misspelt variables",
                 )
         return variables
+
+    def _secret_variables(self) -> tuple[str, ...]:
+        names = tuple(map(str, self._top.texts("secret_variables")))
+        for name in names:  # a misspelt name would leave the real variable unmasked
+            variable = name.partition(".")[0]
+            if variable.startswith(prefix_of(self._name)) and variable not in self._variables:
+                raise self._top.error(
+                    "secret_variables",
+                    f"lists `{variable}`, which is not in `variables`",
+                    "correct the name, or add the variable to `variables`",
+                )
+        return names
 
     def _read_ports(self, key: str) -> MarkedDict:
         ports = self._top.names(key)

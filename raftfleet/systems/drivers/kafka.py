@@ -15,7 +15,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 from confluent_kafka.admin import AdminClient
 from confluent_kafka.cimpl import NewTopic
 
-from raftfleet.redaction import conceal
+from raftfleet.redaction import conceal, is_secret_name
 from raftfleet.systems.messaging import Confirmed, Guarantees, Message, MessagingClient
 from raftfleet.systems.protocol import AccessError, Refused, Unknown, UnsentError
 
@@ -157,7 +157,7 @@ class KafkaClient(MessagingClient):
         }
         library = {name: str(value) for name, value in derived.items() if value}
         library |= self._as_text(given)
-        conceal(v for name, v in library.items() if name.endswith(("password", "secret", ".pem")))
+        conceal(v for name, v in library.items() if is_secret_name(name))
         if problem := _rejected(tuple(library.items())):
             raise invalid(
                 self.target,

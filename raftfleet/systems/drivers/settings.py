@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 from urllib.parse import parse_qsl, unquote
 
 from raftfleet.errors import UsageError
-from raftfleet.redaction import conceal
+from raftfleet.redaction import conceal, is_secret_name
 from raftfleet.systems.setting_errors import nearest_hint
 
 if TYPE_CHECKING:
@@ -142,7 +142,7 @@ class Settings:
                 hint = nearest_hint(name, known, f"its driver accepts {', '.join(known)}")
                 raise invalid(target, f"there is no option `{name}`", hint)
         self.user, self.password = self.text("user"), self.text("password")
-        conceal(self.text(name) for name in known if name.endswith(("password", "token")))
+        conceal(self.text(name) for name in known if is_secret_name(name))
         implied = schemes[self.scheme] or any(map(self.text, _TLS_FILES))
         self.tls = self._tls_context() if self.flag("tls", default=implied) else None
 
