@@ -1,0 +1,34 @@
+"""The observation period at the end of a drill outlasts slow starts and late outages."""
+
+from __future__ import annotations
+
+import threading
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any
+
+from raftfleet.cluster.drill_writes import DrillWrites
+from raftfleet.cluster.waits import Waits
+from raftfleet.journal.events import NodeReady, WaitBegan, WaitEnded
+from raftfleet.testing.system import FakeSystem
+
+if TYPE_CHECKING:
+    from tests.cluster.bench import Bench
+
+
+def test_it_begins_when_started_nodes_are_up_and_ends_when_writes_resume(bench: Bench) -> None:
+    cluster = bench.cluster(FakeSystem(), bench.nodes(1))
+    counts = iter([10, 20, 20, 20])  # at its start, at its end, and twice during an outage
+    traffic: Any = SimpleNamespace(
+        under_way=True,
+        acknowledged=lambda: {"n1": next(counts, 21)},
+        await_acknowledged=lambda *_: None,
+    )
+    writes = DrillWrites(cluster, Waits(cluster), threading.Event())
+    writes.traffic = traffic
+    with cluster.observing():
+        cluster.launch("n1")
+        writes.observe_for(0)
+    waits = {wait.what: wait for wait in bench.all(WaitBegan)}
+    assert bench.only(NodeReady).seq < waits["delayed effects of the faults"].seq
+    assert next(counts, None) is None
+    assert bench.all(WaitEnded)[-1].met
