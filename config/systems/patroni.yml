@@ -374,7 +374,7 @@ recommendations:
     current: patroni_mode != 'asynchronous'
     when: patroni_mode == 'asynchronous'
     requires:
-      synchronous_commit is neither local nor off: patroni_synchronous_commit | default('on') not in ['local', 'off', false]
+      synchronous_commit is neither local nor off: patroni_synchronous_commit not in ['local', 'off', false]
     proposed: "true"
     symptom: {figure: data_loss, over: 0}
     trade_off: every commit waits for a replica, and only that replica can be promoted

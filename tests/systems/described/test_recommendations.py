@@ -71,6 +71,7 @@ def proposed(
         ("nats", "", NATS),
         ("nats", "2.10.29", {"nats_sync_always": False}),
         ("patroni", "2.1.7", PATRONI | {"patroni_failsafe_mode": False}),
+        ("patroni", "3.0.2", {"patroni_mode": "asynchronous"}),  # synchronous_commit is unknown
         ("redis", "", {"redis_min_replicas": 0}),
         ("redis", "", {"redis_min_replicas": 0, "redis_max_lag": 0}),
         ("rabbitmq", "4.2.5", {"rabbitmq_poll_interval": 1000}),
@@ -99,7 +100,7 @@ def test_nothing_is_proposed_for_good_or_unknown_settings(
         (
             "patroni",
             "3.0.2",
-            PATRONI | {"patroni_mode": "asynchronous"},
+            PATRONI | {"patroni_mode": "asynchronous", "patroni_synchronous_commit": "on"},
             {"synchronous_mode": ("false", "true")},
         ),
         ("redis", "", {"redis_down_after": 30.0}, {"down-after-milliseconds": ("30000", "5000")}),
