@@ -57,7 +57,9 @@ class Kafka(System):
     discards = True
     discards_late = True
     secret_variables = ("kafka_password",)
+    stop_needs_quorum = True
     port_variables = ("kafka_client_port", "kafka_controller_port")
+    timing_variables = tuple(TIMEOUTS.values())
     access_hint = (
         "Kafka closes the connection if the listener requires a SASL login: check `kafka_user`, "
         "`kafka_password`, `kafka_client_sasl` and `kafka_controller_sasl`"
@@ -193,6 +195,10 @@ class Kafka(System):
     def data_folder(self, node: Node) -> str:
         """Return the first directory of the node's `log.dirs`."""
         return read_variables(node).data_dir
+
+    def other_data_folders(self, node: Node) -> Sequence[str]:
+        """Return the further directories of the node's `log.dirs`, and its `metadata.log.dir`."""
+        return read_variables(node).other_data_dirs
 
     def logs_in(self, zone: tzinfo) -> Logs:
         """Return a parser for the logs of a Kafka node whose host is in the time zone ``zone``."""

@@ -56,11 +56,12 @@ class Discovery:
                 "this Kafka broker has no `process.roles`, so it uses ZooKeeper",
                 hint="raftfleet supports only Kafka in KRaft mode",
             )
-        data = settings.get("log.dirs") or settings.get("log.dir") or "/tmp/kafka-logs"  # noqa: S108
+        data, *others = dict.fromkeys(_path(process.folder, path) for path in _data_dirs(settings))
         variables = {
             "raft_node_id": settings.get("node.id") or settings.get("broker.id"),
             "kafka_roles": roles,
-            "kafka_data_dir": _path(process.folder, data.split(",")[0].strip()),
+            "kafka_data_dir": data,
+            "kafka_other_data_dirs": others,
             "kafka_voters": [
                 int(voter)
                 for voter in re.findall(r"(\d+)@", settings.get("controller.quorum.voters", ""))
@@ -80,6 +81,14 @@ def _settings(process: RunningProcess) -> dict[str, str]:
     settings = {key: re.sub(r"\\([:=])", r"\1", value) for key, value in _PROPERTY.findall(text)}
     overrides = re.findall(r"\0--override[\0=]([^=\0]+)=([^\0]*)", "\0".join(process.arguments))
     return settings | dict(overrides)
+
+
+def _data_dirs(settings: Mapping[str, str]) -> list[str]:
+    """Return the directories in which a node stores partitions and the metadata log."""
+    listed = settings.get("log.dirs") or settings.get("log.dir") or "/tmp/kafka-logs"  # noqa: S108
+    partitions = [path.strip() for path in listed.strip(", ").split(",")]
+    metadata = settings.get("metadata.log.dir") or partitions[0]
+    return [*partitions, metadata] if "broker" in settings["process.roles"] else [metadata]
 
 
 def _path(*parts: str) -> str:

@@ -28,6 +28,7 @@ _Roles = Annotated[
 ]
 _Port = Annotated[int, msgspec.Meta(ge=1, le=0xFFFF, description="a port from 1 to 65535")]
 _Ports = Annotated[tuple[_Port, ...], msgspec.Meta(description="a list of ports")]
+_Paths = Annotated[tuple[str, ...], msgspec.Meta(description="a list of directories")]
 _Ids = Annotated[tuple[int, ...], msgspec.Meta(description="a list of node IDs")]
 _Milliseconds = Annotated[int, msgspec.Meta(ge=1, description="a whole number of milliseconds")]
 _Count = Annotated[int, msgspec.Meta(ge=1, description="a positive integer")]
@@ -63,6 +64,7 @@ class Variables(msgspec.Struct, frozen=True):
     user: _Text = ""
     password: _Text = ""
     data_dir: _Text = "/var/lib/kafka"
+    other_data_dirs: _Paths = ()
     logs: _Text = "output"
     session_timeout: _Milliseconds = 9000
     heartbeat_interval: _Milliseconds = 2000

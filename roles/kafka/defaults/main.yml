@@ -45,6 +45,8 @@ kafka_unclean_election: false
 
 # The log: `output` for the output of the process, or the path of server.log.
 kafka_logs: output
+# The further entries of `log.dirs`, and `metadata.log.dir`. Disk faults also affect their file systems.
+kafka_other_data_dirs: []
 # The ports of further listeners, which a network partition also blocks.
 kafka_other_ports: []
 # The lowest replication factor of any existing topic. It is read from the brokers, and used only for recommendations.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -63,6 +63,7 @@ def test_a_combined_node() -> None:
         "kafka_client_port": 9092,
         "kafka_controller_port": 9093,
         "kafka_data_dir": "/opt/kafka/data/one",
+        "kafka_other_data_dirs": ["/data/two"],
         "kafka_logs": "/opt/kafka/logs/server.log",
         "kafka_session_timeout": 18000,
     }
@@ -98,3 +99,17 @@ def test_the_listener_of_applications_is_used_if_it_can_be_read(
 def test_a_broker_that_uses_zookeeper_is_refused() -> None:
     with pytest.raises(UsageError, match="uses ZooKeeper"):
         discovered("broker.id=1\nzookeeper.connect=localhost:2181\n")
+
+
+@pytest.mark.parametrize(
+    ("more", "directories"),
+    [
+        ("metadata.log.dir=/meta", ["/opt/kafka/data/one", "/data/two", "/meta"]),
+        ("metadata.log.dir=/data/two/", ["/opt/kafka/data/one", "/data/two"]),
+        ("metadata.log.dir=/meta\nprocess.roles=controller", ["/meta"]),
+        ("process.roles=controller", ["/opt/kafka/data/one"]),
+    ],
+)
+def test_all_data_directories_are_found(more: str, directories: list[str]) -> None:
+    variables: Mapping[str, Any] = discovered(COMBINED + more)
+    assert [variables["kafka_data_dir"], *variables.get("kafka_other_data_dirs", ())] == directories
