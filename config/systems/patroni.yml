@@ -32,6 +32,8 @@ variables:
   patroni_failsafe_mode: false
   # The data directory. If it is empty, it is read from PostgreSQL.
   patroni_data_dir: ""
+  # The locations of `pg_wal` and of tablespaces, if they are on other file systems. They are read from the server.
+  patroni_other_data_dirs: []
   # PostgreSQL's `unix_socket_directories`, or empty for the default of psql.
   patroni_socket_dir: ""
   # The name or path of the psql binary.
@@ -55,7 +57,7 @@ beside:
   store_peers: "{{ patroni_store_peer_port }}"
 programs: [patroni]
 processes: [patroni, postgres]     # PostgreSQL keeps running if Patroni dies
-data: "{{ patroni_data_dir }}"
+data: "{{ [patroni_data_dir] + patroni_other_data_dirs }}"
 # Unless `watchdog.mode` is off, the leader opens the device if it is permitted to.
 watchdog: >-
   config.watchdog.device | default('/dev/watchdog')
@@ -121,11 +123,17 @@ cluster_id:
 
 # Variables that the inventory does not set are read from the cluster.
 settings:
+  required: [patroni_mode, patroni_synchronous_commit, patroni_ttl, patroni_failsafe_mode]
   ask: {api: /config}
   also:
     folder: {sql: SHOW data_directory;}
     commit: {sql: SHOW synchronous_commit;}
     delay: {sql: "SELECT setting FROM pg_settings WHERE name = 'wal_writer_delay';"}
+    links:                         # SQL cannot resolve the link pg_wal, so psql runs a shell command
+      sql: |-
+        SHOW data_directory \gset
+        \setenv DATA :data_directory
+        \! for link in "$DATA"/pg_wal "$DATA"/pg_tblspc/*; do [ ! -d "$link" ] || [ "$(stat -Lc %d "$link")" = "$(stat -Lc %d "$DATA")" ] || readlink -f "$link"; done
     logs:
       sql: >-
         SELECT CASE current_setting('logging_collector') WHEN 'on' THEN
@@ -133,14 +141,16 @@ settings:
         || current_setting('log_directory') || '/' || regexp_replace(current_setting('log_filename'), '%[A-Za-z]', '*', 'g')
         ELSE 'output' END;
   patroni_data_dir: folder.answer if folder.answer is match('/') else none
-  patroni_ttl: json.ttl | default(30)
+  patroni_other_data_dirs: links.answer.splitlines() | select('match', '/') | list or none
+  patroni_ttl: json.ttl | default(30) if status == 200 else none
   patroni_loop_wait: json.loop_wait
   patroni_retry_timeout: json.retry_timeout
   patroni_maximum_lag_on_failover: json.maximum_lag_on_failover
-  patroni_failsafe_mode: json.failsafe_mode | default(false) | bool
+  patroni_failsafe_mode: json.failsafe_mode | default(false) | bool if status == 200 else none
   patroni_postgresql_logs: logs.answer
   # Patroni reads on, true, yes and 1 as true, in any letter case and also in quotes. Version 4 adds the mode `quorum`.
   patroni_mode: >-
+    none if status != 200 else
     'asynchronous' if json.synchronous_mode | default(false) | string | lower not in ['on', 'true', 'yes', '1', 'quorum']
     else 'strict' if json.synchronous_mode_strict | default(false) | bool else 'synchronous'
   patroni_synchronous_commit: commit.answer if commit.answer in ['on', 'off', 'local', 'remote_write', 'remote_apply'] else none
