@@ -99,6 +99,7 @@ version: {ask: {redis: INFO server}, value: fields.valkey_version | default(fiel
 
 # Variables that the inventory does not set are read from the servers and Sentinels.
 settings:
+  required: [redis_min_replicas, redis_max_lag, redis_appendfsync]
   ask: {redis: CONFIG GET min-replicas-*}
   also:
     sentinel: {sentinel: "SENTINEL MASTER {{ redis_sentinel_name }}\r\nINFO sentinel\r\nPING"}
