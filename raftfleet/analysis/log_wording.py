@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-__all__ = ["describes_error", "names_root_cause", "reports_lost_connection"]
+__all__ = ["describes_error", "names_root_cause", "reports_failure", "reports_lost_connection"]
 
 _ROOT_CAUSE: Final = re.compile(
     r"noauth|wrongpass|noperm|unauthori[sz]ed|auth\w* (?:failed|failure|required|violation|error)"
@@ -17,7 +17,7 @@ _ROOT_CAUSE: Final = re.compile(
     r"|out ?of ?memory|address already in use|corrupt|mismatch|\bpanic|assertion",
     re.IGNORECASE,
 )
-_ERROR: Final = re.compile(
+_FAILURE: Final = re.compile(
     r"\b(?:error|fail(?:ed|ure|s)?|fatal|cannot|can't|could not|unable to|abort(?:ed|ing)"
     r"|unexpected|invalid|refused|denied)\b",
     re.IGNORECASE,
@@ -34,9 +34,14 @@ def names_root_cause(message: str) -> bool:
     return _ROOT_CAUSE.search(message) is not None
 
 
+def reports_failure(message: str) -> bool:
+    """Return whether a message states that an operation failed."""
+    return _FAILURE.search(message) is not None
+
+
 def describes_error(message: str) -> bool:
     """Return whether a message is worded like an error. Some products log errors at any level."""
-    return _ERROR.search(message) is not None or names_root_cause(message)
+    return reports_failure(message) or names_root_cause(message)
 
 
 def reports_lost_connection(message: str) -> bool:

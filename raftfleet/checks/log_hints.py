@@ -8,7 +8,11 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from raftfleet.analysis.log_lines import fault_periods
-from raftfleet.analysis.log_wording import names_root_cause, reports_lost_connection
+from raftfleet.analysis.log_wording import (
+    names_root_cause,
+    reports_failure,
+    reports_lost_connection,
+)
 
 from .finding import Finding, Severity
 from .logs_clean import LOGS_CLEAN, about_lines
@@ -33,7 +37,8 @@ def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Findi
     """Yield warnings that quote the node log lines most likely to explain a drill's violations.
 
     The most relevant lines come first, and the first finding has `Finding.explains` set. If
-    ``findings`` contains no violation, only lines about a full disk are quoted.
+    ``findings`` contains gaps but no violation, only lines that name a root cause are quoted. If it
+    contains neither, only lines about a full disk are quoted.
     """
     violations = [
         finding
@@ -41,6 +46,11 @@ def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Findi
         if finding.severity is Severity.VIOLATION and finding.check != LOGS_CLEAN.name
     ]
     candidates = _unusual(window, violations)
+    passes = not violations and not any(finding.severity is Severity.GAP for finding in findings)
+    if passes:
+        candidates = [lines for lines in candidates if lines.report_full_disk]
+    elif not violations:
+        candidates = [lines for lines in candidates if names_root_cause(lines.example)]
     if LOGS_CLEAN.name in window.drill.forbids:  # `logs-clean` has reported the unexpected lines
         candidates = [lines for lines in candidates if not lines.unexpected]
     scored = [(_relevance(window, lines, violations), lines) for lines in candidates]
@@ -51,7 +61,7 @@ def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Findi
             kinds.setdefault(lines.kind, lines)
     for rank, lines in enumerate(islice(kinds.values(), _MOST)):
         finding = about_lines(window, lines, Severity.WARNING)
-        yield replace(finding, explains=rank == 0 and bool(violations))
+        yield replace(finding, explains=rank == 0 and not passes)
 
 
 def _unusual(window: DrillFacts, violations: Sequence[Finding]) -> list[LogLines]:
@@ -74,9 +84,10 @@ def _relevance(window: DrillFacts, lines: LogLines, violations: Sequence[Finding
         return _FULL_DISK
     closeness, root_cause = _closeness(lines, violations), names_root_cause(lines.example)
     ongoing = lines.count > 1 and lines.bursts[-1].last >= window.end - _ONGOING
-    if not violations or not (closeness or root_cause or ongoing):
+    if not (closeness or root_cause or ongoing):
         return 0
-    score = 2 * closeness + 3 * root_cause + 2 * ongoing + (lines.tally.level == "ERROR")
+    severe = lines.tally.level == "ERROR" or reports_failure(lines.example)
+    score = 2 * closeness + 3 * root_cause + 2 * ongoing + severe
     expected_effect = reports_lost_connection(lines.example) and not root_cause
     return max(1, score - 3 * expected_effect)
 

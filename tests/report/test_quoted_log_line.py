@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.checks import Verdict, judge
+from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.report.markdown import markdown
 from raftfleet.report.terminal import Terminal
 from raftfleet.report.verdict_screen import show_verdict_screen
@@ -51,6 +51,15 @@ def test_the_cause_outranks_the_usual_effects_of_a_fault(message: str, level: st
     assert message in text
 
 
+def test_the_line_that_reports_the_failure_outranks_an_earlier_remark() -> None:
+    story = Story().running().drill("exits-graceful").let(30).stop("n3", took=3)
+    story.lines("n2", "(Non critical) Master does not understand REPLCONF: -NOAUTH", level="INFO")
+    (text,) = quoted(
+        story.lines("n2", NOAUTH, level="DEBUG", first=0.1, last=0.1).let(1).end().journal()
+    )
+    assert NOAUTH in text
+
+
 def test_a_line_that_the_healthy_cluster_also_logged_is_not_the_cause() -> None:
     (text,) = quoted(failed_with(NOAUTH, "DEBUG", before_too=True))
     assert "NOAUTH" not in text
@@ -62,6 +71,16 @@ def test_a_drill_that_passes_quotes_nothing() -> None:
     (drill,) = judge(story.end().journal()).drills
     assert drill.verdict is Verdict.PASS
     assert not any("NOAUTH" in finding.message for finding in drill.findings)
+
+
+def test_an_inconclusive_drill_quotes_only_a_line_that_names_a_root_cause() -> None:
+    story = Story().running().drill("logs-clean").let(20).stop("n3")
+    story.lines("n2", NOAUTH, level="DEBUG").lines("n1", "odd", level="ERROR", last=5, count=9)
+    (drill,) = judge(story.let(1).start("n3").let(4).end(missing=["n3"]).journal()).drills
+    assert drill.verdict is Verdict.INCONCLUSIVE
+    (warning,) = drill.of(Severity.WARNING)
+    assert warning.explains
+    assert NOAUTH in warning.message
 
 
 def test_the_line_follows_the_failure_in_the_verdict_and_in_validate() -> None:
