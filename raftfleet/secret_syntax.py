@@ -25,7 +25,7 @@ __all__ = [
 SECRET_WORDS: Final = (
     r"passw(?:or)?d|passphrase|requirepass|sshpass|masterauth|secret|token|credential|cookie|"  # noqa: S105
     r"authorization|ssl[_.]key[_.]pem|"
-    r"(?:private|api|access|signing|encryption|ssh|unseal|keystore)[_.-]?key"
+    r"(?:private|secret|api|access|signing|encryption|ssh|unseal|keystore)[_.-]?key"
 )
 """A regular expression for the words that mark a name as secret, also at the end of a longer word."""
 
@@ -38,7 +38,7 @@ _NAME: Final = re.compile(
 # Matches names that only describe a secret, such as its file, its lifetime or whether to use one.
 _NO_SECRET: Final = re.compile(
     r"(?:file|path|dir|folder|name|length|size|ttl|(?<!secret.)id|url|type|variable|timeout|second|"
-    r"hour|day|bit|[_.-]ms)s?$|(?:cert|client|enable|use)[_.-]?auth$|^(?:update|getent)_",
+    r"hour|day|bit|[_.-]ms)s?$|(?:cert|client|enable|use)[_.-]?auth$|^update_password$|^getent_",
     re.IGNORECASE,
 )
 # Matches the end of a name that could be secret, in lower case. It makes searching a log fast.

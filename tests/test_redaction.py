@@ -43,6 +43,8 @@ if TYPE_CHECKING:
         "PGPASSWORD=CANARY psql",
         "MYSQL_PWD='a CANARY' mysql",
         "tool --password CANARY",
+        "SECRETKEY=CANARY tool",
+        "update_token=CANARY",
         "tool --api-key=CANARY",
         "sh -c 'tool --password='\"'\"'a CANARY'\"'\"''",
         "CREATE USER bob IDENTIFIED BY 'CANARY'",
