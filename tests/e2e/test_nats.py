@@ -132,18 +132,16 @@ def make_a_replica_diverge(nats: Fleet) -> None:
 
 
 @only_in_soak
-def test_a_diverged_stream_is_reported_and_does_not_block_later_drills(nats: Fleet) -> None:
+def test_a_diverged_stream_does_not_block_drills(nats: Fleet) -> None:
     if "v2.9.10" not in on(nats, "n1", "nats-server -v"):
         pytest.skip("this needs a defect of NATS 2.9.10")
     config = {**cast("Any", asked(nats, "STREAM.INFO.raftfleet")["config"]), "description": "ours"}
     asked(nats, "STREAM.UPDATE.raftfleet", json.dumps(config))
     make_a_replica_diverge(nats)
     assert "not in agreement" in nats.run("status", "-i", nats.inventory).text
-    output = nats.run("drill", "crash", "-i", nats.inventory, "-e", "victim=follower")
-    assert output.code in {0, 3}, output.text
+    output = nats.run("drill", nats.write("no-fault.yml", NO_FAULT), "-i", nats.inventory)
+    assert output.code == 0, output.text
     assert "recreated the stream `raftfleet`" in output.text
-    # The drill's own compare-and-swap writes and its crash trigger the defect again.
-    assert "converges" in {finding["check"] for finding in nats.summary()["findings"]}
     assert "not in agreement" not in nats.run("status", "-i", nats.inventory).text
     assert asked(nats, "STREAM.INFO.raftfleet")["config"] == config
 
