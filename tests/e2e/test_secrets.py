@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+import json
 from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.errors import ExitCode
+from raftfleet.redaction import HIDDEN
+from tests.canaries import canaries, declared, leaks, nested
 from tests.requirements import need
+
+from .conftest import only_in_soak
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -94,3 +100,55 @@ def test_the_process_table_check_detects_a_secret_in_an_argument(
     output = fleet.run("play", play, "-i", fleet.inventory, "-v", "--runs", tmp_path / "runs")
     assert output.code == 0, output.text
     assert '"stdout": "0"' not in output.text
+
+
+# Prints the secrets in a task and in a log line that is too long to quote. The line also has a
+# password that is in no variable.
+DRILL = """
+- hosts: raft
+  gather_facts: false
+  drill: {id: secrets, expects: [leader-moves, writes-survive], evidence: {stops: 1}, watch: 0}
+  tasks:
+    - command: "echo {{ printed }}"
+    - shell: >-
+        echo "$(date -u +%Y-%m-%dT%H:%M:%S.%6NZ)  WARN toy: leader {{ 'x' * 280 }} {{ printed }}
+        ssl.key.password = Canary$((4 + 5))xUnknown" >> "$(ls /opt/robustmq/logs/server.*.log | tail -n 1)"
+    - {raft_stop: {node: leader}, register: stopped}
+    - raft_wait: {for: failover, node: "{{ stopped.node }}"}
+    - raft_start: {node: "{{ stopped.node }}"}
+"""
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        ("drill", "secrets.yml", "--repeat", "1"),
+        pytest.param(("validate", "--drill", "secrets.yml"), marks=only_in_soak),
+    ],
+    ids=["series", "validation"],
+)
+def test_no_file_of_a_drill_contains_a_secret_variable(
+    cluster: Fleet, tmp_path: Path, command: tuple[str, ...]
+) -> None:
+    # The running simulator would reject another admin password.
+    values = canaries(name for name in declared() if not name.startswith("robustmq_"))
+    printed = " ".join(f"{{{{ {name} }}}}" for name in values)
+    cluster.write("secrets.yml", DRILL.replace("{{ printed }}", printed))
+    variables = nested(values) | {
+        "a_password": "leader",
+        "b_password": "n1",
+        "c_password": "refused",
+    }
+    words = [word for pair in variables.items() for word in ("-e", json.dumps(dict([pair])))]
+    runs, metrics = tmp_path / "runs", tmp_path / "metrics"
+    metrics.mkdir()
+    words += ["--runs", str(runs), "--textfile-dir", str(metrics), "-vv"]
+    output = cluster.run(*command, "-i", cluster.inventory, *words)
+    assert output.code in {ExitCode.PASSED, ExitCode.INCONCLUSIVE}, output.text
+    assert leaks(output.text, runs, metrics, cluster.folder / ".raftfleet") == []
+    logs = "".join(path.read_text() for path in runs.rglob("logs/n1/**/*.log"))
+    assert "WARN toy: leader xxx" in logs
+    assert f"ssl.key.password = {HIDDEN}" in logs
+    exported = "".join(path.read_text() for path in metrics.glob("*.prom"))
+    assert 'drill="secrets"' in exported
+    assert "***" not in exported
