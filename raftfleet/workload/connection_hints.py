@@ -55,6 +55,9 @@ _HINTS: Final = {
     r"access to .* refused|authorization failed|permissions? (violation|denied)|NOPERM": (
         "The user is missing a permission: grant it, or set `{user}` to another user"
     ),
+    r"access denied for user": (  # MariaDB reports a missing TLS connection in the same way
+        "The server rejected the login: set `{user}` and `{password}`, and `{ca_file}` if the account requires TLS"
+    ),
     r"ACCESS_REFUSED|authenticat|authoriz|access denied|password|NOAUTH": (
         "The server rejected the login: set `{user}` and `{password}`"
     ),
