@@ -151,7 +151,7 @@ class HostShell(Record, frozen=True):
     @property
     def user(self) -> str | None:
         """The `become` user of the scripts on this host. None is the login user."""
-        return self.become or user_with_sudo(self.host, self.node.variables)
+        return self.become or user_with_sudo(self.node.variables)
 
     def ask(
         self,

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from raftfleet.errors import UnreachableError
 from raftfleet.record import Record
 from raftfleet.transport.protocol import Command, Exited
-from raftfleet.transport.sudo import ROOT_IF_PASSWORD
+from raftfleet.transport.sudo import ROOT_IF_PERMITTED
 
 from .deployed_node import DeployedNode
 from .host_shell import Reply, host_script, plain
@@ -83,7 +83,7 @@ def running_nodes(transport: Transport, programs: Collection[str]) -> tuple[Runn
     nodes = _running_nodes(transport, programs, None)
     if any(node.place.startswith(_IN_CONTAINER) for node in nodes):
         # The script can inspect root's containers only if it runs as root or sudo needs no password.
-        as_root = _running_nodes(transport, programs, ROOT_IF_PASSWORD)
+        as_root = _running_nodes(transport, programs, ROOT_IF_PERMITTED)
         if sum(not node.place for node in as_root) > sum(not node.place for node in nodes):
             return tuple(
                 replace(node, variables={**node.variables, "ansible_become": True})

@@ -12,7 +12,7 @@ has_own_machine() {
 fault_check() {
   now
   if [ "$boot" = "$controller" ]; then echo "missing a machine of its own: raftfleet runs on it, too"
-  elif [ "$(id -u)" != 0 ]; then echo "missing root privileges, which are needed for a reset: log in as root"
+  elif [ "$(id -u)" != 0 ]; then echo "missing root privileges, which are needed for a reset: log in as root, or set ansible_become and let sudo permit all commands"
   elif ! has_own_machine; then echo "missing a machine of its own: it is a container"
   elif ! [ -w /proc/sysrq-trigger ]; then echo "missing /proc/sysrq-trigger, which is needed for a reset"
   elif [ -z "$unit" ] || ! systemctl is-enabled --quiet -- "$unit"; then

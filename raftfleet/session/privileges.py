@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import UnreachableError
 from raftfleet.transport import Command
-from raftfleet.transport.sudo import ROOT_IF_PASSWORD
+from raftfleet.transport.sudo import ROOT_IF_PERMITTED
 
 from .messages import say
 
@@ -56,7 +56,7 @@ def privileges_missing_for(
     missing = all_missing_privileges(control, skip_unreachable=True)
     if names := _nodes_with_root_scripts(control):
         say(
-            f"note: on {', '.join(names)}, sudo does not work without a password, so raftfleet's "
+            f"note: on {', '.join(names)}, sudo permits all commands, so raftfleet's "
             "scripts run as root (see docs/concepts/security.md)"
         )
     return [privilege for privilege in missing if privilege.use in uses]
@@ -65,13 +65,13 @@ def privileges_missing_for(
 def _nodes_with_root_scripts(control: Control) -> list[str]:
     """Return the nodes on whose hosts raftfleet runs whole scripts as root through sudo.
 
-    That happens for externally managed nodes if sudo needs a password. Without a password, only
+    That happens for externally managed nodes if sudo permits all commands. Otherwise only
     individual commands use sudo.
     """
 
     def runs_as_root(name: str) -> bool:
         shell = control.cluster.process(name).shell
-        if shell.user == ROOT_IF_PASSWORD:
+        if shell.user == ROOT_IF_PERMITTED:
             with suppress(UnreachableError):
                 command = Command('[ -n "$SUDO_USER" ]', become=shell.user)
                 return shell.transport.run(command, timeout=_TIMEOUT).ok

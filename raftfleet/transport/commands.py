@@ -21,7 +21,7 @@ from raftfleet.transport.retry import CONNECTION_HINT
 from raftfleet.transport.running_command import BytesFeed, ConnectionLostError, PrefixedFeed
 from raftfleet.transport.stream import CommandStream
 from raftfleet.transport.sudo import (
-    ROOT_IF_PASSWORD,
+    ROOT_IF_PERMITTED,
     SUDO_PASSWORD_HINT,
     SudoDialogue,
     needs_password_for_all,
@@ -41,6 +41,7 @@ _NO_PASSWORD = Password()
 _LIST_SUDO_RULES = Command(
     '[ "$(id -u)" = 0 ] || LC_ALL=C sudo -k -n -l 2>&1', label="list the sudo rules"
 )
+_TRY_SUDO = Command("true", become="root", label="test sudo")
 
 
 class CommandTransport(abc.ABC):
@@ -58,7 +59,7 @@ class CommandTransport(abc.ABC):
         self._host = host
         self._sudo_password = sudo_password
         self._sudo = SudoDialogue(host, place or host, user, sudo_password)
-        self._sudo_needs_password: bool | None = None
+        self._sudo_permits_all: bool | None = None
         self._active: set[Running | CommandStream] = set()
         self._active_lock = threading.Lock()
 
@@ -89,34 +90,42 @@ class CommandTransport(abc.ABC):
     def _prepared(self, command: Command, timeout: float) -> Command:
         """Return a copy of a command with sudo set up and with no secrets in its arguments.
 
-        The special `become` value `ROOT_IF_PASSWORD` is replaced by "root" if sudo requires a
-        password and the user supplied one. Otherwise it is replaced by None (no sudo). A command
+        The special `become` value `ROOT_IF_PERMITTED` is replaced by "root" if sudo permits
+        all commands. Otherwise it is replaced by None (no sudo). A command
         that uses sudo is set up to answer the password prompt. Secrets are sent on stdin.
         """
-        if command.become == ROOT_IF_PASSWORD:
-            as_root = self._sudo_password and self._asks_password(timeout)
-            command = replace(command, become="root" if as_root else None)
+        if command.become == ROOT_IF_PERMITTED:
+            if self._sudo_permits_all is None:
+                self._sudo_permits_all = self._permits_all(timeout)
+            command = replace(command, become="root" if self._sudo_permits_all else None)
         if command.become is not None and self._sudo_password:
             command = replace(command, sudo=self._sudo)
         return shell.without_secrets_in_arguments(command)
 
-    def _asks_password(self, timeout: float) -> bool:
-        """Return whether sudo on the host requires a password, by running `sudo -l` without one."""
-        if self._sudo_needs_password is None:
-            listing = self.run(_LIST_SUDO_RULES, timeout=timeout)
-            if not isinstance(listing, Exited):
-                raise UnreachableError(
-                    f"{self._host} does not answer: `sudo -l`, which checks whether sudo needs a password, did not finish",
-                    hint="run `sudo -l` on the host to see whether it hangs, for example on a DNS "
-                    "or LDAP lookup",
-                )
-            # sudo lists the rules without a password only if one of them has NOPASSWD.
-            self._sudo_needs_password = (
-                needs_password_for_all(listing.out)
-                if listing.ok
-                else re.search("(password|authentication) is required", listing.out) is not None
+    def _permits_all(self, timeout: float) -> bool:
+        """Return whether sudo runs any command as root, with the supplied password if it needs one."""
+        listing = self._ask_sudo(_LIST_SUDO_RULES, timeout)
+        # sudo lists the rules without a password only if one of them has NOPASSWD.
+        if not listing.ok:
+            asks = re.search("(password|authentication) is required", listing.out)
+            return bool(asks and self._sudo_password)
+        needs_password = needs_password_for_all(listing.out)
+        if needs_password is not False:
+            return bool(needs_password and self._sudo_password)
+        try:  # a rule for all commands can still exclude shells
+            return self._ask_sudo(_TRY_SUDO, timeout).ok
+        except TaskError:
+            return False
+
+    def _ask_sudo(self, command: Command, timeout: float) -> Exited:
+        outcome = self.run(command, timeout=timeout)
+        if not isinstance(outcome, Exited):
+            raise UnreachableError(
+                f"{self._host} does not answer: the check of the login user's sudo rules did not finish",
+                hint="run `sudo -l` on the host to see whether it hangs, for example on a DNS "
+                "or LDAP lookup",
             )
-        return self._sudo_needs_password
+        return outcome
 
     def _start(self, command: Command, feed: Feed | None, out: Sink, deadline: Deadline) -> Running:
         """Start a command on the host, and answer any sudo password prompt before sending its stdin."""

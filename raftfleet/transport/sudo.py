@@ -17,11 +17,11 @@ if TYPE_CHECKING:
     from raftfleet.clock import Deadline
     from raftfleet.transport.running_command import Running
 
-__all__ = ["ROOT_IF_PASSWORD", "SUDO_PASSWORD_HINT", "SudoDialogue", "needs_password_for_all"]
+__all__ = ["ROOT_IF_PERMITTED", "SUDO_PASSWORD_HINT", "SudoDialogue", "needs_password_for_all"]
 
-ROOT_IF_PASSWORD: Final = "root, if sudo needs a password"  # noqa: S105 - a user, not a password
-"""A value for `Command.become`. It means root on hosts where the login user's general sudo rule
-needs a password, and the login user on all other hosts."""
+ROOT_IF_PERMITTED: Final = "root, if sudo permits all commands"
+"""A value for `Command.become`. It means root on hosts where sudo runs any command for the login
+user, with the supplied password or without one. On all other hosts it means the login user."""
 SUDO_PASSWORD_HINT: Final = (
     "pass `-K` or `--become-password-file`, or set `ansible_become_password`"  # noqa: S105
 )
@@ -81,12 +81,12 @@ class SudoDialogue:
         )
 
 
-def needs_password_for_all(listing: str) -> bool:
+def needs_password_for_all(listing: str) -> bool | None:
     """Return whether a user needs a password to run arbitrary commands as root with sudo.
 
-    ``listing`` is the output of `sudo -l`. The result is False if no rule permits all commands.
+    ``listing`` is the output of `sudo -l`. The result is None if no rule permits all commands.
     """
-    needs = False
+    needs = None
     for line in listing.splitlines():
         run_as, _, commands = line.strip().partition(") ")
         free = False

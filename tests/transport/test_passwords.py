@@ -13,7 +13,7 @@ from raftfleet.cli import run
 from raftfleet.errors import AuthenticationError, TaskError
 from raftfleet.transport import Command, SshOptions, TimedOut, make_transport
 from raftfleet.transport.passwords import Password
-from raftfleet.transport.sudo import ROOT_IF_PASSWORD
+from raftfleet.transport.sudo import ROOT_IF_PERMITTED
 from tests.requirements import need
 from tests.transport.lab import concurrently
 from tests.transport.test_odd_hosts import TIMEOUT, Odd, host, odd  # noqa: F401 - fixtures
@@ -157,20 +157,23 @@ def test_a_command_that_sudo_does_not_permit_is_no_wrong_password(odd: Odd) -> N
 
 
 @pytest.mark.parametrize(
-    ("rule", "as_root"),
+    ("rule", "password", "as_root"),
     [
-        ("ALL=(ALL) ALL", True),
-        ("ALL=(ALL:ALL) ALL, NOPASSWD: /usr/bin/true", True),
-        ("ALL=(ALL) NOPASSWD: ALL", False),
-        ("ALL=(root) NOPASSWD: /usr/bin/true", False),
+        ("ALL=(ALL) ALL", PASSWORD, True),
+        ("ALL=(ALL:ALL) ALL, NOPASSWD: /usr/bin/true", PASSWORD, True),
+        ("ALL=(ALL:ALL) ALL, NOPASSWD: /usr/bin/true", "", False),
+        ("ALL=(ALL) NOPASSWD: ALL", "", True),
+        ("ALL=(ALL) NOPASSWD: ALL, !/bin/sh, !/usr/bin/sh, !/usr/bin/env", "", False),
+        ("ALL=(postgres) NOPASSWD: ALL", "", False),
+        ("ALL=(root) NOPASSWD: /usr/bin/true", PASSWORD, False),
     ],
 )
-def test_scripts_run_as_root_only_if_sudo_needs_the_password(
-    odd: Odd, rule: str, as_root: bool
+def test_scripts_run_as_root_only_if_sudo_permits_all_commands(
+    odd: Odd, rule: str, password: str, as_root: bool
 ) -> None:
     name = account(odd, rule)
-    transport = connection(odd, name, sudo=PASSWORD)
-    outcome = transport.run(Command("id -un", become=ROOT_IF_PASSWORD), timeout=TIMEOUT)
+    transport = connection(odd, name, sudo=password)
+    outcome = transport.run(Command("id -un", become=ROOT_IF_PERMITTED), timeout=TIMEOUT)
     assert outcome.out.strip() == ("root" if as_root else name)
 
 

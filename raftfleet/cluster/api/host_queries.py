@@ -17,6 +17,7 @@ from raftfleet.cluster.supervisors.external_container import ExternalContainer, 
 from raftfleet.errors import UsageError
 from raftfleet.journal.values import Port
 from raftfleet.systems.queries import HttpQuery, ProgramQuery, Query, TcpQuery
+from raftfleet.transport.passwords import SUDO_PASSWORD_VARIABLES, password_from
 
 from .helper_session import HelperSession
 from .streams import HelperTunnel
@@ -112,7 +113,9 @@ class HostQueries:
         if not isinstance(question, ProgramQuery) or not self._variables.get(_CONTAINER):
             return question
         program = program_inside(self._variables, question.program, question.user)
-        user = user_with_sudo(self._transport.host, self._variables)
+        # Without a password, the program's own `sudo -n` is sufficient.
+        password = password_from(self._transport.host, self._variables, SUDO_PASSWORD_VARIABLES)
+        user = user_with_sudo(self._variables) if password else None
         return replace(question, program=program, user=user or "")
 
     def _helper(self, questions: Sequence[Query]) -> HelperSession:

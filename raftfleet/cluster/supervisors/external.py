@@ -10,8 +10,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.record import Record
-from raftfleet.transport.passwords import SUDO_PASSWORD_VARIABLES, password_from
-from raftfleet.transport.sudo import ROOT_IF_PASSWORD
+from raftfleet.transport.sudo import ROOT_IF_PERMITTED
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -52,15 +51,14 @@ def by_sudo(variables: Mapping[str, object]) -> bool:
     return bool(as_boolean(become))
 
 
-def user_with_sudo(host: str, variables: Mapping[str, object]) -> str | None:
+def user_with_sudo(variables: Mapping[str, object]) -> str | None:
     """Return the `become` user for a script that needs root for some of its commands.
 
-    Normally the result is None: the script runs as the login user and calls `sudo -n` itself. If
-    sudo needs a password, the whole script runs as root instead. The host can then undo a fault
-    without the controller, and without storing the password.
+    If sudo permits all commands, the whole script runs as root. All faults are then available, and
+    the host can undo them without the controller and without storing a password. Otherwise the
+    script runs as the login user and calls `sudo -n` itself.
     """
-    has_password = password_from(host, variables, SUDO_PASSWORD_VARIABLES)
-    return ROOT_IF_PASSWORD if has_password and by_sudo(variables) else None
+    return ROOT_IF_PERMITTED if by_sudo(variables) else None
 
 
 class ExternalSupervisor:
@@ -68,7 +66,7 @@ class ExternalSupervisor:
 
     The node's setup is never changed. raftfleet's scripts run as the login user. Only individual
     commands run through sudo (``ansible_become``), so that a sudoers file can list them.
-    `cluster/privileges.py` checks that they are permitted. If sudo needs a password, the scripts
+    `cluster/privileges.py` checks that they are permitted. If sudo permits all commands, the scripts
     run as root instead.
 
     Attributes:
