@@ -63,7 +63,7 @@ def test_a_file_means_the_same_however_it_was_saved(tmp_path: Path, name: str, w
         ("raftfleet.toml", "max_outage = “40s”\n", "a left double quotation mark"),
         ("raftfleet.toml", "```toml\nmax_outage = 40\n```\n", "1:1: invalid TOML: this line is a Markdown"),
         ("logs.yml", "- name: a\n  judge: PROBLEM\n", "did you mean problem?"),
-        ("logs.yml", "- name: a\n  judge: note\n  message: no\u00a0peer\n", "3:12: `message` contains a no-break space"),
+        ("logs.yml", "- name: a\n  judge: note\n  message: no\u00a0peer\n", "3:12: a log rule's `message` contains a no-break space"),
         ("serve.yml", "drills: [{drill: a, name: 每晚, every: 6h}]\n", "letters (A to Z)"),
         ("state.json", "", "it is empty"),
         ("state.json", '{"format": "Zürich"}', "not UTF-8 text"),

@@ -51,7 +51,7 @@ RAFT: dict[str, dict[str, Argument]] = {
     "raft_install": {},
     "raft_config": {},
     "raft_unit": {},
-    "raft_start": {"node": Argument("raw")},
+    "raft_start": {"node": Argument("raw"), "left_down": Argument("raw")},
     "raft_stop": {
         "node": Argument("raw"),
         "signal": Argument(choices=("INT", "TERM")),
