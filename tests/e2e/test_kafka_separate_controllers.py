@@ -22,3 +22,6 @@ def test_controllers_and_brokers_fail_over_independently(tmp_path: Path) -> None
             assert output.code == 0, output.text
             moved = {failover["group"] == "controller" for failover in fleet.summary()["failovers"]}
             assert moved == {is_controller}
+        output = fleet.run("down", "-i", fleet.inventory)
+        assert output.code == 0, output.text
+        assert "killed" not in output.text

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 from raftfleet.cluster import select
 from raftfleet.errors import PrerequisiteError, UnreachableError
 from raftfleet.faults import Stop, inject
+from raftfleet.faults.stop_quorum import stop_together, voters_to_stop_together
 from raftfleet.journal import phrases
 from raftfleet.playbook.module import Argument, Result, Status
 
@@ -32,6 +33,10 @@ class RaftStop(HostWideModule):
 
     Outside a drill, an unreachable host does not prevent the nodes on other hosts from being
     stopped. The task then ends as unreachable if a target node is on that host.
+
+    A Kafka node needs the controller quorum to shut down. If the task ends that quorum outside a
+    drill, it stops the voters last and concurrently. A voter that is still waiting for the quorum
+    after ``grace`` seconds is killed.
 
     Arguments:
         node: The target nodes (required). Nodes that are already down are skipped.
@@ -86,7 +91,9 @@ class RaftStop(HostWideModule):
             arguments["grace"],
         )  # `raft_kill` has no signal
         alive = []
-        for node in tuple(wanted) if not context.check_mode else ():
+        stopping = [] if context.check_mode else list(wanted)
+        together = voters_to_stop_together(control, view, stopping) if signal != "KILL" else []
+        for node in (node for node in stopping if node not in together):
             context.progress(f"stopping {node}")
             try:
                 with_all = arguments.get("control_plane", False)
@@ -101,6 +108,12 @@ class RaftStop(HostWideModule):
                 if not wanted:
                     values = {"node": node, "nodes": [], "groups": [], "exited": False}
                     return Result(Status.SKIPPED, error.message, values=values)
+        stuck, killed = stop_together(control, together, signal, grace, context.progress)
+        alive += stuck
+        notes = {
+            f"still alive {grace:g} s after SIG{signal}": alive,
+            "killed, because a graceful shutdown needs a quorum": killed,
+        }
         if lost := [error for node, error in silent.items() if node in chosen]:
             gone = [] if context.check_mode else [node for node in wanted if node not in alive]
             done = f"{', '.join(gone)} stopped; " if gone else ""
@@ -115,7 +128,7 @@ class RaftStop(HostWideModule):
         }
         return Result(
             Status.CHANGED if wanted else Status.OK,
-            msg=f"still alive {grace:g} s after SIG{signal}: {', '.join(alive)}" if alive else "",
+            msg="; ".join(f"{note}: {', '.join(nodes)}" for note, nodes in notes.items() if nodes),
             values=values,
             acted_on=tuple(wanted),
             timed_out=bool(alive),

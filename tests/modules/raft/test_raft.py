@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from contextlib import nullcontext
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, cast
@@ -13,6 +14,7 @@ from raftfleet.cluster import Ending, RaftView, Stopped
 from raftfleet.cluster.other_clusters import OtherClusters
 from raftfleet.cluster.topology import Topology
 from raftfleet.errors import TaskError, UnreachableError
+from raftfleet.journal.values import GroupStatus
 from raftfleet.modules.raft import raft_modules
 from raftfleet.playbook.module import Status
 
@@ -56,7 +58,7 @@ class Scene:
         self.did: list[object] = []
         self.missing = missing
         writes = SimpleNamespace(kinds=("register", "create"))
-        self.system = SimpleNamespace(writes=writes, membership=None)
+        self.system = SimpleNamespace(writes=writes, membership=None, stop_needs_quorum=False)
         self.traffic: object = SimpleNamespace(budget=SimpleNamespace(room=100))
         self.acknowledged = 7
         self.other_clusters = OtherClusters(cast("Control", self), topology=lambda: Topology(()))
@@ -201,6 +203,42 @@ def test_stop_stops_leaders_last_and_skips_stopped_nodes() -> None:
         "groups": ["offset_0"],
         "exited": True,
     }
+
+
+def needing_a_quorum(*, serves: bool = True) -> Any:
+    """Return a cluster like Kafka's, in which n2 is a learner and n3 exits only if it is killed."""
+    control: Any = Scene()
+    control.view = replace(control.view, learners=("n2",), quorum=2)
+    control.in_drill, control.system.stop_needs_quorum = False, True
+    status = GroupStatus(not_ready=None if serves else "its port is closed")
+    control.system.status = lambda *_, **__: {"controller": status}
+    control.cluster.access = str
+    both_voters = threading.Barrier(2, timeout=30)
+
+    def stop(name: str, signal: str, *_: object, **__: object) -> Stopped:
+        control.did.append((name, signal))
+        if name != "n2" and signal != "KILL" and not control.in_drill:
+            both_voters.wait()
+        return Stopped(name, Ending.ALIVE if (name, signal) == ("n3", "INT") else Ending.EXITED)
+
+    control.cluster.stop = stop
+    return control
+
+
+def test_voters_that_need_a_quorum_to_exit_are_stopped_last_and_concurrently() -> None:
+    control = needing_a_quorum()
+    result = run(control, "raft_stop", node="all")
+    assert (control.did[0], control.did[3:]) == (("n2", "INT"), [("n3", "KILL")])
+    assert result.msg == "killed, because a graceful shutdown needs a quorum: n3"
+    assert result.values["exited"]
+
+
+@pytest.mark.parametrize("in_drill", [False, True], ids=["closing-its-data", "in-a-drill"])
+def test_a_slow_node_is_not_killed(*, in_drill: bool) -> None:
+    control = needing_a_quorum(serves=in_drill)
+    control.in_drill = in_drill
+    assert not run(control, "raft_stop", node="all").values["exited"]
+    assert ("n3", "KILL") not in control.did
 
 
 def test_stop_continues_when_one_host_is_dead() -> None:
