@@ -112,7 +112,8 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
             for answer in answers
             for line in _lines(answer, most=passed if answer.verdict is Verdict.PASS else other)
         ]
-        if len(above) <= room - _LOOK_AT:
+        # A quoted log line must not shorten the failure that it explains.
+        if len(above) <= room - _LOOK_AT - 2 * bool(quoted):
             break
     room -= len(above)
     table = _table(summary.drills, room - _LOOK_AT) if several else []
