@@ -39,8 +39,8 @@ class DeployedNode(Record, frozen=True):
         return self.state.name
 
     @property
-    def cluster(self) -> str:
-        """The name of the node's cluster in that inventory."""
+    def group(self) -> str:
+        """The node's inventory group in that inventory."""
         return self.state.parent.name
 
     @property

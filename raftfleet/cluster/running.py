@@ -65,11 +65,10 @@ class RunningNode(Record, frozen=True):
 
     def is_deployed_as(self, host: Host) -> bool:
         """Return whether ``host`` is the inventory entry with which raftfleet deployed the node."""
-        cluster = host.variables.get("raft_cluster")
         return bool(
             self.deployed
             and self.deployed.name == host.name
-            and self.deployed.cluster in ([cluster] if cluster else host.groups)
+            and self.deployed.group in host.groups
             and not is_externally_managed(host.variables)
         )
 
@@ -160,8 +159,7 @@ def _deployed(pid: str, program: str, reply: Reply) -> RunningNode | None:
         parent = plain(b64decode(line).decode("utf-8", "replace").replace("\0", "\n")).splitlines()
         node = DeployedNode.under(parent)
         if node and its_pid == pid and user in {reply.last("login"), "root"}:
-            # The same cluster name makes both inventories use the same cluster lock.
-            variables = {ExternalCommands.variable: node.commands, "raft_cluster": node.cluster}
+            variables = {ExternalCommands.variable: node.commands}
             become = {} if user == reply.last("login") else {"ansible_become": True}
             return RunningNode(program, node.name, {**variables, **become}, "", deployed=node)
     return None

@@ -102,6 +102,3 @@ def test_a_node_that_raftfleet_deployed_is_started_only_as_its_own_user(
     parent = f"sh\0{state}/waiter\0run\0{state}\x003\0/opt/db/console\0/opt/db/start.sh\0"
     nodes = found("process 7 ZGI= db", f"waiter 7 {owner} {b64encode(parent.encode()).decode()}")
     assert {name: node.get("ansible_become") for name, node in nodes.items()} == expected
-    assert [node.get("raft_cluster") for node in nodes.values()] == [
-        "shop" if "n2" in expected else None
-    ]

@@ -51,7 +51,6 @@ def test_a_power_loss_works_and_the_original_inventory_still_controls_the_nodes(
 ) -> None:
     output = deployed.run("drill", "power-loss", "-i", "found.yml")
     assert output.code == 0, output.text
-    assert deployed.summary()["cluster"] == "shop"
     assert deployed.run("down", "-i", deployed.inventory).code == 0
     assert [on(deployed, host, ETCD).strip() for host in HOSTS] == ["0"] * 3
 
