@@ -87,13 +87,15 @@ class Scene:
         """Patch `HostShell` so that no command after a fault's chosen step is sent."""
         run = HostShell._run
 
-        def held(shell: HostShell, script: str, words: Any, variables: Any, *more: Any) -> Any:
+        def held(
+            shell: HostShell, script: str, words: Any, variables: Any, *more: Any, **options: Any
+        ) -> Any:
             kind = variables.get("fault", "stop-").rpartition("-")[0]
             asked = variables.get("act") if script == "fault.sh" else script.removesuffix(".sh")
             when, _, step = self.steps.get((shell.node.name, kind), "").partition(" ")
             if asked == step and when == "during":
                 self.all_there.wait()
-            done = run(shell, script, words, variables, *more)
+            done = run(shell, script, words, variables, *more, **options)
             if asked == step:
                 if when == "after":
                     self.all_there.wait()

@@ -44,7 +44,7 @@ PLAY = """
     - debug:
         msg: "{{ {'changed': [made, new, other, gone, name] | map(attribute='results')
                  | map('map', attribute='changed') | map('list') | list,
-               'seen': seen.stdout_lines, 'refused': refused.msg,
+               'seen': seen.stdout_lines, 'has_password': seen.stdout_lines[2] == hashed, 'refused': refused.msg,
                'bash': ansible_facts.packages.bash[0].source} | to_json }}"
 """
 
@@ -62,6 +62,7 @@ def test_account_modules_are_idempotent(fleet: Fleet) -> None:
     )
     report = json.loads(report) if isinstance(report, str) else report
     assert report["changed"] == [[True, False]] * 5
-    assert report["seen"] == ["kay", "/srv/kay", "$6$salt$hash"]
+    assert report["seen"] == ["kay", "/srv/kay", "********"]
+    assert report["has_password"]
     assert "Group missing does not exist" in report["refused"]
     assert report["bash"] == "apt"

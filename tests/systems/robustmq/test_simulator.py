@@ -264,7 +264,7 @@ def test_the_admin_api_is_logged_in_to_written_and_read(
     assert admin.delete_tenant(name, timeout=10) == Ack()
     until(lambda: not admin.tenants(containing="b/", timeout=10), "the tenant is gone")
     assert admin.info(timeout=10).cluster_name == "robustmq-cluster"
-    with pytest.raises(AuthenticationError, match="user 'admin'"):
+    with pytest.raises(AuthenticationError, match="user name or password of 'admin'"):
         Admin(Elsewhere(nodes[1]), "admin", "wrong", time.monotonic).info(timeout=10)
 
 
