@@ -319,15 +319,16 @@ class Cluster:
             self.recorder.record(ev.NodeVersion(node=name, version=version))
         return reported
 
-    def data_folder(self, name: str) -> str:
-        """Return the path of a node's data directory, or "" if it is unknown.
+    def data_folders(self, name: str) -> tuple[str, ...]:
+        """Return the paths of a node's data directories, or none if the main directory is unknown.
 
-        For a containerized node, the path is inside the container. If the node's settings name no
-        directory, it is derived from the process's open files.
+        For a containerized node, the paths are inside the container. If the node's settings name no
+        main directory, it is derived from the process's open files.
         """
-        configured = self.system.data_folder(self.settings.as_running(name))
-        shell = self.process(name).shell
-        return configured or shell.ask("data_folder.sh", timeout=_VERSION).last("folder")
+        node, shell = self.settings.as_running(name), self.process(name).shell
+        main = self.system.data_folder(node)
+        main = main or shell.ask("data_folder.sh", timeout=_VERSION).last("folder")
+        return tuple(dict.fromkeys((main, *self.system.other_data_folders(node)))) if main else ()
 
     def deployed(self, name: str, path: str, digest: str) -> None:
         """Remember the checksum of a binary that was just deployed for a node.

@@ -6,6 +6,7 @@ import signal as signals
 import threading
 import time
 from contextlib import suppress
+from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -29,7 +30,6 @@ from .supervisors.external import ExternalSupervisor
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
-    from pathlib import PurePosixPath
 
     from raftfleet.journal import Recorder
     from raftfleet.journal.values import Incarnation
@@ -470,9 +470,7 @@ class NodeProcess:
 
         Such a directory has no marker file, so `wipe` refuses to empty it.
         """
-        deploy = needed(self._system.deploy, "deploy", self._system)
-        paths = [str(path) for path in deploy.data_paths(self.shell.node)]
-        reply = self.shell.ask("unmarked.sh", *paths, timeout=_TIMEOUT, marker=MARKER)
+        reply = self.shell.ask("unmarked.sh", *self._data_paths(), timeout=_TIMEOUT, marker=MARKER)
         return "unmarked" in reply
 
     def wipe(self) -> tuple[str, ...]:
@@ -486,8 +484,7 @@ class NodeProcess:
                 f"{self.name} was not wiped: it is externally managed ({self.supervisor})",
                 hint="raftfleet removes only data of nodes that it deployed itself. Run this on a cluster that `raftfleet up` deployed",
             )
-        deploy = needed(self._system.deploy, "deploy", self._system)
-        paths = [str(path) for path in deploy.data_paths(self.shell.node)]
+        paths = self._data_paths()
         with self._lock:
             joins = str(self.shell.node.home / JOINS)
             reply = self.shell.change("wipe.sh", *paths, timeout=_WIPE, marker=MARKER, joins=joins)
@@ -505,6 +502,14 @@ class NodeProcess:
             wiped = tuple(reply.all("wiped"))
             self._recorder.record(ev.NodeWiped(node=self.name, paths=wiped))
             return wiped
+
+    def _data_paths(self) -> list[str]:
+        """Return the directories that a wipe has to empty, so that no part of the old data remains."""
+        node = self.shell.node
+        deployed = needed(self._system.deploy, "deploy", self._system).data_paths(node)
+        others = map(PurePosixPath, self._system.other_data_folders(node))
+        outside = [path for path in others if not any(map(path.is_relative_to, deployed))]
+        return [str(path) for path in (*deployed, *outside)]
 
 
 def _process(incarnation: Incarnation) -> tuple[int, int]:

@@ -121,8 +121,12 @@ def missing_privileges(
     if "root" in reply or not ("sudo" in reply or supervisor.only_root):
         return tuple(missing)
     reason, hint = _why(reply, node)
-    for number, (use, command) in enumerate(commands.items()):
-        if _refused(reply, number) and (use != "fill" or _refused(reply, len(commands))):
+    expanded = [reply.last(f"command.{number}") for number in range(len(commands))]
+    for number, (key, command) in enumerate(commands.items()):
+        use, further, _ = key.partition(".")
+        if further and expanded[number] in expanded[:number]:
+            continue
+        if _refused(reply, number) and (key != "fill" or _refused(reply, len(commands))):
             words = plain(reply.last(f"command.{number}")) or " ".join(shlex.split(command))
             message = (
                 f"{reason} `{words}`: the drill would be unable to {_COSTS[use].format(node.name)}"

@@ -1,4 +1,4 @@
-"""The full disk fault, which uses up the free space on a node's data disk."""
+"""The full disk fault, which uses up the free space on a node's data disks."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _MB: Final = 1024 * 1024
 
 
 class FillDisk(HostFault):
-    """A fault that fills each node's data disk until only ``free_mb`` megabytes are free.
+    """A fault that fills each node's data disks until only ``free_mb`` megabytes are free.
 
     It refuses to fill a host's root file system unless ``root_disk`` is set.
     """
@@ -60,7 +60,7 @@ class FillDisk(HostFault):
 
     def plan(self, control: Control) -> FaultPlan:
         """Return the shell script that fills the data disks, and its inputs for each node."""
-        data = {name: control.cluster.data_folder(name) for name in self.targets}
+        data = {name: control.cluster.data_folders(name) for name in self.targets}
         even = ", even if it is the root disk" if self.root_disk else ""
         return FaultPlan(
             self.kind,
@@ -69,14 +69,14 @@ class FillDisk(HostFault):
             functions_of("process", "fill_disk"),
             {
                 name: {
-                    "data": data[name],
+                    "data": "\n".join(data[name]),
                     "free": str(int(self.free_mb * _MB)),
                     "root_disk": "yes" if self.root_disk else "no",
                 }
                 for name in self.targets
             },
             does={
-                name: f"fill the disk of {data[name]} until {self.free_mb:g} MB are free{even}"
+                name: f"fill the disk of {' and of '.join(data[name])} until {self.free_mb:g} MB are free{even}"
                 for name in self.targets
             },
             rights=("hold", "fill", "free"),

@@ -1,26 +1,24 @@
-# Fills the disk that holds a node's data. The filler file is created in the data directory and then unlinked while a
-# process keeps it open, so the space is freed when that process exits or the host reboots.
-# Inputs: $data (the data directory as the node sees it), $free (bytes to leave free), $root_disk (yes: allow filling
-# the root file system).
+# Fills the disks that hold a node's data. On each, a filler file is created in a data directory and then unlinked while
+# a process keeps it open, so the space is freed when that process exits or the host reboots.
+# Inputs: $data (the data directories as the node sees them, one per line), $free (bytes to leave free), $root_disk
+# (yes: allow filling the root file system).
+# include data_disks.sh
 count
 is_alive "$state/life-$counter"
-folder=$(on_host "$data")
-file=$folder/raftfleet-full-disk # a fixed name, so that a sudoers rule can match it
 
-# An unprivileged user may have no access to the directory. In that case, inspect the disk through the nearest
-# accessible parent.
-seen=${folder:-/}
-until stat -L "$seen" >/dev/null 2>&1; do
-  seen=${seen%/*}
-  seen=${seen:-/}
-done
+# use_disk DIRECTORY: sets the variables with which the other functions work on the disk of DIRECTORY.
+use_disk() {
+  folder=$(on_host "$1")
+  file=$folder/raftfleet-full-disk # a fixed name, so that a sudoers rule can match it
+  seen=$(nearest_accessible "$folder")
+  disk=$(readlink -f "$(df -P -- "$seen" | sed -n '2s/ .*//p')")
+  kept=$(cat "/sys/fs/ext4/${disk##*/}/reserved_clusters" 2>/dev/null)
+}
 
 device() { stat -L -c %d -- "$1" 2>/dev/null; }
 
 # room: prints the number of bytes that the node can still write. A node that runs as root can also use the reserved
 # blocks, except those that ext4 reserves for itself.
-disk=$(readlink -f "$(df -P -- "$seen" | sed -n '2s/ .*//p')")
-kept=$(cat "/sys/fs/ext4/${disk##*/}/reserved_clusters" 2>/dev/null)
 room() {
   set -- $(stat -f -c '%a %f %S' -- "$seen")
   [ "$(stat -c %u "/proc/$life_pid" 2>/dev/null)" != 0 ] || set -- $(($2 - ${kept:-0})) "$2" "$3"
@@ -63,40 +61,55 @@ stays_full() {
 
 fault_check() {
   command -v fallocate >/dev/null || { echo "missing fallocate, which is needed to fill a disk: apt-get install util-linux"; return; }
-  node_inode=$(stat -L -c %d:%i -- "/proc/$life_pid/root$data" 2>/dev/null)
+  on_each_disk check_disk
+}
+
+check_disk() {
+  use_disk "$1"
+  node_inode=$(stat -L -c %d:%i -- "/proc/$life_pid/root$1" 2>/dev/null)
   if [ -z "$folder" ]; then
-    echo "missing a volume for $data: the container's own file system is on a disk that all containers share"
+    echo "missing a volume for $1: the container's own file system is on a disk that all containers share"
   elif [ "$seen" != "$folder" ] && [ -x "$seen" ]; then
-    echo "missing the data directory $data: set the correct path in the inventory"
+    echo "missing the data directory $1: set the correct path in the inventory"
   elif [ -n "$node_inode" ] && [ "$(stat -L -c %d:%i -- "$folder")" != "$node_inode" ]; then
-    echo "missing access to the node's data directory $data: the node runs in a container, where that path is a different directory"
+    echo "missing access to the node's data directory $1: the node runs in a container, where that path is a different directory"
   elif [ "$(device "$seen")" = "$(device /)" ] && [ "$root_disk" != yes ]; then
-    echo "missing a dedicated disk for $data: filling the root disk would affect the whole host. Set root_disk: true to fill it anyway"
+    echo "missing a dedicated disk for $1: filling the root disk would affect the whole host. Set root_disk: true to fill it anyway"
   elif [ "$(device "$seen")" = "$(device "${state%/clusters/*}")" ]; then
-    echo "missing a separate disk for raftfleet's undo records, which would be on the same disk as $data: log in as root"
+    echo "missing a separate disk for raftfleet's undo records, which would be on the same disk as $1: log in as root"
   elif [ "$(room)" -le "$free" ]; then
-    echo "missing free space above free_mb: only $(($(room) / 1048576)) MB are left on the disk of $data"
+    echo "missing free space above free_mb: only $(($(room) / 1048576)) MB are left on the disk of $1"
   fi
 }
 
 # tee keeps the file open until the process that feeds its input exits. Output from tee proves that it has opened the
 # file.
-fault_inject() {
-  rm -f "$running.pipe" && mkfifo "$running.pipe" || return
+fill_disk() {
+  use_disk "$1"
+  rm -f "$running.$2.pipe" && mkfifo "$running.$2.pipe" || return
   run_apart '' sh -c '
     $1 tee -a "$2" <"$3.pipe" >"$3.open" &
     exec >"$3.pipe"
     echo
     exec sleep infinity
-  ' sh "$sudo" "$file" "$running"
+  ' sh "$sudo" "$file" "$running.$2"
   taken=4096 full_since=0 # the newline that tee wrote occupies the first page
-  within 500 test -s "$running.open" && within 1200 stays_full
+  within 500 test -s "$running.$2.open" && within 1200 stays_full
   as_root rm -f "$file"
 }
 
-fault_holds() { runs && is_full; }
+disk_is_full() { use_disk "$1"; is_full; }
+
+remove_filler() {
+  use_disk "$1"
+  [ -z "$folder" ] || as_root rm -f "$file" # $folder is empty if the container no longer exists
+}
+
+fault_inject() { on_each_disk fill_disk; }
+
+fault_holds() { runs && on_each_disk disk_is_full; }
 
 fault_undo() {
-  rm -f "$running.pipe" "$running.open"
-  end_all && { [ -z "$folder" ] || as_root rm -f "$file"; } # $folder is empty if the container no longer exists
+  rm -f "$running".*.pipe "$running".*.open
+  end_all && on_each_disk remove_filler
 }

@@ -40,8 +40,8 @@ class PowerOff(HostFault):
         return cls([node]).missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the shell script that shuts down each node's data file system without flushing it."""
-        data = {name: control.cluster.data_folder(name) for name in self.targets}
+        """Return the shell script that shuts down each node's data file systems without a flush."""
+        data = {name: control.cluster.data_folders(name) for name in self.targets}
         here = Path(__file__).parent
         cut_power = {
             "cut_power_python": for_old_python((here / "cut_power.py").read_text(encoding="utf-8")),
@@ -52,10 +52,10 @@ class PowerOff(HostFault):
             self.kind,
             self.targets,
             functions_of("process", "node_processes", "power_off"),
-            {name: {"data": data[name], **cut_power} for name in self.targets},
+            {name: {"data": "\n".join(data[name]), **cut_power} for name in self.targets},
             does={
-                name: f"simulate a power loss: discard unsynced data on the disk of {data[name]}, "
-                "and kill the node"
+                name: f"simulate a power loss: discard unsynced data on the disk of "
+                f"{' and of '.join(data[name])}, and kill the node"
                 for name in self.targets
             },
             concurrently=True,

@@ -1,8 +1,9 @@
-# Simulates a power loss. It pauses the node's processes and shuts down its file system, which discards unsynced data.
-# The undo remounts the file system.
-# Inputs: $data (the data directory as the node sees it), $start_again and $undo (the automatic restart, as in stop.sh).
+# Simulates a power loss. It pauses the node's processes and shuts down its file systems, which discards unsynced data.
+# The undo remounts the file systems.
+# Inputs: $data (the data directories as the node sees them, one per line), $start_again and $undo (the automatic
+# restart, as in stop.sh).
 # The injection also needs $moment (on the boot clock), $cut_power_python (cut_power.py) and $cut_power_perl (cut_power.pl).
-folder=$(on_host "$data")
+# include data_disks.sh
 
 # These files exist while disk.sh intercepts the node's syncs.
 held_up=$(ls "$state"/runs-disk-*.syncs 2>/dev/null)
@@ -10,7 +11,8 @@ held_up=$(ls "$state"/runs-disk-*.syncs 2>/dev/null)
 # Sync once beforehand, so that only the last seconds of writes are at risk. A node that also lost its initial setup
 # would not reveal which writes it loses. Skip this during a disk fault, because a hanging disk would not persist
 # anything.
-[ "$act" != arm ] || [ -n "$held_up" ] || sync -f "$folder"
+sync_disk() { sync -f "$(on_host "$1")"; }
+[ "$act" != arm ] || [ -n "$held_up" ] || on_each_disk sync_disk
 
 # disk_of DIRECTORY: sets $place, $source, $kind, $part and $options to describe the mount that contains DIRECTORY.
 disk_of() {
@@ -72,16 +74,21 @@ fault_check() {
   [ "$(id -u)" = 0 ] || { echo "missing root privileges, which are needed to simulate a power loss: log in as root"; return; }
   command -v findmnt >/dev/null || { echo "missing findmnt: apt-get install mount"; return; }
   command -v python3 >/dev/null || perl -MTime::HiRes -e 1 2>/dev/null || { echo "missing python3 or perl"; return; }
-  [ -d "$folder" ] || { echo "missing the data directory $data"; return; }
+  on_each_disk check_disk
+}
+
+check_disk() {
+  directory=$1 folder=$(on_host "$1")
+  [ -d "$folder" ] || { echo "missing the data directory $directory"; return; }
   disk_of "$folder"
   case $place in
-    / | /boot | /etc | /usr | /var) echo "missing a dedicated disk for $data: it is on the system mount $place. Use the drill host-reset to reset the whole host instead"; return ;;
+    / | /boot | /etc | /usr | /var) echo "missing a dedicated disk for $directory: it is on the system mount $place. Use the drill host-reset to reset the whole host instead"; return ;;
   esac
-  case $kind in ext4 | xfs) ;; *) echo "missing ext4 or xfs for $data: $place is $kind"; return ;; esac
+  case $kind in ext4 | xfs) ;; *) echo "missing ext4 or xfs for $directory: $place is $kind"; return ;; esac
   others=$(findmnt -n -r -o TARGET -S "$source"; findmnt -n -r -R -o TARGET "$place")
   others=$(echo "$others" | grep -vxF -e "$place" | tr '\n' ' ')
-  if [ "$part" != / ] || ! [ -b "$source" ]; then echo "missing a dedicated disk for $data: $place is a bind mount or is not backed by a block device"
-  elif [ -n "$others" ]; then echo "missing a dedicated disk for $data: these mounts share the device of $place or are below it: $others"
+  if [ "$part" != / ] || ! [ -b "$source" ]; then echo "missing a dedicated disk for $directory: $place is a bind mount or is not backed by a block device"
+  elif [ -n "$others" ]; then echo "missing a dedicated disk for $directory: these mounts share the device of $place or are below it: $others"
   elif others=$(unrelated_processes $(users) | tr '\n' ' ') && [ -n "$others" ]; then
     echo "missing a disk that only the node uses: these processes have files open on $place: $others"
   elif others=$(unrelated_processes $(other_mounts) | tr '\n' ' ') && [ -n "$others" ]; then
@@ -89,15 +96,19 @@ fault_check() {
   fi
 }
 
+print_disk() { disk_of "$(on_host "$1")" && echo "$place $source $kind $options"; }
+
 fault_inject() {
   fault_check >"$running" # the host may have changed since the prerequisite check
   [ ! -s "$running" ] || return
-  for user_pid in $(users); do
+  mounts=$(on_each_disk print_disk) || return
+  places=$(printf '%s\n' "$mounts" | cut -d ' ' -f 1)
+  for user_pid in $(for place in $places; do users; done | sort -un); do
     ! runs_as "$user_pid" "$state/waiter" && { read -r stat <"/proc/$user_pid/stat"; } 2>/dev/null || continue
     set -- ${stat##*) }
     echo "$user_pid ${20}"
   done >"$running"
-  echo "$place $source $kind $options" >"$running.disk"
+  printf '%s\n' "$mounts" >"$running.disk"
   # Arm the automatic restart, so that the host starts the node if the controller does not.
   if [ -n "$undo" ]; then
     printf '%s\n' "$undo" >"$state/undo" && printf '%s\n' "# boot $boot" "$start_again" >"$state/armed/stop" || return
@@ -105,16 +116,19 @@ fault_inject() {
   first='chrt -f 1' # real-time priority keeps the hosts in step
   $first true 2>/dev/null || first=
   if command -v python3 >/dev/null; then
-    $first python3 -S -E -c "$cut_power_python" "$place" "$moment" $(processes)
+    $first python3 -S -E -c "$cut_power_python" "$places" "$moment" $(processes)
   else
-    $first perl -e "$cut_power_perl" "$place" "$moment" $(processes)
+    $first perl -e "$cut_power_perl" "$places" "$moment" $(processes)
   fi
   for trace in $held_up; do (running=${trace%.syncs} && end_all); done # a sync that strace blocks would also block the exit
 }
 
 works() { mkdir "$place/raftfleet-$fault" 2>/dev/null && rmdir "$place/raftfleet-$fault"; }
 
-fault_holds() { read -r place _ <"$running.disk" && ! works; }
+fault_holds() {
+  [ -s "$running.disk" ] || return
+  while read -r place _; do ! works || return; done <"$running.disk"
+}
 
 # comes_back: remounts the file system. The kernel reads it from the disk again only after the last user of the old
 # mount is gone.
@@ -125,11 +139,11 @@ comes_back() {
 
 fault_undo() {
   [ -f "$running.disk" ] || return 0
-  read -r place source kind options <"$running.disk"
-  exec 8<"$source" || return # keep the device open, or a loop device would be detached on unmount
   end_all
-  within 1000 comes_back
-  back=$?
-  exec 8<&-
-  [ $back = 0 ] && rm -f "$running.disk"
+  back=yes
+  while read -r place source kind options; do
+    # Keep the device open, or a loop device would be detached on unmount.
+    within 1000 comes_back 8<"$source" || back=
+  done <"$running.disk"
+  [ -n "$back" ] && rm -f "$running.disk"
 }

@@ -291,9 +291,11 @@ class DryRunCluster:
         """Return a node by name."""
         return next(node for node in self.nodes if node.name == name)
 
-    def data_folder(self, name: str) -> str:
-        """Return a node's data directory for display, or the words "its data" if unknown."""
-        return self.system.data_folder(self.node(name)) or "its data"
+    def data_folders(self, name: str) -> tuple[str, ...]:
+        """Return a node's data directories for display, with the words "its data" if unknown."""
+        node = self.node(name)
+        main = self.system.data_folder(node) or "its data"
+        return tuple(dict.fromkeys((main, *self.system.other_data_folders(node))))
 
     def transport(self, name: str) -> Transport:
         """Raise `UnreachableError`, because a dry run does not connect to hosts."""

@@ -69,7 +69,8 @@ def _parts(system: Described, cluster: Cluster) -> Iterator[TrialResult]:
         for name in cluster.names:
             yield _log_of(system, cluster, name)
     for name in cluster.names:
-        where = cluster.data_folder(name) or "an unknown directory: set `data` in the description"
+        where = ", ".join(cluster.data_folders(name))
+        where = where or "an unknown directory: set `data` in the description"
         yield TrialResult("data", f"{name} keeps its data in {where}")
     cluster.settings.compare()
     yield from try_after_start(system, cluster.settings.nodes[0])

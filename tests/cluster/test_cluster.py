@@ -31,6 +31,7 @@ from raftfleet.journal.events import (
     NodeStarted,
     NodeWiped,
 )
+from raftfleet.systems import MARKER
 from raftfleet.testing.running_cluster import install
 from raftfleet.testing.system import FakeSystem, toy_node
 from raftfleet.testing.transport import FakeTransport
@@ -70,10 +71,10 @@ def test_the_data_directory_is_the_reported_one_or_else_the_most_written(
     cluster = bench.cluster(OfOthers(line), [node])
     cluster.launch("n1")
     try:
-        expected = str(node.home / folder) if folder else ""
-        until(lambda: cluster.data_folder("n1") == expected, "its largest file")
+        expected = (str(node.home / folder),) if folder else ()
+        until(lambda: cluster.data_folders("n1") == expected, "its largest file")
         cluster.settings.nodes = (replace(node, variables={**node.variables, "toy_data": "/srv"}),)
-        assert cluster.data_folder("n1") == "/srv"
+        assert cluster.data_folders("n1") == ("/srv",)
     finally:
         cluster.stop("n1", "KILL", 5.0)
 
@@ -163,6 +164,21 @@ def test_wiping_all_nodes_begins_a_generation_and_wiping_one_does_not(bench: Ben
     assert [event.node for event in bench.all(NodeWiped)] == ["n1", "n2", "n1"]
     cluster.wipe(["n1", "n2"])
     assert [event.generation for event in bench.all(ClusterGeneration)] == [1, 2]
+
+
+def test_a_node_is_not_wiped_if_part_of_its_data_would_remain(bench: Bench, tmp_path: Path) -> None:
+    wal = tmp_path / "wal"
+    (wal / "segment").mkdir(parents=True)
+
+    class WithWal(FakeSystem):
+        def other_data_folders(self, node: Node) -> list[str]:
+            return [str(wal), f"{self.data_folder(node)}/inside"]
+
+    cluster = bench.cluster(WithWal(), bench.nodes(1))
+    with pytest.raises(NodeError, match="wal on its host carries no"):
+        cluster.wipe(["n1"])
+    (wal / MARKER).touch()
+    assert cluster.wipe(["n1"]) == {"n1": (str(wal),)}
 
 
 def test_wiping_nodes_one_after_the_other_begins_a_generation_once_all_are(bench: Bench) -> None:

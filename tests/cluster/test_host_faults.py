@@ -239,37 +239,38 @@ def test_a_pause_without_effect_is_detected(bench: Bench) -> None:
 @pytest.mark.parametrize("end", ["undo", "reboot"])
 def test_a_full_disk_has_room_again(bench: Bench, tmp_path: Path, end: str) -> None:
     """Undone, or after a reboot: that ends all processes, and only what lies on disks stays."""
-    small, fault = tmp_path / "small", "fill-disk-1f2e3d4c"
+    small, wal, fault = tmp_path / "small", tmp_path / "the wal", "fill-disk-1f2e3d4c"
     (bench.records() / "armed").mkdir(parents=True)
     (bench.records() / "armed" / fault).touch()  # without a deadman, who would undo it at once
     functions = functions_of("process", "fill_disk")
-    disk = {"data": str(small), "free": "0", "root_disk": "no"}
+    disk = {"data": f"{small}\n{small}/same-disk\n{wal}", "free": "0", "root_disk": "no"}
 
     def step(act: str) -> Reply:
         given = {"act": act, "functions": functions, "fault": fault, **disk}
         return bench.shell().ask("fault.sh", timeout=15, **given)
 
     def room() -> int:
-        return os.statvfs(small).f_bfree
+        return os.statvfs(small).f_bfree + os.statvfs(wal).f_bfree
 
-    small.mkdir()
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=2m", "tmpfs", small], check=True)
+    for directory in (small, wal):
+        directory.mkdir()
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=2m", "tmpfs", directory], check=True)
     try:
         before = room()
         assert "injected" in step("inject")
         assert "holds" in step("holds")
         assert room() == 0
-        assert list(small.iterdir()) == []
+        assert [*small.iterdir(), *wal.iterdir()] == []
         if end == "undo":
             (bench.records() / "armed" / fault).write_text(_undo(bench, functions, fault, disk))
             assert "undone" in step("undo")
         else:
-            (pid, _) = (bench.records() / f"runs-{fault}").read_text().split()
-            os.kill(int(pid), signal.SIGKILL)
+            for pid in (bench.records() / f"runs-{fault}").read_text().split()[::2]:
+                os.kill(int(pid), signal.SIGKILL)
         until(lambda: room() == before, "room")
         assert "holds" not in step("holds")
     finally:
-        subprocess.run(["umount", small], check=True)
+        subprocess.run(["umount", small, wal], check=True)
 
 
 def _undo(bench: Bench, functions: str, fault: str, disk: dict[str, str]) -> str:

@@ -10,6 +10,7 @@ from pathlib import Path, PurePosixPath
 import pytest
 
 from raftfleet.cluster import supervisors
+from raftfleet.cluster.host_shell import host_script
 from raftfleet.cluster.privileges import missing_privileges
 from raftfleet.cluster.sudoers import sudoers_text
 from raftfleet.errors import UsageError
@@ -74,6 +75,30 @@ def test_a_missing_privilege_is_reported_with_its_consequence() -> None:
     assert f"`{STOP}`" in problems["stop"]
     assert problems["stop"].endswith("stop or kill n1")
     assert problems["start"].endswith("the drill would be unable to start n1 again")
+
+
+def test_each_further_disk_needs_its_own_commands() -> None:
+    kafka = system_named("kafka")
+    directories = {"kafka_data_dir": "/proc/1", "kafka_other_data_dirs": ["/proc/self", "/dev"]}
+    n1 = replace(node("db"), variables={**node("db").variables, **directories})
+    supervisor = supervisors.external_supervisor(kafka, n1, "raft")
+    assert supervisor
+    commands = {**supervisor.root_commands, **supervisor.fault_commands}
+    script = [host_script("data_disks.sh"), 'on_host() { echo "$1"; }', "echo sudo asked"]
+    script += [f"echo command.{number} {line}" for number, line in enumerate(commands.values())]
+    transport = FakeTransport("n1")
+    transport.on(
+        "*", Exited(status=0, stdout=subprocess.check_output(["sh", "-c", "\n".join(script)]))
+    )
+    lines = [
+        each.sudoers
+        for each in missing_privileges(kafka, "raft", n1, transport)
+        if each.use == "hold"
+    ]
+    assert [line.split()[-1] for line in lines] == [
+        "/proc/1/raftfleet-full-disk",
+        "/dev/raftfleet-full-disk",
+    ]
 
 
 def test_a_host_without_python_cannot_query_its_node() -> None:

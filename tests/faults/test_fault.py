@@ -102,6 +102,6 @@ def test_a_failed_undo_does_not_prevent_the_remaining_undos() -> None:
 
 def test_a_disk_is_not_filled_if_the_data_directory_is_unknown() -> None:
     scene = Scene()
-    scene.cluster.data_folder = lambda _: ""
+    scene.cluster.data_folders = lambda _: ()
     reason = FillDisk.why_unsupported(of(scene), "n1")
     assert reason.startswith("n1: the data directory is unknown")

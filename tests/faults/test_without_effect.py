@@ -72,7 +72,7 @@ class Idle(Scene):
         self.transport = links.transport
         self.nodes = tuple(map(toy, (1, 2)))  # type: ignore[assignment]
         dated = Dated(0)
-        folder = {"data_folder": lambda _: "/data"}
+        folder = {"data_folders": lambda _: ("/data",)}
         self.cluster = SimpleNamespace(**vars(self.cluster), **vars(dated.cluster), **folder)
         self.system = SimpleNamespace(
             **vars(self.system),

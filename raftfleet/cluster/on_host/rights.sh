@@ -4,6 +4,7 @@
 # `root`: the login user is root. Nothing else follows.
 # `login`, and for each command `command.NUMBER` (its expanded words) and `path.NUMBER` (its binary).
 # With ansible_become: `allowed.NUMBER COMMAND` for each permitted command, and each sudoers `rule` of the user.
+# include data_disks.sh
 can_read_output || echo "blind yes"
 if [ -n "$python" ]; then
   enough='import sys; sys.exit(sys.version_info < (3, 6))'

@@ -105,7 +105,8 @@ class ExternalSupervisor:
     def fault_commands(self) -> Mapping[str, str]:
         """The command patterns that sudo has to allow for fault injection, keyed by purpose.
 
-        For example, ``network`` is for network faults, and ``fill`` is for filling a disk.
+        For example, ``network`` is for network faults, and ``fill`` is for filling a disk. The
+        commands for further data directories have keys such as ``fill.1``.
         """
         capabilities = {"network": "net_admin", "load": "sys_nice", "trace": "sys_ptrace"}
         if self._system.processes[1:]:
@@ -114,12 +115,22 @@ class ExternalSupervisor:
             use: _WITH_CAPABILITY.replace("$right", capability) + r" \*"
             for use, capability in capabilities.items()
         }
-        if data := self._system.data_folder(self._node):
-            file = f'"$(on_host {quote(data)})/raftfleet-full-disk"'
+        main = self._system.data_folder(self._node)
+        data = [main, *self._system.other_data_folders(self._node)] if main else []
+        disks = "one_per_disk " + quote("\n".join(data))
+        for number in range(len(data)):
+            # A directory on the file system of an earlier one repeats a command that is listed already.
+            directory = (
+                f'"$({disks} | head -n {number + 1} | tail -n 1)"' if number else quote(main)
+            )
+            file, suffix = (
+                f'"$(on_host {directory})/raftfleet-full-disk"',
+                f".{number}" * bool(number),
+            )
             commands |= {
-                "hold": f"tee -a {file}",
-                "fill": rf"fallocate {file} -l \*",  # sudo-rs accepts * only as the last word
-                "free": f"rm -f {file}",
+                f"hold{suffix}": f"tee -a {file}",
+                f"fill{suffix}": rf"fallocate {file} -l \*",  # sudo-rs accepts * only as the last word
+                f"free{suffix}": f"rm -f {file}",
             }
         return commands
 
