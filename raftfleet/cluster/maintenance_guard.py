@@ -53,6 +53,6 @@ def why_unsafe(
 
 
 def _free_space(cluster: Cluster, node: str) -> int | None:
-    shell = cluster.process(node).shell
-    free = shell.ask("free_space.sh", timeout=_TIMEOUT, data=cluster.data_folder(node)).last("free")
+    shell, main = cluster.process(node).shell, next(iter(cluster.data_folders(node)), "")
+    free = shell.ask("free_space.sh", timeout=_TIMEOUT, data=main).last("free")
     return int(free) * 1024 if free.isdigit() else None
