@@ -99,7 +99,7 @@ def secrets_in(value: Any, *, secret: bool, lazy: bool = True, path: str = "") -
         for key, part in value.items():
             name = str(key)
             inherited = secret and name not in _RESULT_KEYS
-            named = is_secret_name(name) or is_declared(path + name)
+            named = is_declared(path + name) or (is_secret_name(name) and not _is_fact(name, part))
             searched = _without_public_keys(part) if named and not inherited else part
             yield from secrets_in(
                 searched, secret=inherited or named, lazy=lazy, path=f"{path}{name}."
@@ -113,6 +113,13 @@ def secrets_in(value: Any, *, secret: bool, lazy: bool = True, path: str = "") -
         for password, name, given in _URL_SECRET.findall(value):
             encoded = password or (given if is_secret_name(name) else "")
             yield from (*_parts(encoded), *_parts(urllib.parse.unquote(encoded)))
+
+
+def _is_fact(key: str, value: Any) -> bool:
+    """Return whether a key names a public record about a host, such as the package `passwd`."""
+    record = value[0] if isinstance(value, list) and value else value
+    is_entry = isinstance(record, dict) and record.get("name") == key and "source" in record
+    return is_entry or key == "getent_passwd"
 
 
 def _without_public_keys(value: Any) -> Any:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
+from raftfleet import redaction
 from raftfleet.journal import events as ev
 from raftfleet.journal.masking import masked_event
 from raftfleet.journal.values import GroupStatus
@@ -166,3 +167,10 @@ def test_the_identifiers_in_events_are_never_masked() -> None:
     seen = ev.StatusSeen(node="node-1", since=0, groups={"shard-1": status})
     shown = {"shard-1": replace(status, not_ready=f"rejected {HIDDEN}")}
     assert masked_event(seen) == replace(seen, groups=shown)
+
+
+def test_facts_about_a_package_or_an_account_are_not_secret() -> None:
+    package = {"name": "passwd", "version": "1:4.13", "source": "apt"}
+    facts = {"packages": {"passwd": [package]}, "getent_passwd": {"root": ["x", "/bin/bash"]}}
+    assert list(redaction.secrets_in(facts, secret=False)) == []
+    assert list(redaction.secrets_in({"passwd": ["hunter22"]}, secret=False)) == ["hunter22"]
