@@ -112,12 +112,16 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
             for answer in answers
             for line in _lines(answer, most=passed if answer.verdict is Verdict.PASS else other)
         ]
-        # A quoted log line must not shorten the failure that it explains.
-        if len(above) <= room - _LOOK_AT - 2 * bool(quoted):
+        if len(above) <= room - _LOOK_AT - 2 * bool(cause):
             break
     room -= len(above)
-    table = _table(summary.drills, room - _LOOK_AT) if several else []
     others = [finding for finding in summary.whole.look_at if finding is not cause]
+    if cause:  # the quotation gives way to the failure that it explains
+        wanted = len(_look_at(others[:1], _HEIGHT)) + (len(others) > 1)
+        room += len(quoted)
+        quoted = _lines(ResultRow("log", cause.message), most=max(1, min(3, room - wanted)))
+        room -= len(quoted)
+    table = _table(summary.drills, room - _LOOK_AT) if several else []
     findings = _look_at(others, room - len(table))
     advice = _recommended(summary.recommendations, room + 1 - len(table) - len(findings))
 

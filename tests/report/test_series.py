@@ -52,8 +52,10 @@ def test_the_result_is_a_verdict_the_percentiles_and_the_worst_run(series: Serie
     assert lines[6] == "outage    none was measured"
     assert lines[7].startswith("latency ")
     assert "(the worst of 50 measurements)" in lines[8]
-    assert lines[10].startswith("measured  directly on the nodes")
-    assert "in 2 runs, first in run-7: a write is <lost> [check: writes-survive]" in lines[11]
+    assert "lost      none of 3100 acknowledged writes" in lines
+    assert any(line.startswith("measured  directly on the nodes") for line in lines)
+    finding = "in 2 runs, first in run-7: a write is <lost> [check: writes-survive]"
+    assert any(finding in line for line in lines)
 
 
 def test_each_run_has_a_line_that_says_what_is_left(series: Series) -> None:
