@@ -56,7 +56,7 @@ def why_no_defragmentation(
     cluster = SimpleNamespace(
         access=lambda _: responding("maintenance/status", status, **variables),
         process=lambda _: SimpleNamespace(shell=SimpleNamespace(ask=lambda *_, **__: reply)),
-        data_folder=lambda _: "/var/lib/etcd",
+        data_folders=lambda _: ("/var/lib/etcd",),
     )
     (defragment,) = (each for each in system_named("etcd").maintenance if each.name == "defragment")
     return why_unsafe(cast("Cluster", cluster), defragment, "n1", during_fault=during_fault)
