@@ -17,6 +17,9 @@ _ROOT_CAUSE: Final = re.compile(
     r"|out ?of ?memory|address already in use|corrupt|mismatch|\bpanic|assertion",
     re.IGNORECASE,
 )
+_NO_FAILURE: Final = re.compile(
+    r"\b(?:0|no) (?:\w+ )?(?:failed|failures?|errors?)\b", re.IGNORECASE
+)
 _FAILURE: Final = re.compile(
     r"\b(?:error|fail(?:ed|ure|s)?|fatal|cannot|can't|could not|unable to|abort(?:ed|ing)"
     r"|unexpected|invalid|refused|denied)\b",
@@ -36,7 +39,7 @@ def names_root_cause(message: str) -> bool:
 
 def reports_failure(message: str) -> bool:
     """Return whether a message states that an operation failed."""
-    return _FAILURE.search(message) is not None
+    return _FAILURE.search(_NO_FAILURE.sub("", message)) is not None
 
 
 def describes_error(message: str) -> bool:
