@@ -1,4 +1,4 @@
-"""Released interfaces keep working: public names, run and series directories, metrics state."""
+"""Released interfaces keep working: public names, stored directories and the metrics state."""
 
 from __future__ import annotations
 
@@ -14,7 +14,9 @@ import pytest
 
 from raftfleet.journal import list_runs, read_journal
 from raftfleet.journal.events import UnknownEvent
+from raftfleet.systems import system_names
 
+from .derived import NAMES, derive, recorded
 from .surface import RUN, paths, surface
 
 if TYPE_CHECKING:
@@ -25,6 +27,8 @@ if TYPE_CHECKING:
 HERE = Path(__file__).parent
 SERIES = HERE / "series"
 """Two runs of `drill crash --repeat 2` on etcd, written by release 855e7f52."""
+VALIDATION = HERE / "validation"
+"""`validate --level quick` on etcd, written by release 13ffa2df."""
 RELEASED = json.loads((HERE / "released.json").read_text())
 
 
@@ -67,7 +71,9 @@ def test_a_missing_name_is_detected(offered: dict[str, Any]) -> None:
     }
 
 
-@pytest.mark.parametrize("run", [RUN, *list_runs(SERIES)], ids=lambda run: run.name)
+@pytest.mark.parametrize(
+    "run", [RUN, *list_runs(SERIES), *list_runs(VALIDATION)], ids=lambda run: run.name
+)
 def test_every_event_of_a_released_run_is_decoded(run: Path) -> None:
     (file,) = run.glob("journal.jsonl*")
     content = gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes()
@@ -102,6 +108,70 @@ def test_a_released_series_has_the_same_verdict_and_figures(
     assert paths(before["series"]) - paths(judged) == set()
     assert len(judged["runs"]) == 2
     assert numbers(before["series"]).items() <= numbers(judged).items()
+
+
+def test_a_released_validation_has_the_same_verdict_and_figures(
+    fleet_project: Callable[..., FleetProject],
+) -> None:
+    project = fleet_project({})
+    shutil.copytree(VALIDATION, project.folder / "validation")
+    (project.folder / "validation/result.json").unlink()
+    project.run("report", "validation").check()
+    judged = json.loads((project.folder / "validation/result.json").read_text())
+    before = json.loads((VALIDATION / "result.json").read_text())
+    assert len(numbers(before)) > 10
+    assert paths(before) - paths(judged) == set()
+    assert numbers(before).items() <= numbers(judged).items()
+    assert judged["verdict"] == before["verdict"]
+
+
+WITH_PINNED_WATCHES = {"etcd-endpoints", "etcd-probes"}
+"""Journals with watch clients that stay on a partitioned node. 1.0.0 counts their wait as a stall."""
+
+
+def comparable(name: str, derived: dict[str, Any]) -> dict[str, Any]:
+    """Return the results without the quoted log lines, which are only hints."""
+    summary = derived["summary"]
+    summary["findings"] = [
+        finding
+        for finding in summary["findings"]
+        if (finding["check"], finding["severity"]) != ("logs-clean", "warning")
+    ]
+    for drill in summary["drills"] if name in WITH_PINNED_WATCHES else ():
+        del drill["watches"]["longest_stall"], drill["watches"]["stalled_on"]
+    return derived
+
+
+def changed(released: Any, now: Any, at: str = "") -> Iterator[str]:
+    """Yield the path of every released value that differs. New keys are allowed."""
+    if isinstance(released, dict) and isinstance(now, dict):
+        for key, value in released.items():
+            yield from changed(value, now.get(key, "missing"), f"{at}/{key}")
+    elif isinstance(released, list) and isinstance(now, list) and len(released) == len(now):
+        for index, pair in enumerate(zip(released, now, strict=True)):
+            yield from changed(*pair, f"{at}/{index}")
+    elif released != now and not at.endswith(("/message", "/hint")):
+        yield f"{at} was {released}, is {now}"
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_a_real_journal_gives_the_released_summary_junit_and_metrics(name: str) -> None:
+    released = comparable(name, recorded(name))
+    assert released["junit"]
+    assert len(released["metrics"]) > 100
+    assert list(changed(released, comparable(name, derive(name)))) == []
+
+
+def test_every_shipped_product_has_a_real_journal() -> None:
+    assert {name.partition("-")[0] for name in NAMES} == {
+        name.partition("-")[0] for name in system_names()
+    }
+
+
+def test_a_changed_figure_is_detected() -> None:
+    doctored = recorded("etcd-load")
+    doctored["summary"]["failovers"][0]["seconds"] = [0, 0]
+    assert list(changed(doctored, derive("etcd-load")))
 
 
 def numbers(value: Any, at: str = "") -> dict[str, float]:
