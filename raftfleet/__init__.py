@@ -6,7 +6,7 @@ import logging
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from raftfleet.one_drill import drill
+    from raftfleet.api.one_drill import drill
     from raftfleet.session.host_connection import fabric_connection
 
 __all__ = ["__version__", "drill", "fabric_connection"]
@@ -18,7 +18,7 @@ logging.getLogger(__name__).addHandler(logging.NullHandler())
 def __getattr__(name: str) -> Any:
     """Import the public functions lazily, because that is slow and commands do not need them."""
     if name == "drill":
-        from raftfleet.one_drill import drill  # noqa: PLC0415 - see above
+        from raftfleet.api.one_drill import drill  # noqa: PLC0415 - see above
 
         return drill
     if name == "fabric_connection":

@@ -4,18 +4,26 @@ from __future__ import annotations
 
 import ast
 import graphlib
+import re
+from importlib import import_module
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
 import raftfleet
+from raftfleet.features import FEATURES, Feature
+from raftfleet.systems import system_names
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
 
 PACKAGE = Path(raftfleet.__file__).parent
 
 LAYERS = (
     ("secret_syntax",),
     ("record", "portability", "redaction"),
-    ("errors", "clock", "encodings"),
+    ("errors", "clock", "encodings", "lazy_mapping", "features"),
     ("debug_log", "unavailable"),
     ("transport", "inventory", "journal", "sandbox", "shipped", "entry_points"),
     ("playbook", "analysis"),
@@ -27,14 +35,25 @@ LAYERS = (
     ("drills", "modules"),
     ("plan",),
     ("session",),
-    ("serve", "discovery", "explore", "validate", "one_drill"),
+    ("api", "serve", "discovery", "explore", "validate"),
     ("cli",),
     ("__main__",),
 )
 """From the lowest to the highest."""
 LAYER_OF = {package: index for index, layer in enumerate(LAYERS) for package in layer}
+LAYER_OF_FILE = {
+    "__init__": "features",
+    "events": "journal",
+    "analysis": "analysis",
+    "result": "analysis",
+    "checks": "checks",
+    "report": "report",
+    "metrics": "metrics",
+}
+"""The highest package that a feature's file or subdirectory can import. For others it is `session`."""
 APART = {"simulator", "testing"}
 PRODUCT_FREE = (
+    "api",
     "cli",
     "cluster",
     "checks",
@@ -57,13 +76,13 @@ PRODUCT_FREE = (
     "plan",
     "workload",
     "validate",
+    "features",
 )
-PRODUCTS = (
-    "robustmq",
+PRODUCTS = {name.partition("-")[0] for name in system_names()}
+INTERNALS = (
     "openraft",
     "mqtt",
     "tenant",
-    "etcd",
     "raftindex",
     "raftterm",
     "hashkv",
@@ -71,15 +90,19 @@ PRODUCTS = (
     "metadata_0",
     "offset_0",
     "data_0",
-    "zookeeper",
     "zxid",
-    "nats",
     "jetstream",
 )
+"""Terms that belong to one product."""
 
 
 def package_of(path: Path) -> str:
     return path.relative_to(PACKAGE).parts[0].removesuffix(".py")
+
+
+def feature_of(path: Path) -> str:
+    parts = path.relative_to(PACKAGE).parts
+    return parts[1] if parts[0] == "features" and len(parts) > 2 else ""
 
 
 def modules() -> list[Path]:
@@ -88,22 +111,21 @@ def modules() -> list[Path]:
     ]
 
 
-def imported_packages(path: Path, text: str) -> set[str]:
-    """Packages of raftfleet that a module imports, also for annotations only."""
-    packages = set()
+def imported_names(path: Path, text: str) -> Iterator[list[str]]:
+    """Yield the parts of each dotted name that a module imports, also for annotations only."""
     parents = ("raftfleet", *path.relative_to(PACKAGE).parts[:-1])
     for node in ast.walk(ast.parse(text)):
         if isinstance(node, ast.Import):
-            names = [alias.name for alias in node.names]
+            yield from (alias.name.split(".") for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
             base = parents[: len(parents) - node.level + 1] if node.level else ()
-            head = ".".join((*base, *filter(None, [node.module])))
-            names = [head, *(f"{head}.{alias.name}" for alias in node.names)]
-        else:
-            continue
-        parts = [name.split(".") for name in names]
-        packages |= {p[1] for p in parts if p[0] == "raftfleet" and len(p) > 1}
-    return packages & (LAYER_OF.keys() | APART)
+            head = [*base, *filter(None, (node.module or "").split("."))]
+            yield from ([*head, alias.name] for alias in node.names)
+
+
+def imported_packages(path: Path, text: str) -> set[str]:
+    names = (name for name in imported_names(path, text) if name[0] == "raftfleet")
+    return {name[1] for name in names if len(name) > 1} & (LAYER_OF.keys() | APART)
 
 
 def breaches(path: Path, text: str) -> list[str]:
@@ -113,6 +135,10 @@ def breaches(path: Path, text: str) -> list[str]:
         return [f"the simulator imports {other}" for other in sorted(used)]
     if package == "testing":
         return []
+    if feature_of(path):
+        highest = LAYER_OF_FILE.get(Path(path.relative_to(PACKAGE).parts[2]).stem, "session")
+        above = [other for other in used if LAYER_OF.get(other, 99) >= LAYER_OF[highest]]
+        return [f"{path.name} imports {other}" for other in sorted(above) if other != highest]
     return [
         f"{package} imports {other}"
         for other in sorted(used)
@@ -132,11 +158,44 @@ def test_a_package_imports_only_from_layers_below(path: Path) -> None:
         ("checks/verdict.py", "from ..report import console"),
         ("drills/wrap.py", "import raftfleet.modules.ansible.command"),
         ("cluster/stop.py", "from raftfleet import testing"),
+        ("features/watches/result.py", "from raftfleet.checks import judge"),
+        ("features/messaging/report/text.py", "from raftfleet.cluster import Control"),
         ("simulator/node.py", "from raftfleet import clock"),
     ],
 )
 def test_a_planted_breach_is_seen(where: str, text: str) -> None:
     assert breaches(PACKAGE / where, text)
+
+
+RE_EXPORTS = {"checks/released_attributes.py"}
+"""The modules outside `features/` that are allowed to import a feature."""
+
+
+def undeclared_features(path: Path, text: str) -> set[str]:
+    """Return the features that a module imports although it is not allowed to."""
+    if path.relative_to(PACKAGE).as_posix() in RE_EXPORTS:
+        return set()
+    names = (name for name in imported_names(path, text) if name[:2] == ["raftfleet", "features"])
+    used = {name[2] for name in names if len(name) > 2}.intersection(FEATURES)
+    if not (own := feature_of(path)):
+        return used
+    declared = getattr(import_module(f"raftfleet.features.{own}"), "FEATURE", Feature())
+    return used - {own, *declared.requires}
+
+
+def test_only_the_list_imports_a_feature_unless_the_dependency_is_declared() -> None:
+    naming = [path for path in modules() if "features" in f"{path} {path.read_text()}"]
+    assert {p: used for p in naming if (used := undeclared_features(p, p.read_text()))} == {}
+
+
+@pytest.mark.parametrize("where", ["checks/verdict.py", "features/watches/run.py"])
+def test_a_planted_import_of_a_feature_is_seen(where: str) -> None:
+    text = "from raftfleet.features.messaging.result import Messaging"
+    assert undeclared_features(PACKAGE / where, text) == {"messaging"}
+
+
+def test_every_feature_directory_is_listed() -> None:
+    assert {path.parent.name for path in PACKAGE.glob("features/*/__init__.py")} == {*FEATURES}
 
 
 ENGINE = ("inventory", "playbook", "modules/ansible", "transport")
@@ -179,8 +238,29 @@ def test_every_package_has_a_layer() -> None:
     assert packages - APART <= LAYER_OF.keys()
 
 
+OF_ANSIBLE = {"inventory/vault.py", "modules/ansible_library/installed_ansible.py"}
+"""Files about Ansible Vault and about Ansible's own modules, some of which are named after products."""
+
+
 def products_in(text: str) -> set[str]:
-    return {product for product in PRODUCTS if product in text.lower()}
+    """Return the products that code names. A lower-case `vault` on its own is Ansible Vault."""
+    named = {product for product in (*PRODUCTS, *INTERNALS) if product in text.lower()}
+    is_product = re.search(
+        r"(?<![\w-])(?<!Ansible )Vault\b(?! password)|vault_(token|unseal|addr)", text
+    )
+    return named if is_product else named - {"vault"}
+
+
+def code_of(path: Path) -> str:
+    """Return a file without its docstrings and comments, which can give products as examples."""
+    text = path.read_text()
+    if path.suffix != ".py" or not products_in(text):
+        return re.sub(r"(?m)(^|\s)#.*", "", text) if path.suffix == ".sh" else text
+    tree = ast.parse(text)
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
+            node.value.value = ""
+    return ast.unparse(tree)
 
 
 @pytest.mark.parametrize("package", PRODUCT_FREE)
@@ -190,13 +270,17 @@ def test_no_product_is_named_outside_its_adapter(package: str) -> None:
     named = {
         str(path.relative_to(PACKAGE)): products
         for path in files
-        if (products := products_in(path.read_text()))
+        if (products := products_in(code_of(path)))
     }
-    assert named == {}
+    assert {path: named[path] for path in named.keys() - OF_ANSIBLE} == {}
 
 
 def test_a_planted_product_is_seen() -> None:
     assert products_in("ask the Tenants of data_0") == {"tenant", "data_0"}
+    assert len(PRODUCTS) >= 10
+    for product in PRODUCTS:
+        assert products_in(f"if system.name == {product.title()!r}:") == {product}
+    assert products_in("the Ansible Vault password, or !vault") == set()
 
 
 def test_no_module_hides_a_function_of_its_package() -> None:

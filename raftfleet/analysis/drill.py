@@ -6,41 +6,33 @@ Each fact is computed from the journal on first use.
 from __future__ import annotations
 
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
+from raftfleet.features import provided_classes
 from raftfleet.journal.cluster_state import ClusterState
 from raftfleet.journal.fold import fold
-from raftfleet.journal.messaging_events import MessageSent, MessagingDescribed
 from raftfleet.journal.values import Interval
 
 from .allowed_losses import AllowedLosses
 from .data_resets import Emptied, emptied, unrecorded_generations
-from .endpoints import EndpointResult, endpoint_results
 from .failovers import leadership_changes
 from .failsafe import FailsafeOutage, failsafe_outages
 from .fault_periods import FaultPeriod, fault_periods
-from .kubernetes_writes import AppliedChanges, applied_changes
-from .latency import PathLatency, path_latency
+from .feature_results import FeatureResult, FeatureResults, Substitute, WorkloadResult
 from .log_lines import LogLines, log_lines
 from .lost_load import with_lost_load
 from .lost_writes import StoresChecked, check_stores
-from .messaging.history import History
-from .messaging.result import MessagingResult, analyse_messaging
-from .messaging.scope import MessagingScope, messaging_scope
-from .messaging.stalls import as_outages
 from .observation_gaps import ObservationGaps
 from .outages import Outage, outages
 from .rejoins import catch_ups
 from .replica_reads import ReadRound, rounds
 from .spans import joined, within
 from .takeovers import Takeover, takeovers
-from .upgrades import Upgrades, upgrades
-from .watches import WatchResult, check_watches
 from .window import Window
-from .write_paths import WritePath, write_paths
+from .write_paths import WritePath, direct_path
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from raftfleet.journal.reader import Span
 
@@ -49,9 +41,46 @@ if TYPE_CHECKING:
 
 __all__ = ["DrillFacts", "drills_of"]
 
+T = TypeVar("T")
+R = TypeVar("R", bound=FeatureResult)
+
 
 class DrillFacts(Window, frozen=True, dict=True, weakref=True):
     """One drill's journal events, plus facts derived from them such as failovers and outages."""
+
+    @cached_property
+    def _derived(self) -> dict[object, Any]:
+        return {}
+
+    def derived(self, derive: Callable[[DrillFacts], T]) -> T:
+        """Return ``derive(self)``, which is computed only once."""
+        if derive not in self._derived:
+            self._derived[derive] = derive(self)
+        return cast("T", self._derived[derive])
+
+    def result(self, kind: type[R]) -> R:
+        """Return the result of one feature, such as ``drill.result(Watches)``."""
+        return self.derived(kind.of)
+
+    @cached_property
+    def features(self) -> FeatureResults:
+        """The results of all features."""
+        kinds = provided_classes("result", FeatureResult)
+        return FeatureResults({kind: self.result(kind) for kind in kinds})
+
+    @cached_property
+    def workloads(self) -> Sequence[WorkloadResult]:
+        """The results of the features that run their own clients."""
+        return [self.result(kind) for kind in provided_classes("result", WorkloadResult)]
+
+    @cached_property
+    def _substitute(self) -> Substitute | None:
+        return next(filter(None, (workload.substitute(self) for workload in self.workloads)), None)
+
+    @property
+    def has_only_messages(self) -> bool:
+        """Whether the drill is judged by its messages, because it has no key-value writes."""
+        return self._substitute is not None
 
     @cached_property
     def observation_gaps(self) -> ObservationGaps:
@@ -61,9 +90,7 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
     @cached_property
     def acknowledged(self) -> Sequence[float]:
         """The sorted times at which writes were acknowledged, or messages if the drill has no writes."""
-        if self.has_only_messages:
-            return sorted(send.t for send in self.of(MessageSent) if send.outcome == "ok")
-        return super().acknowledged
+        return self._substitute.acknowledged if self._substitute else super().acknowledged
 
     @cached_property
     def outages(self) -> tuple[Outage, ...]:
@@ -71,8 +98,8 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
         For a drill without key-value writes, these are the stalls of its producers and consumers.
         """
-        if self.has_only_messages:
-            return tuple(as_outages(stall for each in self.messaging for stall in each.stalls))
+        if self._substitute:
+            return self._substitute.outages
         return tuple(outages(self, self.observation_gaps))
 
     @cached_property
@@ -99,11 +126,6 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
         return Interval(0.0 if self.holes else max(0.0, at_most - in_doubt), at_most)
 
     @cached_property
-    def applied_changes(self) -> tuple[AppliedChanges, ...]:
-        """The results of `kubectl apply` through each Kubernetes API server."""
-        return tuple(applied_changes(self))
-
-    @cached_property
     def fault_periods(self) -> Sequence[FaultPeriod]:
         """The periods in which a fault was active or a node was down."""
         return fault_periods(self)
@@ -111,50 +133,8 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
     @cached_property
     def write_paths(self) -> Sequence[WritePath]:
         """The drill's direct writes, its writes through each client endpoint, and its messages."""
-        messages = (path for _, path in self._messaging if path)
-        return (*write_paths(self, self.observation_gaps), *messages)
-
-    @cached_property
-    def latency(self) -> tuple[PathLatency, ...]:
-        """The latency and throughput of writes before, during and after each fault."""
-        return tuple(path_latency(self, path, self.fault_periods) for path in self.write_paths)
-
-    @cached_property
-    def endpoints(self) -> tuple[EndpointResult, ...]:
-        """The outage, recovery and lost writes of each client endpoint."""
-        gaps, allowed = self.observation_gaps, self.allowed_losses
-        return tuple(endpoint_results(self, gaps, allowed, self.excluded_from_limits))
-
-    @cached_property
-    def messaging(self) -> tuple[MessagingResult, ...]:
-        """The lost messages, anomalies, stalls and recovery of each messaging workload."""
-        return tuple(result for result, _ in self._messaging)
-
-    @cached_property
-    def _messaging(self) -> Sequence[tuple[MessagingResult, WritePath | None]]:
-        return [
-            analyse_messaging(
-                History(self, described, self.observation_gaps, self.allowed_losses),
-                self.excluded_from_limits,
-            )
-            for described in self.of(MessagingDescribed)
-            if described.workload in self.messaging_scope.tested
-        ]
-
-    @cached_property
-    def messaging_scope(self) -> MessagingScope:
-        """The product's messaging clients that the drill ran, and those that it left out."""
-        return messaging_scope(self)
-
-    @property
-    def has_only_messages(self) -> bool:
-        """Whether the drill is judged by its messages, because it has no key-value writes."""
-        return self.messaging_scope.only_messages
-
-    @cached_property
-    def watches(self) -> WatchResult:
-        """The defects and delays in the changes that the drill's watch clients received."""
-        return check_watches(self)
+        others = (path for workload in self.workloads for path in workload.paths(self))
+        return (*direct_path(self, self.observation_gaps), *others)
 
     @cached_property
     def emptied(self) -> tuple[Emptied, ...]:
@@ -173,11 +153,6 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
         The key is the `NodeProcess.index` of the process.
         """
         return catch_ups(self)
-
-    @cached_property
-    def upgrades(self) -> Upgrades:
-        """The upgrades and rollbacks of individual nodes."""
-        return upgrades(self, self.outages)
 
     @cached_property
     def read_rounds(self) -> list[ReadRound]:

@@ -13,9 +13,8 @@ from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ISOLATING, ProcessState
-from raftfleet.journal.endpoint_events import EndpointRead, EndpointWrite
+from raftfleet.journal.codec import traffic_kinds
 from raftfleet.journal.fold import advance
-from raftfleet.journal.messaging_events import MessageReceived, MessagesAcknowledged, MessageSent
 from raftfleet.record import Record
 
 from .absences import Absence, FaultSpan, absences, fault_spans
@@ -39,17 +38,6 @@ __all__ = ["Step", "View", "Window"]
 E = TypeVar("E", bound=ev.Event)
 
 _CAUSED_BY_DRILL = {"stop", "kill", "removal", *ISOLATING}
-_OF_CLIENTS = frozenset(
-    {
-        ev.WriteEnded,
-        ev.ReadEnded,
-        EndpointWrite,
-        EndpointRead,
-        MessageSent,
-        MessageReceived,
-        MessagesAcknowledged,
-    }
-)
 _JUST_BEFORE = 10.0
 """`Window.away` also accepts times up to this many seconds before the start of the drill."""
 
@@ -168,9 +156,10 @@ class Window(Record, frozen=True, eq=False, dict=True):
     def _folded(self) -> tuple[Sequence[Step], ClusterState]:
         steps, cluster_state, now = [], self.before, self.before.t
         unconfirmed = {fault.fault for fault in self.unconfirmed_faults}
+        of_clients = traffic_kinds() - {ev.StatusSeen}
         for event in self.events:
             now = event.t if event.t > now else now  # noqa: FURB136 - `max` takes four times as long
-            if type(event) in _OF_CLIENTS:
+            if type(event) in of_clients:
                 continue
             if now > event.t and now > cluster_state.t:
                 cluster_state = replace(cluster_state, t=now)

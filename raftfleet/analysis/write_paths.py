@@ -10,19 +10,15 @@ from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
-from raftfleet.journal import endpoint_events
 from raftfleet.journal import events as ev
 from raftfleet.journal.load_events import LoadSampled, bucket_limit
 from raftfleet.record import Record
 
-from .endpoints import via_host_down
 from .outages import SHORTEST_SEEN, writing
 from .spans import joined, without
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
-
-    from raftfleet.journal.messaging_events import MessagesSkipped
 
     from .observation_gaps import ObservationGaps
     from .spans import TimeSpan
@@ -31,11 +27,13 @@ if TYPE_CHECKING:
 __all__ = [
     "MESSAGES",
     "Sample",
+    "SkippedWrites",
     "WritePath",
+    "direct_path",
     "partition_by_overlap",
     "path_name",
     "skipped_samples",
-    "write_paths",
+    "unobserved_periods",
 ]
 
 MESSAGES: Final = "messages"
@@ -76,6 +74,8 @@ class WritePath(Record, frozen=True):
             was available.
         unobserved: The writes during which the controller was stalled or could not reach the hosts.
         writing: The periods in which the clients were running.
+        client: The `ClientResult.label` of the client, or "" for direct writes.
+        outages: The periods in which that client made no progress.
     """
 
     endpoint: str
@@ -84,6 +84,24 @@ class WritePath(Record, frozen=True):
     to_absent: Sequence[Sample]
     unobserved: Sequence[Sample]
     writing: Sequence[TimeSpan]
+    client: str = ""
+    outages: Sequence[TimeSpan] = ()
+
+
+class SkippedWrites(Protocol):
+    """An event about ``count`` writes that were due from ``intended`` to ``until``, but not sent."""
+
+    @property
+    def intended(self) -> float:
+        """When the first write was due."""
+
+    @property
+    def until(self) -> float:
+        """When the last write was due."""
+
+    @property
+    def count(self) -> int:
+        """The number of writes."""
 
 
 class _Path(Protocol):
@@ -101,14 +119,16 @@ def path_name(path: _Path) -> str:
     return f"{path.endpoint} ({kind} connections)" if path.endpoint else "direct"
 
 
-def write_paths(window: Window, gaps: ObservationGaps) -> Iterator[WritePath]:
-    """Yield a drill's direct writes, followed by the writes through each client endpoint."""
-    blind = [*gaps.stalls(SHORTEST_SEEN), *gaps.suspensions]
-    blind += [(hole.lo, hole.hi) for hole in window.holes]
+def direct_path(window: Window, gaps: ObservationGaps) -> Iterator[WritePath]:
+    """Yield a drill's direct writes, if it has any."""
     if window.writes_via:
-        yield _direct(window, gaps, blind)
-    if window.of(endpoint_events.EndpointWrite):
-        yield from _endpoints(window, [*blind, *gaps.unsent()])
+        yield _direct(window, gaps, unobserved_periods(window, gaps))
+
+
+def unobserved_periods(window: Window, gaps: ObservationGaps) -> list[TimeSpan]:
+    """Return the periods in which the controller was stalled, or that the journal is missing."""
+    holes = [(hole.lo, hole.hi) for hole in window.holes]
+    return [*gaps.stalls(SHORTEST_SEEN), *gaps.suspensions, *holes]
 
 
 def partition_by_overlap(
@@ -190,36 +210,8 @@ def _avoidable(window: Window) -> dict[str, list[TimeSpan]]:
     return {via: without(spans, none_left) for via, spans in absent.items()}
 
 
-def _endpoints(window: Window, blind: list[TimeSpan]) -> Iterator[WritePath]:
-    writers = defaultdict(list)
-    for write in window.of(endpoint_events.EndpointWrite):
-        writers[write.endpoint, write.connection].append(write)
-    for endpoint, connection in sorted(writers, key=lambda key: (key[0], key[1] != "pooled")):
-        writes = writers[endpoint, connection]
-        samples = [Sample(write.intended, write.t, write.outcome) for write in writes]
-        spans = _endpoint_writing(window, endpoint, connection)
-        sent = sorted([*(write.sent for write in writes), *(stop for _, stop in spans)])
-        for event in window.of(endpoint_events.EndpointWritesSkipped):
-            if (event.endpoint, event.connection) == (endpoint, connection):
-                samples += skipped_samples(event, sent)
-        unobserved = [*blind, *via_host_down(window, endpoint)]
-        seen, unseen = partition_by_overlap(sorted(samples), unobserved)
-        yield WritePath(endpoint, connection, seen, (), unseen, spans)
-
-
-def _endpoint_writing(window: Window, endpoint: str, connection: str) -> list[TimeSpan]:
-    starts, stops = (
-        [e.t for e in events if (e.endpoint, e.connection) == (endpoint, connection)]
-        for events in (
-            window.of(endpoint_events.EndpointWriterStarted),
-            window.of(endpoint_events.EndpointWriterStopped),
-        )
-    )
-    return list(zip(starts, [*stops, window.end], strict=False))
-
-
 def skipped_samples(
-    event: ev.WriteSkipped | endpoint_events.EndpointWritesSkipped | MessagesSkipped,
+    event: SkippedWrites,
     sent: Sequence[float],
 ) -> Iterator[Sample]:
     """Yield samples for writes that a client skipped. ``sent`` holds its sorted send times.

@@ -5,15 +5,12 @@ from __future__ import annotations
 from raftfleet.analysis.exits import Exit, ExitClass
 from raftfleet.analysis.failover_timelines import GroupMoved, Timeline
 from raftfleet.analysis.failovers import CAUSES, Failover, Outcome
-from raftfleet.analysis.kubernetes_writes import AppliedChanges
 from raftfleet.analysis.outages import PERIODS_SEEN, SHORTEST_SEEN, Outage
 from raftfleet.analysis.rejoins import Rejoin
-from raftfleet.analysis.upgrades import Upgrade, Upgrades
 
-from .all_checks import ALIASES, CHECKS, canonical_names
+from .all_checks import ALIASES, CHECKS, canonical_names, halting_checks
 from .evidence import EVIDENCE, adds_up
 from .finding import Check, Finding, Severity
-from .summary_json import judgement_json
 from .verdict import DrillJudgement, Judgement, Verdict, judge
 
 __all__ = [
@@ -23,7 +20,6 @@ __all__ = [
     "EVIDENCE",
     "PERIODS_SEEN",
     "SHORTEST_SEEN",
-    "AppliedChanges",
     "Check",
     "DrillJudgement",
     "Exit",
@@ -37,11 +33,9 @@ __all__ = [
     "Rejoin",
     "Severity",
     "Timeline",
-    "Upgrade",
-    "Upgrades",
     "Verdict",
     "adds_up",
     "canonical_names",
+    "halting_checks",
     "judge",
-    "judgement_json",
 ]

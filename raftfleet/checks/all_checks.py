@@ -4,39 +4,28 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.features import provided
+from raftfleet.lazy_mapping import LazyMapping
+
 from .acknowledged_by_majority import ACKNOWLEDGED_BY_MAJORITY
-from .api_servers import API_SERVERS
-from .broker_recovery import DELIVERY_SAMPLE, REPLICAS_IN_SYNC
 from .bystanders_alive import BYSTANDERS_ALIVE
 from .cache_agrees import CACHE_AGREES
 from .converges import CONVERGES
-from .endpoints import ENDPOINTS
 from .exits_graceful import EXITS_GRACEFUL
 from .failover_in_interval import FAILOVER_IN_INTERVAL
-from .latency import LATENCY
+from .finding import Check, Topic
 from .leader_moves import LEADER_MOVES
 from .leader_steps_down import LEADER_STEPS_DOWN
 from .leader_undisturbed import LEADER_UNDISTURBED
-from .linearizable import READS_AND_WRITES_IN_ORDER
-from .locks_hold import LOCKS_HOLD
 from .logs_clean import LOGS_CLEAN
 from .membership_agrees import MEMBERSHIP_AGREES
 from .membership_unchanged import MEMBERSHIP_UNCHANGED
-from .message_flow import MESSAGE_FLOW
-from .message_integrity import (
-    MESSAGE_OFFSETS,
-    MESSAGE_ORDER,
-    NO_DUPLICATE_MESSAGES,
-    NO_PHANTOM_MESSAGES,
-)
-from .messages_delivered import MESSAGES_DELIVERED
 from .monotonic import APPLIED_MONOTONIC, APPLIED_WITHIN_LOG, TERMS_MONOTONIC
 from .no_alarms import NO_ALARMS
 from .no_busy_loop import NO_BUSY_LOOP
 from .node_list_complete import NODE_LIST_COMPLETE
 from .one_leader_per_term import ONE_LEADER_PER_TERM
 from .planned_operations import MAINTENANCE_COMPLETES, SWITCHOVER_COMPLETES
-from .probes import PROBES
 from .progress import PROGRESS
 from .reads_current import READS_CURRENT
 from .rejoins import REJOINS
@@ -44,22 +33,23 @@ from .replicas_equal import STORES_EQUAL
 from .split_brain import SPLIT_BRAIN
 from .split_votes import SPLIT_VOTES
 from .starts import STARTS
-from .upgraded import UPGRADED
-from .watches_complete import WATCHES_COMPLETE
 from .writes_survive import WRITES_SURVIVE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from .finding import Check
 
-__all__ = ["ALIASES", "CHECKS", "canonical_names"]
+__all__ = ["ALIASES", "CHECKS", "canonical_names", "halting_checks"]
 
-CHECKS: Mapping[str, Check] = {
-    check.name: check
-    for check in (
+
+def _of_features(topic: Topic) -> list[Check]:
+    return [check for check in provided("checks", Check) if check.topic is topic]
+
+
+def _all_checks() -> dict[str, Check]:
+    checks = (
         STARTS,
-        UPGRADED,
+        *_of_features(Topic.ACTIONS),
         SWITCHOVER_COMPLETES,
         MAINTENANCE_COMPLETES,
         EXITS_GRACEFUL,
@@ -76,42 +66,35 @@ CHECKS: Mapping[str, Check] = {
         SPLIT_VOTES,
         SPLIT_BRAIN,
         PROGRESS,
-        API_SERVERS,
-        PROBES,
-        ENDPOINTS,
-        MESSAGE_FLOW,
-        DELIVERY_SAMPLE,
-        REPLICAS_IN_SYNC,
+        *_of_features(Topic.APPLICATION),
+        *_of_features(Topic.AVAILABILITY),
         REJOINS,
         CONVERGES,
         STORES_EQUAL,
         WRITES_SURVIVE,
-        MESSAGES_DELIVERED,
-        MESSAGE_OFFSETS,
-        NO_PHANTOM_MESSAGES,
-        NO_DUPLICATE_MESSAGES,
-        MESSAGE_ORDER,
+        *_of_features(Topic.DURABILITY),
         ACKNOWLEDGED_BY_MAJORITY,
         READS_CURRENT,
-        READS_AND_WRITES_IN_ORDER,
-        LOCKS_HOLD,
-        WATCHES_COMPLETE,
+        *_of_features(Topic.CONSISTENCY),
         CACHE_AGREES,
         NODE_LIST_COMPLETE,
         BYSTANDERS_ALIVE,
         NO_ALARMS,
-        LATENCY,
+        *_of_features(Topic.PERFORMANCE),
         NO_BUSY_LOOP,
         LOGS_CLEAN,
     )
-}
+    return {check.name: check for check in checks}
+
+
+CHECKS: Mapping[str, Check] = LazyMapping(_all_checks)
 """All checks by name, in the order in which their findings are shown."""
 
 ALIASES: Mapping[str, str] = {
     "election-safety": ONE_LEADER_PER_TERM.name,
     "failover-time": FAILOVER_IN_INTERVAL.name,
-    "linearizable": READS_AND_WRITES_IN_ORDER.name,
-    "mutual-exclusion": LOCKS_HOLD.name,
+    "linearizable": "reads-and-writes-in-order",
+    "mutual-exclusion": "locks-hold",
     "no-lost-writes": WRITES_SURVIVE.name,
     "no-stale-reads": READS_CURRENT.name,
     "no-unexpected-exits": BYSTANDERS_ALIVE.name,
@@ -125,3 +108,8 @@ ALIASES: Mapping[str, str] = {
 def canonical_names(names: Iterable[str]) -> tuple[str, ...]:
     """Return the check names with aliases resolved and duplicates removed, in order."""
     return tuple(dict.fromkeys(ALIASES.get(name, name) for name in names))
+
+
+def halting_checks() -> set[str]:
+    """Return the names of the checks after whose failure no further drill is allowed to start."""
+    return {name for name, check in CHECKS.items() if check.halts}

@@ -126,10 +126,9 @@ def _ended_under_strain(window: DrillFacts, process: NodeProcess) -> bool:
 def _ended_in_upgrade(window: DrillFacts, process: NodeProcess) -> bool:
     """Return whether a process exited while its node was being upgraded."""
     at = process.last_seen if process.exited is None else process.exited.at.hi
-    steps = [
-        step for step in window.upgrades.steps if step.node == process.node and step.began <= at
-    ]
-    return bool(steps) and (steps[-1].ended is None or at <= steps[-1].ended)
+    began = [e.t for e in window.of(ev.UpgradeBegan) if e.node == process.node and e.t <= at]
+    ended = [e.t for e in window.of(ev.UpgradeEnded) if e.node == process.node and e.t < at]
+    return bool(began) and all(t < began[-1] for t in ended)
 
 
 def _end(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:

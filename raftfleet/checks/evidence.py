@@ -21,13 +21,15 @@ from raftfleet.analysis.observation_gaps import TICKS_LATE
 from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
 from raftfleet.analysis.spans import total, within
 from raftfleet.analysis.takeover_stalls import expected_stall
+from raftfleet.features import provided
 from raftfleet.journal import events as ev
 from raftfleet.journal import phrases
 from raftfleet.journal.cluster_state import FREEZING
 from raftfleet.journal.values import describe_group
+from raftfleet.lazy_mapping import LazyMapping
 
 from .damaged_journal import HINT_COPY
-from .finding import Finding, Severity
+from .finding import Counter, Finding, Severity
 from .missing_evidence import HINT_CONTROLLER, HINT_STATUS, HINT_VERSION, shortfall, silence_hint
 
 if TYPE_CHECKING:
@@ -182,7 +184,7 @@ def _log_lines(window: DrillFacts) -> int:
 
 _BAD_DISKS = ("hanging-disk", "slow-disk", "failing-disk")
 
-EVIDENCE: Mapping[str, Callable[[DrillFacts], int]] = {
+_COUNTERS: Mapping[str, Callable[[DrillFacts], int]] = {
     "acknowledged_writes": _acknowledged,
     "acknowledged_before": lambda window: _acknowledged(window, hi=_time_of_actions(window)[0]),
     "acknowledged_during": lambda window: _acknowledged(window, *_time_of_actions(window)),
@@ -214,10 +216,11 @@ EVIDENCE: Mapping[str, Callable[[DrillFacts], int]] = {
     "stops": _stops,
     "strikes": lambda window: _faults(window) + _stops(window) + _operations(window),
     "switchovers": lambda window: _operations(window, SWITCHOVER),
-    "upgrades": lambda window: sum(step.ended is not None for step in window.upgrades.steps),
-    "version_changes": lambda window: sum(bool(step.changed) for step in window.upgrades.steps),
     "watched_percent": _watched_percent,
 }
+EVIDENCE = LazyMapping(
+    lambda: {**_COUNTERS, **{each.name: each.count for each in provided("checks", Counter)}}
+)
 """The counters for which a drill's `evidence:` can set a minimum, and their counting functions.
 
 Counters:
@@ -252,8 +255,6 @@ Counters:
     stops: Stops of nodes, including kills.
     strikes: The total of faults, stops, kills and planned operations.
     switchovers: Completed switchovers.
-    upgrades: Nodes that were upgraded or rolled back.
-    version_changes: Upgraded or rolled back nodes that then reported a different version.
     watched_percent: The percentage of the drill's duration for which the nodes were observed.
 """
 

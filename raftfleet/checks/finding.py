@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
     from raftfleet.analysis.drill import DrillFacts
 
-__all__ = ["Check", "Finding", "Severity"]
+__all__ = ["Check", "Counter", "Finding", "Prerequisite", "Severity", "Topic", "count_of"]
 
 
 class Severity(enum.StrEnum):
@@ -39,8 +39,7 @@ class Finding(Record, frozen=True):
         hint: What the user should do next. If it is empty, the check's default hint is used.
         during: The end of ``message`` if that names the probable cause, as in "while n1 was
             paused".
-        endpoint: The client endpoint that it concerns, if any.
-        workload: The messaging workload that it concerns, if any.
+        client: The `ClientResult.label` of the client that it concerns, such as "endpoint app".
         explains: Whether it quotes the log line that most probably explains the drill's failure.
     """
 
@@ -54,9 +53,47 @@ class Finding(Record, frozen=True):
     stated: bool = False
     hint: str = ""
     during: str = ""
-    endpoint: str = ""
-    workload: str = ""
+    client: str = ""
     explains: bool = False
+
+    @property
+    def endpoint(self) -> str:
+        """The name of the client endpoint that it concerns, or ""."""
+        return self._client_of_kind("endpoint")
+
+    @property
+    def workload(self) -> str:
+        """The name of the messaging client that it concerns, or ""."""
+        return self._client_of_kind("messages")
+
+    def _client_of_kind(self, wanted: str) -> str:
+        kind, _, name = self.client.partition(" ")
+        return name if kind == wanted else ""
+
+
+class Topic(enum.Enum):
+    """What a feature's check examines. It decides where its findings stand among the core's."""
+
+    ACTIONS = enum.auto()
+    APPLICATION = enum.auto()
+    AVAILABILITY = enum.auto()
+    DURABILITY = enum.auto()
+    CONSISTENCY = enum.auto()
+    PERFORMANCE = enum.auto()
+
+
+class Prerequisite(Record, frozen=True):
+    """A setting or task without which a check has nothing to examine, such as a health probe.
+
+    ``present`` tests whether a drill has it. ``problem`` and ``action`` are the message and the
+    advice if it does not. ``evidence`` optionally names a counter, and no finding is made if the
+    drill already requires a minimum for that counter under `evidence:`.
+    """
+
+    present: Callable[[DrillFacts], object]
+    problem: str
+    action: str
+    evidence: str = ""
 
 
 class Check(Record, frozen=True):
@@ -67,6 +104,9 @@ class Check(Record, frozen=True):
         unexpected: The severity that a violation gets if the drill does not list the check
             under `expects:`.
         gap_hint: If set, the advice to show instead of ``hint`` when the check is inconclusive.
+        needs: The setting or task without which the check has nothing to examine.
+        halts: Whether a violation or missing evidence means that no further drill is allowed to
+            start, because the user's application could be harmed.
     """
 
     name: str
@@ -74,3 +114,19 @@ class Check(Record, frozen=True):
     hint: str
     unexpected: Severity = Severity.NOTE
     gap_hint: str = ""
+    topic: Topic = Topic.APPLICATION
+    needs: Prerequisite | None = None
+    halts: bool = False
+
+
+def count_of(count: int, noun: str) -> str:
+    """Return a number with a noun in the singular or plural, such as "1 message" or "2 messages"."""
+    return f"{count} {noun}{'s' * (count != 1)}"
+
+
+class Counter(Record, frozen=True):
+    """A feature's counter, for which a drill's `evidence:` can set a minimum."""
+
+    name: str
+    count: Callable[[DrillFacts], int]
+    description: str

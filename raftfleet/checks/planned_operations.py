@@ -13,7 +13,7 @@ from raftfleet.analysis.spans import overlapping, within
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import describe_group, reaction_of
 
-from .finding import Check, Finding, Severity
+from .finding import Check, Finding, Prerequisite, Severity
 from .missing_evidence import HINT_GAP
 
 if TYPE_CHECKING:
@@ -100,6 +100,12 @@ SWITCHOVER_COMPLETES = Check(
     _SWITCHOVER,
     _judge_switchovers,
     hint="read the leader's log in logs/ of the run directory, and check that a follower is eligible and has caught up",
+    needs=Prerequisite(
+        lambda window: window.operations_of(SWITCHOVER),
+        "the drill requested no switchover",
+        "add a `raft_switchover` task",
+        "switchovers",
+    ),
 )
 """`switchover-completes`: a switchover must move the leadership, and to the requested node.
 
@@ -110,6 +116,12 @@ MAINTENANCE_COMPLETES = Check(
     _MAINTENANCE,
     _judge_maintenance,
     hint="read the node's log in logs/ and check its free disk space; if the command is only slow, raise its `timeout`",
+    needs=Prerequisite(
+        lambda window: window.operations_of(MAINTENANCE),
+        "the drill ran no maintenance command",
+        "add a `raft_maintenance` task with a command that is not skipped",
+        "maintenance_operations",
+    ),
 )
 """`maintenance-completes`: no maintenance command may fail or time out.
 

@@ -199,12 +199,10 @@ def _outages(window: DrillFacts) -> Iterator[tuple[float, str, str]]:
 def _losses(window: DrillFacts) -> Iterator[tuple[float, str, str]]:
     """Yield (seconds of data lost, kind of fault, description) for each loss of acknowledged writes."""
     causes = {failover.victim: failover.cause for failover in window.leadership_changes.failovers}
-    for result in window.messaging:
-        # A setting of the cluster cannot prevent a loss that the client's own settings allow.
-        for missing in (result.losses.lost, result.losses.as_configured):
-            if missing.count and result.described.no_loss:
-                text = f"the {missing.fault or 'drill'} lost {missing.count} acknowledged messages"
-                yield missing.seconds, missing.fault.partition(" of ")[0], text
+    for lost in (lost for workload in window.workloads for lost in workload.losses()):
+        if lost.preventable:
+            text = f"the {lost.fault or 'drill'} lost {lost.count} acknowledged {lost.noun}s"
+            yield lost.seconds, lost.fault.partition(" of ")[0], text
     for loss in window.stores_checked.failovers:
         old = loss.takeover.old
         cause = causes.get(old, "failover") if loss.takeover.new else "power-off"

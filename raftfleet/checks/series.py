@@ -63,19 +63,12 @@ class SeriesRun(Record, frozen=True):
         client endpoints, and the stalls of producers and consumers.
         """
         drills = self.judgement.drills
-        through_endpoints = (
-            {"outage": endpoint.counted, "total outage": endpoint.outage}.get(what)
+        of_clients = (
+            {"outage": client.counted, "total outage": client.outage}.get(what)
             for drill in drills
-            for endpoint in drill.endpoints
+            for client in drill.features.clients
         )
-        stalls = (
-            {"outage": result.counted, "total outage": result.outage}.get(what)
-            for drill in drills
-            for result in drill.messaging
-        )
-        return longest_of(
-            [*(drill.longest.get(what) for drill in drills), *through_endpoints, *stalls]
-        )
+        return longest_of([*(drill.longest.get(what) for drill in drills), *of_clients])
 
     def in_brief(self) -> SeriesRun:
         """Return a smaller copy of this run's results, so that a long series fits in memory.
@@ -197,7 +190,7 @@ class Series(Record, frozen=True):
 
 def kind_of(finding: Finding) -> tuple[str, ...]:
     """Return a key that is equal for findings which report the same problem in different runs."""
-    return finding.severity, finding.check, finding.endpoint, finding.workload
+    return finding.severity, finding.check, finding.client
 
 
 def _in_brief(drill: DrillJudgement) -> DrillJudgement:
@@ -215,7 +208,7 @@ def _in_brief(drill: DrillJudgement) -> DrillJudgement:
         outages=(),
         timelines=(),
         rejoins=(),
-        messaging=tuple(replace(result, partitions=(), stalls=()) for result in drill.messaging),
+        features=drill.features.in_brief(),
     )
 
 

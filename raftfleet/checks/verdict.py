@@ -18,21 +18,19 @@ from msgspec.structs import replace
 from raftfleet.analysis.drill import drills_of
 from raftfleet.analysis.failover_timelines import Timeline, timelines
 from raftfleet.analysis.failovers import Outcome
-from raftfleet.analysis.messaging.scope import MessagingScope
+from raftfleet.analysis.feature_results import FeatureResults
 from raftfleet.analysis.outages import longest_bounds, shortest_seen
-from raftfleet.analysis.probes import ProbeResult, probe_results
 from raftfleet.analysis.rejoins import Rejoin, rejoin_times
 from raftfleet.analysis.run import Run
 from raftfleet.analysis.spans import longest_of
-from raftfleet.analysis.upgrades import Upgrades
 from raftfleet.analysis.write_rate import WriteRate, write_rate
 from raftfleet.errors import ExitCode
 from raftfleet.journal.events import ClusterDescribed
-from raftfleet.journal.messaging_events import DeliverySampled
 from raftfleet.record import Record
 
 from .all_checks import CHECKS
 from .damaged_journal import discounted_for_damage
+from .early_end import ended_by_probe, without_gaps_of_early_end
 from .evidence import (
     counted,
     coverage_gaps,
@@ -45,15 +43,14 @@ from .evidence import (
 from .explained_by_faults import explained_by_faults
 from .failover_in_interval import slowest_failover
 from .finding import Finding, Severity
-from .latency import counted_latency
 from .log_hints import log_hints
 from .missing_evidence import HINT_VERSION
 from .nothing_to_check import nothing_to_check
 from .parallel import can_fork, in_parallel
-from .probes import ended_by_probe, without_gaps_of_early_end
 from .product_terms import in_product_terms
 from .progress import longest_outage
 from .recommendations import Recommendation, distinct, from_drill
+from .released_attributes import OfOneDrill
 from .similar_findings import merge_similar
 from .trigger_timing import trigger_findings
 from .unconfirmed_faults import discounted_for_unconfirmed_faults, unconfirmed_fault_findings
@@ -63,16 +60,12 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
     from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.endpoints import EndpointResult
     from raftfleet.analysis.exits import Exit
     from raftfleet.analysis.failovers import Failover
-    from raftfleet.analysis.kubernetes_writes import AppliedChanges
-    from raftfleet.analysis.latency import PathLatency
+    from raftfleet.analysis.feature_results import ClientResult
     from raftfleet.analysis.lost_writes import StoresChecked
-    from raftfleet.analysis.messaging.result import MessagingResult
     from raftfleet.analysis.operations import Operation
     from raftfleet.analysis.outages import Outage
-    from raftfleet.analysis.watches import WatchSummary
     from raftfleet.journal.events import DrillStarted
     from raftfleet.journal.reader import Journal
     from raftfleet.journal.values import Interval
@@ -101,16 +94,10 @@ class Verdict(enum.StrEnum):
         return cls.INCONCLUSIVE if Severity.GAP in severities else cls.PASS
 
     @classmethod
-    def of_endpoint(cls, endpoint: EndpointResult, findings: Iterable[Finding]) -> Verdict:
-        """Return the verdict of one client endpoint. It passes only if it was seen to recover."""
-        verdict = cls.of(finding for finding in findings if finding.endpoint == endpoint.name)
-        return cls.worst([verdict, cls.PASS if endpoint.recovered else cls.INCONCLUSIVE])
-
-    @classmethod
-    def of_messaging(cls, result: MessagingResult, findings: Iterable[Finding]) -> Verdict:
-        """Return the verdict of one messaging client. It passes only if it was seen to recover."""
-        verdict = cls.of(finding for finding in findings if finding.workload == result.name)
-        return cls.worst([verdict, cls.PASS if result.recovered else cls.INCONCLUSIVE])
+    def of_client(cls, client: ClientResult, findings: Iterable[Finding]) -> Verdict:
+        """Return the verdict of one client, such as an endpoint. It passes only if it was seen to recover."""
+        verdict = cls.of(finding for finding in findings if finding.client == client.label)
+        return cls.worst([verdict, cls.PASS if client.recovered else cls.INCONCLUSIVE])
 
     @classmethod
     def worst(cls, verdicts: Iterable[Verdict]) -> Verdict:
@@ -119,7 +106,7 @@ class Verdict(enum.StrEnum):
         return min(verdicts, key=order.index, default=cls.PASS)
 
 
-class DrillJudgement(Record, frozen=True):
+class DrillJudgement(OfOneDrill, frozen=True):
     """The verdict, findings and measurements of one drill.
 
     Attributes:
@@ -156,12 +143,7 @@ class DrillJudgement(Record, frozen=True):
     quorum, and are compared with limits. The values under ``total failover`` and ``total outage``
     include that time. The value under ``latency`` is the p99 that `max_latency` is compared with.
     """
-    upgrades: Upgrades = Upgrades()
     operations: tuple[Operation, ...] = ()
-    applied_changes: tuple[AppliedChanges, ...] = ()
-    latency: tuple[PathLatency, ...] = ()
-    watches: WatchSummary | None = None
-    endpoints: tuple[EndpointResult, ...] = ()
     damaged: bool = False
     """The journal is missing events on which the measurements of this drill may depend."""
     lost_contact: tuple[str, ...] = ()
@@ -169,14 +151,9 @@ class DrillJudgement(Record, frozen=True):
     started: bool = True
     """False if the drill ended before it changed any node. Its only finding then states why."""
     recommendations: tuple[Recommendation, ...] = ()
-    probes: tuple[ProbeResult, ...] = ()
     ended_by_probe: bool = False
     """Whether a health probe ended the drill early, so that other checks are incomplete."""
     write_rate: WriteRate | None = None
-    messaging: tuple[MessagingResult, ...] = ()
-    messaging_scope: MessagingScope = MessagingScope()
-    samples: tuple[DeliverySampled, ...] = ()
-    """The results of the drill's `raft_deliver` tasks."""
 
     def of(self, severity: Severity) -> tuple[Finding, ...]:
         """Return the findings of one severity."""
@@ -220,6 +197,11 @@ class Judgement(Record, frozen=True):
     def failovers(self) -> tuple[Failover, ...]:
         """The failovers of all drills."""
         return tuple(failover for drill in self.drills for failover in drill.failovers)
+
+    @property
+    def features(self) -> FeatureResults:
+        """The results of the optional features, combined over all drills."""
+        return FeatureResults.combined([drill.features for drill in self.drills])
 
     @property
     def recommendations(self) -> tuple[Recommendation, ...]:
@@ -313,46 +295,23 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         longest={
             "failover": slowest_failover(window),
             "outage": longest_outage(window),
-            "latency": counted_latency(window),
             "total failover": longest_of(
                 failover.elected
                 for failover in window.leadership_changes.failovers
                 if failover.outcome in {Outcome.ELECTED, Outcome.CENSORED}
             ),
             "total outage": longest_bounds(outage for outage in window.outages if not outage.via),
-            **_message_outages(window),
+            **window.features.longest,
         },
-        upgrades=window.upgrades,
         operations=window.operations,
-        applied_changes=window.applied_changes,
-        latency=window.latency,
-        watches=window.watches.summary,
-        endpoints=window.endpoints,
-        messaging=window.messaging,
-        messaging_scope=window.messaging_scope,
-        samples=tuple(window.of(DeliverySampled)),
+        features=window.features,
         started=not refusal,
-        probes=tuple(probe_results(window)),
         ended_by_probe=ended_by_probe(window),
         recommendations=() if refusal else from_drill(window, findings),
         damaged=bool(window.holes),
         write_rate=write_rate(window, window.outages),
         lost_contact=window.observation_gaps.lost_contact,
     )
-
-
-def _message_outages(window: DrillFacts) -> dict[str, Interval | None]:
-    """Return a drill's longest outage, measured by how long producers and consumers stalled.
-
-    The key "total outage" includes the time in which the drill broke the quorum on purpose, and
-    "outage" excludes it. The result is empty if the drill measured outages with key-value writes.
-    """
-    if not window.has_only_messages:
-        return {}
-    return {
-        "outage": longest_of(result.counted for result in window.messaging),
-        "total outage": longest_of(result.outage for result in window.messaging),
-    }
 
 
 def _checked(window: DrillFacts) -> Iterator[Finding]:

@@ -32,9 +32,10 @@ def command(run: str, runs: Path, *, as_json: bool, as_markdown: bool) -> int:
     RUN is the path or name of a run directory, or `latest`. The same journal always gives the same
     verdict. If the journal is incomplete because raftfleet was killed, the verdict is inconclusive.
     """
-    from raftfleet.checks import judge, judgement_json
+    from raftfleet.checks import judge
     from raftfleet.journal import find_run, read_journal
     from raftfleet.report import show_judgement
+    from raftfleet.report.summary_json import judgement_json
 
     folder = find_run(run, runs)
     journal = read_journal(folder)

@@ -173,7 +173,6 @@ def series_options(options: RunOptions) -> dict[str, str]:
 def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> int:
     from raftfleet.plan.dry_run import dry_run, inspect_cluster, query_timing
     from raftfleet.session import Session
-    from raftfleet.session.endpoints import report_endpoints
     from raftfleet.session.privileges import by_reason
 
     from .plan_screen import step_table, summary_lines
@@ -201,8 +200,7 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
             if unknown_timing := query_timing(session):
                 say(f"warning: {unknown_timing}")
         _report_fragile_groups(session, say)
-        report_endpoints(session.fleet, session.connections, say)
-        session.messaging.report(say)
+        codes += session.features.describe(say, rehearse=rehearse)
         codes += _report_privileges(session, playbooks, say)
         for refusal in session.refusals() if rehearse or session.fleet.externally_managed else ():
             say(f"blocker: {refusal}")
@@ -210,7 +208,6 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
         unavailable = session.unsupported_faults(playbooks)
         for why in [*by_reason(unavailable), *session.check_watchdogs(playbooks)]:
             say(f"warning: {why}")
-        codes += _report_probes(session, say, run=rehearse)
         _report_recommendations(session, view, say)
         codes += _disk_full(options.runs, say)
         _report_single_points(options, steps, say)
@@ -261,23 +258,6 @@ def _report_privileges(
         yield ExitCode.PASSED if reading else ExitCode.TASK_FAILED
     for hint in dict.fromkeys(privilege.hint for privilege in missing):
         say(f"hint: {hint}")
-
-
-def _report_probes(
-    session: Session, say: Callable[[str], None], *, run: bool
-) -> Iterator[ExitCode]:
-    """Print the health probes. With ``run``, also run them, and yield an exit code if one fails."""
-    from raftfleet.report.text import one_line
-
-    for probe in session.probes.check():
-        where = f" on {probe.host}" if probe.host else ""
-        say(one_line(f"probe: {probe.name}, limit {probe.limit:g} s: {probe.text}{where}"))
-    if run and (monitor := session.probes.monitor()):
-        with monitor:
-            failing = monitor.await_healthy()
-        if failing:
-            say(one_line(f"blocker: {failing}"))
-            yield ExitCode.INCONCLUSIVE
 
 
 def _report_recommendations(

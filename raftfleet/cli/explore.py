@@ -219,7 +219,7 @@ def _explore(
     """
     from raftfleet.explore.exploration import Exploration
     from raftfleet.explore.trials import OutOfTime, Runs, Trials, read_plan
-    from raftfleet.report.endpoint_lines import scope_of
+    from raftfleet.report.scope_text import scope_text
     from raftfleet.session.ctrl_c import signals_as_ctrl_c
     from raftfleet.session.exports import write_series_junit
     from raftfleet.session.messages import warn
@@ -261,7 +261,13 @@ def _explore(
     finally:
         if output.junit is not None:
             write_series_junit(runs.series, output.junit)
-        _show_result(exploration, folder, output, drill_args, scope_of(runs.series.judgement()))
+        _show_result(
+            exploration,
+            folder,
+            output,
+            drill_args,
+            scope_text(runs.series.judgement().features.scope),
+        )
     return code or exploration.exit_code
 
 

@@ -148,7 +148,7 @@ def _show_next_steps(
     That is to supply the secrets that were not written, add missing sudoers rules, and run the
     raftfleet command ``first`` with `--plan`.
     """
-    from raftfleet.cluster.sudoers import sudoers_text
+    from raftfleet.cluster.inspection.sudoers import sudoers_text
 
     if secrets:
         click.echo(

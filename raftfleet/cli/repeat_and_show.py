@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from raftfleet.analysis.percentiles import values_needed
-from raftfleet.checks.summary_json import series_json
 from raftfleet.clock import SystemClock
 from raftfleet.errors import ExitCode, RaftfleetError, worst
 from raftfleet.report.series import show_run_of_series, show_series
+from raftfleet.report.summary_json import series_json
 from raftfleet.session import Session
 from raftfleet.session.ctrl_c import signals_as_ctrl_c
 from raftfleet.session.exports import write_series_junit

@@ -28,7 +28,7 @@ def command(shared: SharedOptions, *, broad: bool) -> int:
     By default, only lines with fixed arguments are printed. They allow starting, stopping, killing
     and pausing a node. Lines that a host already has are left out. Nothing is changed on the hosts.
     """
-    from raftfleet.cluster.sudoers import sudoers_text
+    from raftfleet.cluster.inspection.sudoers import sudoers_text
     from raftfleet.session import Session
     from raftfleet.session.privileges import all_missing_privileges
 

@@ -6,31 +6,32 @@ product-specific code.
 
 from __future__ import annotations
 
-from .access_check import check_access, refusals
 from .api.connections import NodeAccess
 from .api.settings import access_to, check_api_settings, route_to
 from .api.tls_detection import uses_tls
-from .api_servers import using_api_servers
 from .cluster import Cluster
 from .concurrently import on_each
 from .control import Control
-from .discovery import UNREAD_CONFIG, find_setup
-from .lock import ClusterLock
-from .lock_holder import Holder, LockStatus
-from .node_settings import missing_timing_hint, start_timeout, wait_timeout
-from .nodes import identity_of, make_nodes
-from .privileges import MissingPrivilege, missing_privileges
-from .quorum_guard import check_fault_allowed
-from .running import RunningNode, listening_services, running_nodes
-from .selection import RaftView, in_words, possible, select
-from .status_check import (
+from .inspection.access_check import check_access, refusals
+from .inspection.discovery import UNREAD_CONFIG, find_setup
+from .inspection.node_settings import missing_timing_hint, start_timeout, wait_timeout
+from .inspection.privileges import MissingPrivilege, missing_privileges
+from .inspection.running import RunningNode, listening_services, running_nodes
+from .inspection.status_check import (
     describe_no_status,
     is_setup_missing,
     status_errors,
     status_hint,
     without_status,
 )
-from .stop import Ending, Stopped
+from .inspection.unsupervised import unsupervised_commands
+from .locking.lock import ClusterLock
+from .locking.lock_holder import Holder, LockStatus
+from .membership.quorum_guard import check_fault_allowed
+from .nodes import identity_of, make_nodes
+from .process.stop import Ending, Stopped
+from .process.upgrades import no_way_back
+from .selection import RaftView, in_words, possible, select
 from .supervisors import (
     EXTERNAL_SUPERVISORS,
     ExternalCommands,
@@ -38,9 +39,8 @@ from .supervisors import (
     is_externally_managed,
     supervisor_of,
 )
+from .task_control import TaskControl
 from .triggers import why_undetectable
-from .unsupervised import unsupervised_commands
-from .upgrades import no_way_back
 from .waits import Failover, failover
 from .watch.observer import Observer
 
@@ -61,6 +61,7 @@ __all__ = [
     "RaftView",
     "RunningNode",
     "Stopped",
+    "TaskControl",
     "access_to",
     "check_access",
     "check_api_settings",
@@ -90,7 +91,6 @@ __all__ = [
     "supervisor_of",
     "unsupervised_commands",
     "uses_tls",
-    "using_api_servers",
     "wait_timeout",
     "why_undetectable",
     "without_status",

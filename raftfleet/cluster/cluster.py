@@ -13,26 +13,26 @@ from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.values import MemberState
 from raftfleet.systems.protocol import PARTS, AccessError, ExitTimes
 
-from .after_start import AfterStartSteps
 from .api.helper_session import EVERY
 from .api.settings import access_to
 from .concurrently import on_each
-from .fence import Fence
-from .first_start import bootstrap_node, none_runs
-from .heal import find_residue
-from .host_clocks import HostClocks
-from .host_shell import HostShell
-from .lock import TTL, ClusterLock
-from .log_settings import log_rules
-from .logs import NodeLogs
-from .member_changes import MemberChanges
-from .node_process import NodeProcess
-from .node_settings import NodeSettings
+from .hosts.host_clocks import HostClocks
+from .hosts.host_shell import HostShell
+from .inspection.node_settings import NodeSettings
+from .inspection.tunable_settings import tunable_settings
+from .locking.fence import Fence
+from .locking.heal import find_residue
+from .locking.lock import TTL, ClusterLock
+from .membership.member_changes import MemberChanges
+from .node_logs.log_settings import log_rules
+from .node_logs.logs import NodeLogs
 from .nodes import user_to_become
-from .start import Starter
-from .stop import Ending, Stopped, signal_number
+from .process.after_start import AfterStartSteps
+from .process.first_start import bootstrap_node, none_runs
+from .process.node_process import NodeProcess
+from .process.start import Starter
+from .process.stop import Ending, Stopped, signal_number
 from .supervisors import is_externally_managed
-from .tunable_settings import tunable_settings
 from .watch.election_timer import ElectionTimer
 from .watch.observer import PERIOD, TIMEOUT, Observer
 from .watch.watch import ClusterWatch
@@ -49,9 +49,9 @@ if TYPE_CHECKING:
     from raftfleet.transport.protocol import Transport
 
     from .api.connections import NodeAccess
-    from .heal import Residue
-    from .lock_holder import Holder
-    from .supervision import Supervision
+    from .inspection.supervision import Supervision
+    from .locking.heal import Residue
+    from .locking.lock_holder import Holder
 
 __all__ = ["Cluster", "describe_cluster", "display_name", "simulated_nodes"]
 

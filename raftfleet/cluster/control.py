@@ -7,34 +7,34 @@ faults that would break the quorum are refused unless the drill allows quorum lo
 from __future__ import annotations
 
 import threading
-from contextlib import contextmanager, nullcontext
-from typing import TYPE_CHECKING, Final
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Final, Self
 
 from raftfleet.errors import PrerequisiteError, TaskError, UnreachableError, UsageError
 from raftfleet.journal import no_failover, no_successor, phrases
 from raftfleet.journal.events import UndoIncomplete
 from raftfleet.journal.values import reaction_of
 from raftfleet.transport import Command
+from raftfleet.workload.drill_writes import DrillWrites
 
-from .after_start import after_start_obstacle, host_undo_warning
-from .dependent_nodes import DependentNodes
-from .drill_writes import DrillWrites
-from .host_faults import HostFaults
-from .members import Members
+from .api.direct_address import direct_address
+from .hosts.host_faults import HostFaults
+from .inspection.status_check import describe_no_status, status_errors
+from .membership.members import Members
+from .membership.operations import Operations
+from .membership.quorum_guard import check_fault_allowed, is_too_soon, may_stop
 from .nodes import user_to_become
-from .operations import Operations
-from .other_clusters import OtherClusters
-from .quorum_guard import check_fault_allowed, is_too_soon, may_stop
+from .process.after_start import after_start_obstacle, host_undo_warning
+from .process.dependent_nodes import DependentNodes
+from .process.stopped_by_others import HOW_TO_PROCEED, describe_stopped_by_others, stopped_by_others
+from .process.upgrades import Upgrades
+from .related.other_clusters import OtherClusters
 from .selection import view_of
-from .status_check import describe_no_status, status_errors
-from .stopped_by_others import HOW_TO_PROCEED, describe_stopped_by_others, stopped_by_others
 from .triggers import Triggers
-from .upgrades import Upgrades
 from .waits import Waits, silent_nodes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Sequence
-    from contextlib import AbstractContextManager
 
     from raftfleet.errors import RaftfleetError
     from raftfleet.journal import Recorder
@@ -47,7 +47,6 @@ if TYPE_CHECKING:
     from .selection import RaftView
 
     StopDcsMembers = Callable[["Control", int | None, float], tuple[str, ...]]
-    WatchDcs = Callable[["Control"], AbstractContextManager[None]]
 
 __all__ = ["Control"]
 
@@ -63,7 +62,7 @@ class Control:
     from being undone.
 
     Patroni depends on a second cluster, its DCS (configuration store). The callback ``stop_dcs_members``
-    stops DCS members, and ``watch_dcs`` records the DCS leader. ``neighbour`` returns the
+    stops DCS members. ``neighbour`` returns the
     `Control` of the DCS, or that of the Patroni cluster if this cluster is the DCS.
 
     If a task declares the current drill inconclusive, the attribute ``inconclusive_reason`` holds the reason.
@@ -77,11 +76,10 @@ class Control:
         limit: tuple[str, ...] | None = None,
         neighbour: Callable[[], Control | None] = lambda: None,
         stop_dcs_members: StopDcsMembers | None = None,
-        watch_dcs: WatchDcs | None = None,
     ) -> None:
         self.cluster = cluster
         self.waits = Waits(cluster, stop)
-        self.writes = DrillWrites(cluster, self.waits, stop)
+        self.writes = DrillWrites(cluster, self.waits, stop, lambda: self.view.down, direct_address)
         self.members = Members(cluster, self.waits)
         self.operations = Operations(cluster, self.waits)
         self.upgrades = Upgrades(cluster, self.waits)
@@ -90,7 +88,6 @@ class Control:
         self.other_clusters: OtherClusters[Control] = OtherClusters(self)
         self.triggers = Triggers(cluster, self.waits, self.look)
         self._stop_dcs_members = stop_dcs_members
-        self._watch_dcs = watch_dcs
         self._guarded = False
         self._undoes_faults = False
         self.limit = limit
@@ -99,6 +96,11 @@ class Control:
         """Why the next drill cannot start, if running nodes are known to return no status."""
         self._stop = stop
         self._claiming = threading.Lock()
+
+    @property
+    def live(self) -> Self:
+        """This object, for tasks that need more than a dry run can provide (see `TaskControl`)."""
+        return self
 
     @property
     def now(self) -> float:
@@ -148,13 +150,6 @@ class Control:
                 hint="add the DCS hosts to an inventory group named `store`, or set `store_group` to their group",
             )
         return self._stop_dcs_members(self, members, seconds)
-
-    def watch_dcs(self) -> AbstractContextManager[None]:
-        """Return a context manager that records leader changes in the DCS (Patroni's store).
-
-        It does nothing if the cluster has no DCS.
-        """
-        return self._watch_dcs(self) if self._watch_dcs else nullcontext()
 
     @property
     def nodes(self) -> tuple[Node, ...]:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from raftfleet.cluster.api.routes import is_loopback
-from raftfleet.cluster.node_network import is_ip_address
+from raftfleet.cluster.inspection.node_network import is_ip_address
 from raftfleet.errors import RaftfleetError
 from raftfleet.inventory import Host
 from raftfleet.journal.values import Chooser

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from raftfleet.cluster.node_network import is_ip_address
+from raftfleet.cluster.inspection.node_network import is_ip_address
 from raftfleet.journal.values import Chooser
 from raftfleet.record import Record
 

@@ -21,8 +21,8 @@ from raftfleet.cluster import (
     unsupervised_commands,
     uses_tls,
 )
-from raftfleet.cluster.host_shell import HostShell
-from raftfleet.cluster.node_network import read_network
+from raftfleet.cluster.hosts.host_shell import HostShell
+from raftfleet.cluster.inspection.node_network import read_network
 from raftfleet.errors import RaftfleetError, TaskError, UsageError
 from raftfleet.journal.values import Role
 from raftfleet.record import Record

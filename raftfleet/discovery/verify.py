@@ -13,7 +13,7 @@ from raftfleet.cluster import (
     on_each,
     status_hint,
 )
-from raftfleet.cluster.host_shell import plain
+from raftfleet.cluster.hosts.host_shell import plain
 from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
 from raftfleet.journal.values import Role
 from raftfleet.session.session import Session
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control
     from raftfleet.journal.values import GroupStatus
+    from raftfleet.session.feature_run import FeatureRuns
     from raftfleet.session.options import RunOptions
 
 __all__ = ["verify"]
@@ -63,7 +64,7 @@ def verify(options: RunOptions, *, writes: bool) -> str:
                 checked = "SSH login, status and write access"
             elif writes:
                 try:
-                    if _check_messaging(control):
+                    if _check_messaging(control, session.features):
                         checked = "SSH login, status and messaging access"
                 except MissingLibraryError as missing:  # not a fault of the inventory
                     warnings.append(f"warning: drills cannot start yet: {missing}")
@@ -74,7 +75,7 @@ def verify(options: RunOptions, *, writes: bool) -> str:
         return "\n".join([summary, *warnings, *(_missing_logs(control) if writes else ())])
 
 
-def _check_messaging(control: Control) -> bool:
+def _check_messaging(control: Control, features: FeatureRuns) -> bool:
     """Log in with the drills' messaging clients, and return whether the product has any.
 
     Raises `UnreachableError` if a client keeps failing.
@@ -83,7 +84,7 @@ def _check_messaging(control: Control) -> bool:
     until = time.monotonic() + _PATIENCE
     while True:
         try:
-            return control.writes.messaging.check_access()
+            return any([feature.check_access(control) for feature in features])  # noqa: C419 - all are tested
         except UnreachableError:
             if time.monotonic() > until:
                 raise

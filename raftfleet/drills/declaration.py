@@ -91,6 +91,10 @@ class Declaration(Record, frozen=True):
     """The conditions that a cluster must meet for the drill to apply, such as ``frequent-syncs``."""
     suite: Suite = field(default_factory=Suite)
 
+    def watch_seconds(self, reaction: float) -> float:
+        """Return the observation period, given how long the cluster can take to react to a fault."""
+        return reaction if self.watch is None else self.watch
+
     @property
     def writes(self) -> bool:
         """Whether this drill needs a write workload, for example to check that no write is lost."""

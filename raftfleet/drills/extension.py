@@ -6,47 +6,49 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import UsageError
 from raftfleet.playbook import Scope
+from raftfleet.record import Record
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Mapping, Sequence
 
-    from raftfleet.cluster import Control, RaftView
     from raftfleet.errors import Mark
     from raftfleet.playbook.extension import PlayInfo
+    from raftfleet.systems.protocol import Node, System
 
     from .declaration import Declaration
-    from .probes.monitor import Monitor
+    from .run import DrillSteps
     from .time_limits import TimeLimit
 
-__all__ = ["DrillExtension"]
+__all__ = ["DrillExtension", "DrillTarget"]
+
+
+class DrillTarget(Record, frozen=True):
+    """A real or simulated cluster. ``steps`` returns the steps of a drill on it."""
+
+    system: System
+    nodes: Sequence[Node]
+    steps: Callable[[Declaration], DrillSteps]
 
 
 class DrillExtension:
     """The playbook extension that runs a play with a `drill:` keyword as a drill.
 
-    ``control`` is a function that connects to the cluster. It is called only when a drill starts,
-    so a playbook can be validated offline.
+    ``target`` returns the real or the simulated cluster. It is called only when a drill starts, so
+    a playbook can be validated offline.
 
     ``commanded`` holds the time limits (`max_failover`, `max_outage`) from the command line, and
     ``project`` holds the limits from raftfleet.toml.
-
-    ``precheck`` is called with the cluster state before each drill. It can raise an error to prevent
-    the drill. ``probes`` returns the monitor that runs a drill's health probes, if there are any.
     """
 
     forbids: tuple[str, ...] = ("serial", "max_fail_percentage")
 
     def __init__(
         self,
-        control: Callable[[], Control],
+        target: Callable[[], DrillTarget],
         commanded: Mapping[str, TimeLimit] | None = None,
         project: Mapping[str, TimeLimit] | None = None,
-        precheck: Callable[[RaftView], None] | None = None,
-        probes: Callable[[], Monitor | None] = lambda: None,
     ) -> None:
-        self._probes = probes
-        self._control = control
-        self._precheck = precheck
+        self._target = target
         self._limits = (commanded or {}, project or {})
 
     def parse(self, value: Any, mark: Mark | None) -> Declaration:
@@ -66,7 +68,7 @@ class DrillExtension:
         from .run import run_drill  # noqa: PLC0415 - only for a drill
 
         declaration = self._completed(parsed, play)
-        run_drill(declaration, self._control(), proceed, self._precheck, self._probes())
+        run_drill(self._target().steps(declaration), proceed)
 
     def _completed(self, parsed: Declaration, play: PlayInfo) -> Declaration:
         if not play.everyone:
@@ -81,5 +83,5 @@ class DrillExtension:
         variables = play.variables(play.everyone[0].name)
         declaration = resolved(parsed, Scope([variables]).template, variables)
         limited = with_limits(declaration, variables, *self._limits)
-        control = self._control()
-        return with_sufficient_write_rate(limited, control.system, len(control.nodes), variables)
+        target = self._target()
+        return with_sufficient_write_rate(limited, target.system, len(target.nodes), variables)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from raftfleet.features import declarations
 from raftfleet.systems import DEFAULT
 
 # fmt: off
@@ -46,12 +47,7 @@ SUPERVISION: Final = {
 }
 """Starting and stopping nodes"""
 
-CLIENTS: Final = {
-    "raft_endpoints": ("", "Load balancers, poolers and virtual addresses through which every drill also writes and reads, by name. See docs/guides/endpoints.md."),
-    "raft_probes": ("", "Health probes of your application, by name. A probe that fails for too long ends the drill. See docs/guides/probes.md."),
-    "raft_messaging": ("", "The settings of messaging clients, by the client's name. See docs/guides/messaging.md."),
-    "raft_messaging_clients": ("depends on the product", "The messaging clients that drills run: `true` for all, `false` for none, or a list of names."),
-}
+CLIENTS: Final = {name: text for feature in declarations() for name, text in feature.variables.items()}
 """Clients and probes"""
 
 LIMITS: Final = {

@@ -6,9 +6,10 @@ without testing the endpoints, probes or messages that the user asked for.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import SourceError
+from raftfleet.features import declarations
 from raftfleet.inventory import mark_of
 from raftfleet.playbook.definitions import ROLE_DEFAULTS, definitions_of
 
@@ -19,8 +20,6 @@ if TYPE_CHECKING:
     from raftfleet.playbook import Playbook, Scope
 
 __all__ = ["ClusterSettings"]
-
-_SETTINGS: Final = ("raft_endpoints", "raft_messaging", "raft_messaging_clients", "raft_probes")
 
 
 class ClusterSettings:
@@ -33,7 +32,7 @@ class ClusterSettings:
         hosts = list(inventory)
         self._values = {
             name: [variables[name] for variables in hosts if name in variables]
-            for name in _SETTINGS
+            for name in (name for feature in declarations() for name in feature.variables)
             if name not in given  # `-e` overrides everything in a playbook
         }
 

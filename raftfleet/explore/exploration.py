@@ -12,7 +12,6 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from raftfleet.checks import Verdict
-from raftfleet.checks.probes import PROBES
 from raftfleet.errors import ExitCode
 from raftfleet.explore.expected_states import expected_states
 from raftfleet.explore.sequences import estimated_seconds, random_sequence
@@ -88,8 +87,8 @@ class Exploration:
                 shrinker = self._found(new)
                 shrinker.run()
                 explained.update(new, shrinker.persistent_checks)
-            except ProbeFailed:
-                shrinker = self._found([PROBES.name])
+            except ProbeFailed as failed:
+                shrinker = self._found(list(failed.args))
             # If the damage is permanent, keep searching: another check may yield a short sequence.
             if trials.is_new and not shrinker.shortest.persistent:
                 return shrinker.shortest

@@ -13,7 +13,7 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
-from raftfleet.cluster.quorum_guard import LAG
+from raftfleet.cluster.membership.quorum_guard import LAG
 from raftfleet.journal import ClusterState, ProcessState
 from raftfleet.journal.events import DrillEnded, StatusSeen, TaskStarted
 from raftfleet.journal.fold import advance

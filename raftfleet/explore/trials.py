@@ -15,9 +15,7 @@ import msgspec
 import yaml
 from msgspec.structs import replace
 
-from raftfleet.analysis.probes import probe_trip
-from raftfleet.checks import Severity, Verdict
-from raftfleet.checks.probes import PROBES
+from raftfleet.checks import Severity, Verdict, halting_checks
 from raftfleet.errors import TaskError, UsageError
 from raftfleet.explore.observed_states import states_seen
 from raftfleet.explore.sequence_playbook import playbook
@@ -86,7 +84,10 @@ class OutOfTime(Exception):  # noqa: N818 - it is no error
 
 
 class ProbeFailed(Exception):  # noqa: N818 - it is a result
-    """Raised after a fault sequence made a health probe fail, which must not be repeated."""
+    """Raised after a fault sequence made a health probe fail, which must not be repeated.
+
+    Its arguments are the names of the violated checks.
+    """
 
 
 def begin_exploration(folder: Path, plan: Plan) -> None:
@@ -144,8 +145,8 @@ class Runs:
             self.series = make_one_more(self._folder, self.series, run)
             if self.series.stopped == "interrupted":
                 raise KeyboardInterrupt
-            if probe_trip(results[-1].journal):
-                if PROBES.name in _violated(results[-1].judgement):
+            if latest().judgement.features.halted:
+                if halting_checks().intersection(_violated(results[-1].judgement)):
                     break
                 why = self.series.stopped  # the probe could not run, or failed before any fault
                 raise TaskError(
@@ -230,8 +231,8 @@ class Trials:
             write_file(self.folder / TRIED, msgspec.json.Encoder().encode_lines(self.tried))
             self._on_tried(len(self.tried), tried, len(tried.states - self.states))
         self.states |= tried.states
-        if PROBES.name in tried.violated:
-            raise ProbeFailed
+        if halting := halting_checks().intersection(tried.violated):
+            raise ProbeFailed(*sorted(halting))
         return tried
 
     def _run_now(self, sequence: tuple[Step, ...]) -> Trial:

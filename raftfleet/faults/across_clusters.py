@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING
 
-from raftfleet.cluster.topology import by_cluster
+from raftfleet.cluster.related.topology import by_cluster
 from raftfleet.errors import PrerequisiteError, TaskError
 from raftfleet.journal.events import FaultAcrossClusters
 
@@ -18,8 +18,8 @@ from .stop import Stop
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
-    from raftfleet.cluster import Control
-    from raftfleet.cluster.topology import Placement
+    from raftfleet.cluster import TaskControl
+    from raftfleet.cluster.related.topology import Placement
 
     from .fault import Fault
 
@@ -33,7 +33,7 @@ class AcrossClusters:
     `raftfleet.faults.undo` undoes the fault in all clusters.
 
     Args:
-        control: The `Control` of the cluster under test.
+        control: The `TaskControl` of the cluster under test.
         placements: The target nodes.
         description: The task's selection of the targets, such as "zone a", for messages.
 
@@ -41,7 +41,9 @@ class AcrossClusters:
         nodes: The names of the target nodes, by cluster.
     """
 
-    def __init__(self, control: Control, placements: Sequence[Placement], description: str) -> None:
+    def __init__(
+        self, control: TaskControl, placements: Sequence[Placement], description: str
+    ) -> None:
         self._control = control
         self._others = control.other_clusters
         self._placements = placements
@@ -173,8 +175,8 @@ class AcrossClusters:
         return all(confirmed)
 
     @contextmanager
-    def _healing(self, cluster: str) -> Iterator[Control]:
-        """Yield the `Control` with which to inject a fault into the named cluster.
+    def _healing(self, cluster: str) -> Iterator[TaskControl]:
+        """Yield the `TaskControl` with which to inject a fault into the named cluster.
 
         In a cluster other than the one under test, no drill is running. Automatic undo is therefore
         enabled for the `with` block, so that the hosts undo the fault if raftfleet crashes.

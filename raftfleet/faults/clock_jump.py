@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Final
 
 from raftfleet.clock import Deadline, SystemClock
-from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.cluster.hosts.host_faults import FaultPlan
 from raftfleet.systems.protocol import AccessError
 from raftfleet.transport.old_python import for_old_python
 
@@ -18,7 +18,7 @@ from .host_fault import HostFault, functions_of
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
     from raftfleet.systems.protocol import Access, Answer
     from raftfleet.systems.queries import Query, Response
 
@@ -45,7 +45,7 @@ class ClockJump(HostFault):
         self.targets = tuple(nodes)
         self.seconds = seconds
 
-    def plan(self, control: Control) -> FaultPlan:
+    def plan(self, control: TaskControl) -> FaultPlan:
         """Return the shell script that shifts the nodes' clocks, and its inputs for each node."""
         program = for_old_python(_PROGRAM.read_text(encoding="utf-8"))
         variables = {"program": program, "seconds": str(self.seconds)}
@@ -65,7 +65,7 @@ class ClockJump(HostFault):
             unseen=lambda: self._undated(control),
         )
 
-    def _undated(self, control: Control) -> str:
+    def _undated(self, control: TaskControl) -> str:
         undated = [node for node in self.targets if _ahead(control, node) is None]
         if not undated:
             return ""
@@ -73,7 +73,7 @@ class ClockJump(HostFault):
             f"the responses of {', '.join(undated)} have no Date header to confirm the clock jump"
         )
 
-    def _seen(self, control: Control, node: str) -> bool:
+    def _seen(self, control: TaskControl, node: str) -> bool:
         """Wait for the node's HTTP Date header to show the clock jump, and return whether it did.
 
         A backward jump need not show in full, because some servers repeat their last cached date
@@ -94,9 +94,9 @@ class ClockJump(HostFault):
             control.waits.sleep_for(_POLL_INTERVAL, f"{node} to show the new time")
 
 
-def _ahead(control: Control, node: str) -> float | None:
+def _ahead(control: TaskControl, node: str) -> float | None:
     """Return by how many seconds this fault has advanced the node's clock, or None if unknown."""
-    cluster = control.cluster
+    cluster = control.live.cluster
     shell, dated = cluster.process(node).shell, _DateRecorder(cluster.access(node))
     cluster.clocks.fresh(shell)
     sent_at = time.monotonic()

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
-from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.cluster.hosts.host_faults import FaultPlan
 
 from .host_fault import HostFault, functions_of, neighbour
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
 __all__ = ["CpuLoad"]
 
@@ -29,14 +29,14 @@ class CpuLoad(HostFault):
         self.percent = percent
         self.cores = cores
 
-    def missing(self, control: Control) -> str:
+    def missing(self, control: TaskControl) -> str:
         """Return why the load cannot be applied, for example because two nodes share a host."""
         for target in self.targets:
             if other := neighbour(control, target):
                 return f"{target} and {other} share a host, so the CPU load would affect both"
         return super().missing(control)
 
-    def plan(self, control: Control) -> FaultPlan:
+    def plan(self, control: TaskControl) -> FaultPlan:
         """Return the shell script that generates the CPU load, and its inputs for each node."""
         del control
         load = {"percent": str(self.percent), "cores": str(self.cores or "")}

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar, Final, Literal
 
-from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.cluster.hosts.host_faults import FaultPlan
 
 from .host_fault import HostFault, functions_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
 __all__ = ["Disk", "DiskEffect"]
 
@@ -36,7 +36,7 @@ class Disk(HostFault):
         self.effect = effect
         self.delay = delay
 
-    def plan(self, control: Control) -> FaultPlan:
+    def plan(self, control: TaskControl) -> FaultPlan:
         """Return the shell script that uses strace to block, delay or fail the nodes' sync calls."""
         del control
         delay = _HANG_SECONDS if self.effect == "hang" else self.delay

@@ -25,7 +25,7 @@ from .stop import Stop
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
 __all__ = ["Fault", "inject", "injected", "injected_by", "injects_faults", "stalls_nodes", "undo"]
 
@@ -40,11 +40,11 @@ class Fault(Protocol):
     kind: ClassVar[str]
     targets: tuple[str, ...]
 
-    def missing(self, control: Control) -> str:
+    def missing(self, control: TaskControl) -> str:
         """Return why the fault cannot be injected or undone on this cluster, or "" if it can."""
         ...
 
-    def inject(self, control: Control) -> bool:
+    def inject(self, control: TaskControl) -> bool:
         """Inject the fault and return whether its effect was confirmed.
 
         The hosts first store instructions for undoing it, which `raftfleet heal` uses if
@@ -53,12 +53,12 @@ class Fault(Protocol):
         ...
 
     @classmethod
-    def injected(cls, control: Control) -> tuple[str, ...]:
+    def injected(cls, control: TaskControl) -> tuple[str, ...]:
         """Return the nodes on which this run has an active fault of this kind."""
         ...
 
     @classmethod
-    def undo(cls, control: Control, nodes: Sequence[str]) -> None:
+    def undo(cls, control: TaskControl, nodes: Sequence[str]) -> None:
         """Undo faults of this kind on ``nodes``, and change nothing else."""
         ...
 
@@ -87,7 +87,7 @@ _RESTARTING: tuple[type[Fault], ...] = (Stop, KillProcess, PowerOff, ResetHost, 
 """The faults that can end a node's process, so that the node has to be restarted."""
 
 
-def inject(control: Control, fault: Fault) -> bool:
+def inject(control: TaskControl, fault: Fault) -> bool:
     """Check that a fault is safe, inject it, and return whether its effect was confirmed.
 
     Raises `TaskError` if the fault would break the quorum or make a kernel watchdog reboot a host,
@@ -131,13 +131,13 @@ def stalls_nodes(modules: Collection[str]) -> bool:
     return "raft_kill" in modules or any(kind in _STALLING for kind in injected_by(modules))
 
 
-def injected(control: Control) -> frozenset[tuple[str, str]]:
+def injected(control: TaskControl) -> frozenset[tuple[str, str]]:
     """Return this run's active faults as (kind, node) pairs."""
     return frozenset((kind.kind, node) for kind in _KINDS for node in kind.injected(control))
 
 
 def undo(
-    control: Control,
+    control: TaskControl,
     *,
     only: Collection[str] | None = None,
     keep: Collection[tuple[str, str]] = (),

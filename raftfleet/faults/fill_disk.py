@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar, Final, Self
 
-from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.cluster.hosts.host_faults import FaultPlan
 
 from .host_fault import HostFault, functions_of, missing_for_disk_fault, neighbour
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
 __all__ = ["FillDisk"]
 
@@ -43,7 +43,7 @@ class FillDisk(HostFault):
         return cls(nodes, root_disk=True)
 
     @classmethod
-    def why_unsupported(cls, control: Control, node: str) -> str:
+    def why_unsupported(cls, control: TaskControl, node: str) -> str:
         """Return why the node's host cannot run the full disk fault, or "" if it can.
 
         A data directory on the root file system passes this check, because a task can permit
@@ -51,14 +51,14 @@ class FillDisk(HostFault):
         """
         return missing_for_disk_fault(control, cls.for_prerequisite_check([node]).plan(control))
 
-    def missing(self, control: Control) -> str:
+    def missing(self, control: TaskControl) -> str:
         """Return why the disks cannot be filled, for example because two nodes share a host."""
         for target in self.targets:
             if other := neighbour(control, target):
                 return f"{target} and {other} share a host, so a full disk could affect both"
         return missing_for_disk_fault(control, self.plan(control))
 
-    def plan(self, control: Control) -> FaultPlan:
+    def plan(self, control: TaskControl) -> FaultPlan:
         """Return the shell script that fills the data disks, and its inputs for each node."""
         data = {name: control.cluster.data_folders(name) for name in self.targets}
         even = ", even if it is the root disk" if self.root_disk else ""

@@ -1,6 +1,6 @@
 """The base class of faults that shell scripts inject and undo on the hosts.
 
-`raftfleet.cluster.host_faults` runs the scripts.
+`raftfleet.cluster.hosts.host_faults` runs the scripts.
 """
 
 from __future__ import annotations
@@ -9,14 +9,14 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Self
 
-from raftfleet.cluster.host_shell import with_includes
+from raftfleet.cluster.hosts.host_shell import with_includes
 from raftfleet.transport.old_python import for_old_python
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
-    from raftfleet.cluster.host_faults import FaultPlan
+    from raftfleet.cluster import TaskControl
+    from raftfleet.cluster.hosts.host_faults import FaultPlan
 
 __all__ = ["HostFault", "functions_of", "missing_for_disk_fault", "neighbour", "queue_program"]
 
@@ -45,14 +45,14 @@ def queue_program(name: str) -> str:
     return for_old_python(re.sub(r"(?m)^from \.netfilter_queue import .*$", lambda _: body, script))
 
 
-def neighbour(control: Control, target: str) -> str:
+def neighbour(control: TaskControl, target: str) -> str:
     """Return the name of another node on the same host as ``target``, or "" if there is none."""
     machine = control.node(target).identity.machine
     others = (node for node in control.nodes if node.name != target)
     return next((node.name for node in others if node.identity.machine == machine), "")
 
 
-def missing_for_disk_fault(control: Control, plan: FaultPlan) -> str:
+def missing_for_disk_fault(control: TaskControl, plan: FaultPlan) -> str:
     """Return why a disk fault cannot be injected, or "" if it can.
 
     Each node's data directory must be known, and its host needs the required tools and privileges.
@@ -78,31 +78,31 @@ class HostFault:
     def __init__(self, nodes: Sequence[str]) -> None:
         self.targets = tuple(nodes)
 
-    def plan(self, control: Control) -> FaultPlan:
+    def plan(self, control: TaskControl) -> FaultPlan:
         """Return the shell script that injects and undoes the fault, and its per-node inputs."""
         raise NotImplementedError
 
     @classmethod
-    def why_unsupported(cls, control: Control, node: str) -> str:
+    def why_unsupported(cls, control: TaskControl, node: str) -> str:
         """Return why the node's host does not support this kind of fault, or "" if it does."""
         return control.host_faults.missing_prerequisites(
             cls.for_prerequisite_check([node]).plan(control)
         )
 
-    def missing(self, control: Control) -> str:
+    def missing(self, control: TaskControl) -> str:
         """Describe the tools or privileges missing on the target hosts, or return "" if none."""
         return control.host_faults.missing_prerequisites(self.plan(control))
 
-    def inject(self, control: Control) -> bool:
+    def inject(self, control: TaskControl) -> bool:
         """Inject the fault and return whether its effect was confirmed."""
         return control.host_faults.inject(self.plan(control))
 
     @classmethod
-    def injected(cls, control: Control) -> tuple[str, ...]:
+    def injected(cls, control: TaskControl) -> tuple[str, ...]:
         """Return the nodes on which this run has an active fault of this kind."""
         return control.host_faults.nodes_with(cls.kind)
 
     @classmethod
-    def undo(cls, control: Control, nodes: Sequence[str]) -> None:
+    def undo(cls, control: TaskControl, nodes: Sequence[str]) -> None:
         """Undo the fault on ``nodes``. A multi-node fault is undone on all of its nodes."""
         control.host_faults.undo(cls.kind, nodes)

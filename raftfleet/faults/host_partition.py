@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.cluster.hosts.host_faults import FaultPlan
 from raftfleet.errors import RaftfleetError
 
 from .host_fault import HostFault, functions_of
@@ -15,7 +15,7 @@ from .link_ends import peer_address
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
     from .link_ends import LinkEnd
 
@@ -47,7 +47,7 @@ class HostPartition(HostFault):
         self._direction = direction
         self._open: list[tuple[str, tuple[str, int]]] = []
 
-    def missing(self, control: Control) -> str:
+    def missing(self, control: TaskControl) -> str:
         """Return why the hosts cannot be partitioned, or "" if they can."""
         outside = {address for end in self._outside for address in end.addresses}
         inside = {peer_address(control.node(target)) for target in self.targets}
@@ -55,13 +55,13 @@ class HostPartition(HostFault):
             return f"hosts on both sides have the address {address}, so firewall rules cannot separate them"
         return super().missing(control)
 
-    def inject(self, control: Control) -> bool:
+    def inject(self, control: TaskControl) -> bool:
         """Install the firewall rules, and return whether test connections confirm their effect."""
         probes = dict.fromkeys(end.probes[0] for end in self._outside if end.network.listeners)
         self._open = _working(control, [(node, probe) for node in self.targets for probe in probes])
         return super().inject(control)
 
-    def plan(self, control: Control) -> FaultPlan:
+    def plan(self, control: TaskControl) -> FaultPlan:
         """Return the firewall script and its variables: the addresses and directions to block."""
         machines = [control.node(target).identity.machine for target in self.targets]
         machines += [end.machine for end in self._outside]
@@ -90,7 +90,7 @@ class HostPartition(HostFault):
 
 
 def _working(
-    control: Control, links: Sequence[tuple[str, tuple[str, int]]]
+    control: TaskControl, links: Sequence[tuple[str, tuple[str, int]]]
 ) -> list[tuple[str, tuple[str, int]]]:
     """Return the (node, (address, port)) pairs for which the node's host can open a connection."""
 

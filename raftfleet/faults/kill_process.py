@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.cluster.hosts.host_faults import FaultPlan
 
 from .host_fault import HostFault, functions_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
     from raftfleet.journal import ClusterState
 
 __all__ = ["KillProcess"]
@@ -34,20 +34,20 @@ class KillProcess(HostFault):
         self.process = process
 
     @classmethod
-    def why_unsupported(cls, control: Control, node: str) -> str:
+    def why_unsupported(cls, control: TaskControl, node: str) -> str:
         """Return why this fault cannot run on the node, or "" if it can.
 
         For example, the node consists of a single process and so has no child process to kill.
         """
         return cls([node]).missing(control)
 
-    def missing(self, control: Control) -> str:
+    def missing(self, control: TaskControl) -> str:
         """Return why the process cannot be killed on the target nodes, or "" if it can."""
         if not control.system.processes[1:]:
             return f"a node of {control.system.name} has only one process"
         return super().missing(control)
 
-    def plan(self, control: Control) -> FaultPlan:
+    def plan(self, control: TaskControl) -> FaultPlan:
         """Return the shell script that kills the child process, and its inputs for each node."""
         process = self.process or next(iter(control.system.processes[1:]), "")
         led = [node for node in self.targets if control.view.led_by(node)]
@@ -63,7 +63,7 @@ class KillProcess(HostFault):
         )
 
 
-def _stepped_down(control: Control, led: Sequence[str]) -> bool:
+def _stepped_down(control: TaskControl, led: Sequence[str]) -> bool:
     """Wait for the leader nodes named in ``led`` to step down, and return whether they all did.
 
     This confirms that a node such as Patroni noticed that its database process was killed. Even a
@@ -75,6 +75,6 @@ def _stepped_down(control: Control, led: Sequence[str]) -> bool:
         leading.difference_update([node for node in leading if not cluster_state.leads(node)])
         return f"still leader: {', '.join(sorted(leading))}" if leading else None
 
-    return control.waits.until(
+    return control.live.waits.until(
         still_leader, f"{', '.join(led)} to detect the killed process", _SEEN_WITHIN
     )

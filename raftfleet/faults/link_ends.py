@@ -8,14 +8,14 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from raftfleet.cluster.node_network import NodeNetwork, is_ip_address
+from raftfleet.cluster.inspection.node_network import NodeNetwork, is_ip_address
 from raftfleet.errors import RaftfleetError
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
     from raftfleet.journal.values import Port
     from raftfleet.systems import Node
 
@@ -45,7 +45,7 @@ def peer_address(node: Node) -> str:
     return str(node.variables.get("raft_peer_address") or node.identity.address)
 
 
-def link_ends(control: Control, names: Collection[str], *, query: bool) -> dict[str, LinkEnd]:
+def link_ends(control: TaskControl, names: Collection[str], *, query: bool) -> dict[str, LinkEnd]:
     """Return the addresses and ports of the named nodes, by node name.
 
     If ``query`` is true, the hosts are asked for their addresses and listening sockets, because
@@ -96,7 +96,7 @@ def _routable(network: NodeNetwork) -> list[str]:
     return list(dict.fromkeys([*bound, *network.addresses]))
 
 
-def _without_shared(control: Control, node: Node, numbers: Sequence[int]) -> list[int]:
+def _without_shared(control: TaskControl, node: Node, numbers: Sequence[int]) -> list[int]:
     """Return the port ``numbers`` without those of services that other nodes on this host also use.
 
     An example is a local DCS member. Blocking its port would affect those other nodes too.

@@ -15,7 +15,7 @@ from .link_ends import link_ends, peer_address, runs_on_controller
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
     from .link_ends import LinkEnd
 
@@ -52,7 +52,7 @@ class LinkFault(HostFault):
         """Return a dummy fault, used only to check the prerequisites of the nodes' hosts."""
         return cls(nodes, nodes)
 
-    def inject(self, control: Control) -> bool:
+    def inject(self, control: TaskControl) -> bool:
         """Inject the network fault, and return whether test connections confirm its effect.
 
         Connection times between the hosts are measured before and after the injection.
@@ -64,7 +64,7 @@ class LinkFault(HostFault):
         self.before = self.baseline(control)
         return super().inject(control)
 
-    def ends(self, control: Control) -> dict[str, LinkEnd]:
+    def ends(self, control: TaskControl) -> dict[str, LinkEnd]:
         """Return the IP addresses and ports whose traffic this network fault matches, by node name.
 
         Until the fault is injected, they come from the inventory alone. Injection also looks up
@@ -72,14 +72,14 @@ class LinkFault(HostFault):
         """
         return self._ends or link_ends(control, [node.name for node in control.nodes], query=False)
 
-    def baseline(self, control: Control) -> list[float | None]:
+    def baseline(self, control: TaskControl) -> list[float | None]:
         """Measure the TCP connection time between target nodes and peers before the fault.
 
         Returns the seconds for each test connection, or None for a connection that failed.
         """
         return self.connections(control)
 
-    def missing(self, control: Control) -> str:
+    def missing(self, control: TaskControl) -> str:
         """Return why the network fault cannot be injected, or "" if it can.
 
         For example, it is refused if it would also affect the controller or an unrelated node.
@@ -93,7 +93,7 @@ class LinkFault(HostFault):
                         return f"raftfleet runs on the host of {name}, so the fault would also affect the controller"
         return self.why_inseparable(control) or super().missing(control)
 
-    def why_inseparable(self, control: Control) -> str:
+    def why_inseparable(self, control: TaskControl) -> str:
         """Return why the fault would also affect other nodes on the same hosts, or "" if not."""
         machines = {node.name: node.identity.machine for node in control.nodes}
         for side in (self.targets, self.peers):
@@ -103,7 +103,7 @@ class LinkFault(HostFault):
                         return f"{node} and {other} share a host, so the fault must include both or neither"
         return ""
 
-    def remote_peers(self, control: Control, target: str) -> list[str]:
+    def remote_peers(self, control: TaskControl, target: str) -> list[str]:
         """Return the nodes on the other side of the fault that are not on the host of ``target``."""
         machine = control.node(target).identity.machine
         return [peer for peer in self.peers if control.node(peer).identity.machine != machine]
@@ -112,7 +112,7 @@ class LinkFault(HostFault):
         """Return the shell script of this fault, preceded by the shared functions that it uses."""
         return functions_of("process", "link", self.kind.replace("-", "_"))
 
-    def variables(self, control: Control, target: str) -> dict[str, str]:
+    def variables(self, control: TaskControl, target: str) -> dict[str, str]:
         """Return the shell variables that tell the firewall script which traffic to match.
 
         ``ports`` lists the ports of the node ``target``. ``peers`` lists the addresses and ports of
@@ -126,7 +126,7 @@ class LinkFault(HostFault):
         )
         return {"ports": _listed(ends[target].ports), "peers": peers}
 
-    def links(self, control: Control) -> list[tuple[str, str]]:
+    def links(self, control: TaskControl) -> list[tuple[str, str]]:
         """Return the (source, destination) pairs of nodes between which connections are tested."""
         pairs = [
             (target, peer)
@@ -136,7 +136,7 @@ class LinkFault(HostFault):
         ]
         return [*pairs, *((peer, target) for target, peer in pairs)]
 
-    def connections(self, control: Control) -> list[float | None]:
+    def connections(self, control: TaskControl) -> list[float | None]:
         """Open a test connection in each direction between every target node and every peer.
 
         Returns the seconds that each took, or None for a connection that failed.
@@ -145,7 +145,7 @@ class LinkFault(HostFault):
         with ThreadPoolExecutor(len(links) or 1 if self.concurrently else 1, "connect") as pool:
             return list(pool.map(lambda link: self._connect(control, *link), links))
 
-    def _connect(self, control: Control, source: str, destination: str) -> float | None:
+    def _connect(self, control: TaskControl, source: str, destination: str) -> float | None:
         """Return the seconds needed to connect from one node's host to another node, or None.
 
         The first address that works is used for all later test connections over the same link.

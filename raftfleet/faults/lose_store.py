@@ -7,13 +7,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
-from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.cluster.hosts.host_faults import FaultPlan
 from raftfleet.journal.values import Chooser
 
 from .host_fault import HostFault, functions_of
 
 if TYPE_CHECKING:
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
 __all__ = ["LoseStore"]
 
@@ -30,7 +30,7 @@ class LoseStore(HostFault):
 
     kind: ClassVar[str] = "lose-store"
 
-    def missing(self, control: Control) -> str:
+    def missing(self, control: TaskControl) -> str:
         """Return why the nodes cannot be partitioned from their leader election service, or "".
 
         That service is Patroni's configuration store (DCS) or the Redis Sentinels.
@@ -50,14 +50,14 @@ class LoseStore(HostFault):
         return super().missing(control)
 
     @classmethod
-    def why_unsupported(cls, control: Control, node: str) -> str:
+    def why_unsupported(cls, control: TaskControl, node: str) -> str:
         """Return why the node cannot be partitioned from its leader election service, or "".
 
         That service is Patroni's configuration store (DCS) or the Redis Sentinels.
         """
         return cls([node]).missing(control)
 
-    def plan(self, control: Control) -> FaultPlan:
+    def plan(self, control: TaskControl) -> FaultPlan:
         """Return the firewall script that blocks the leader election service, and its inputs.
 
         That service is Patroni's configuration store (DCS) or the Redis Sentinels.
@@ -74,7 +74,7 @@ class LoseStore(HostFault):
         )
 
 
-def _links_to_cut(control: Control, name: str) -> tuple[str, dict[str, str]]:
+def _links_to_cut(control: TaskControl, name: str) -> tuple[str, dict[str, str]]:
     """Describe the traffic to drop between a node and the external service that elects leaders.
 
     Returns a sentence that `--plan` shows to the user, and the variables for the firewall script.
@@ -97,6 +97,6 @@ def _links_to_cut(control: Control, name: str) -> tuple[str, dict[str, str]]:
     }
 
 
-def _store_port(control: Control, name: str) -> str:
+def _store_port(control: TaskControl, name: str) -> str:
     ports = control.system.ports(control.node(name))
     return next((str(port.number) for port in ports if port.name == _PORT), "")

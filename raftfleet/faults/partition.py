@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.cluster.hosts.host_faults import FaultPlan
 from raftfleet.journal.values import Chooser
 
 from .host_fault import queue_program
@@ -15,7 +15,7 @@ from .shared_host import connections_to_cut, why_inseparable
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
 __all__ = ["DIRECTIONS", "Partition"]
 
@@ -36,7 +36,7 @@ class Partition(LinkFault):
         super().__init__(targets, peers)
         self.direction = direction
 
-    def plan(self, control: Control) -> FaultPlan:
+    def plan(self, control: TaskControl) -> FaultPlan:
         """Return the firewall script and its variables: the ports, peers and directions to block."""
         drops = "in out" if self.direction == "both" else self.direction
         return FaultPlan(
@@ -50,7 +50,7 @@ class Partition(LinkFault):
             rights=("network",),
         )
 
-    def variables(self, control: Control, target: str) -> dict[str, str]:
+    def variables(self, control: TaskControl, target: str) -> dict[str, str]:
         """Return the shell variables that tell the firewall script which traffic to drop.
 
         If the host of ``target`` also runs a node that is not a target, they include a script that
@@ -71,7 +71,7 @@ class Partition(LinkFault):
             "local_peers": " ".join(name for name in neighbours if name in self.peers),
         }
 
-    def _neighbours(self, control: Control, target: str) -> list[str]:
+    def _neighbours(self, control: TaskControl, target: str) -> list[str]:
         """Return the nodes on the host of ``target`` that are not targets of the partition."""
         machine = control.node(target).identity.machine
         return [
@@ -80,7 +80,7 @@ class Partition(LinkFault):
             if node.name not in self.targets and node.identity.machine == machine
         ]
 
-    def missing(self, control: Control) -> str:
+    def missing(self, control: TaskControl) -> str:
         """Return why the partition cannot be injected, or "" if it can."""
         if control.host_faults.arbitrators:
             return (
@@ -89,7 +89,7 @@ class Partition(LinkFault):
             )
         return super().missing(control)
 
-    def why_inseparable(self, control: Control) -> str:
+    def why_inseparable(self, control: TaskControl) -> str:
         """Return why firewall rules cannot separate exactly the chosen nodes, or "" if they can."""
         if not (shared := super().why_inseparable(control)):
             return ""
@@ -98,7 +98,7 @@ class Partition(LinkFault):
             return f"{shared}: the coordinators on that host cannot be assigned to one side"
         return why_inseparable(self.ends(control), self.targets, self.peers)
 
-    def links(self, control: Control) -> list[tuple[str, str]]:
+    def links(self, control: TaskControl) -> list[tuple[str, str]]:
         """Return the (source, destination) node pairs whose connections verify the partition.
 
         No connection is tested from a target node that shares its host with an unaffected node. On
@@ -110,7 +110,7 @@ class Partition(LinkFault):
             if source not in self.targets or not self._neighbours(control, source)
         ]
 
-    def _cut(self, control: Control) -> bool:
+    def _cut(self, control: TaskControl) -> bool:
         """Return whether test connections confirm the partition between hosts.
 
         At least one must have succeeded before the fault, and all must fail now. Within one host,

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
-from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.cluster.hosts.host_faults import FaultPlan
 
 from .host_fault import HostFault, functions_of
 
 if TYPE_CHECKING:
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
 __all__ = ["Pause"]
 
@@ -19,7 +19,7 @@ class Pause(HostFault):
 
     kind: ClassVar[str] = "pause"
 
-    def plan(self, control: Control) -> FaultPlan:
+    def plan(self, control: TaskControl) -> FaultPlan:
         """Return the shell script that pauses and resumes each target node."""
         del control
         nothing: dict[str, dict[str, str]] = {node: {} for node in self.targets}

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Final
 
 from raftfleet.cluster.concurrently import on_each
-from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.cluster.hosts.host_faults import FaultPlan
 from raftfleet.transport.old_python import for_old_python
 
 from .host_fault import HostFault, functions_of, missing_for_disk_fault
@@ -14,7 +14,7 @@ from .host_fault import HostFault, functions_of, missing_for_disk_fault
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
 __all__ = ["PowerOff"]
 
@@ -30,16 +30,16 @@ class PowerOff(HostFault):
 
     kind: ClassVar[str] = "power-off"
 
-    def missing(self, control: Control) -> str:
+    def missing(self, control: TaskControl) -> str:
         """Return why a power loss cannot be simulated safely on the target nodes, or "" if it can."""
         return missing_for_disk_fault(control, self.plan(control))
 
     @classmethod
-    def why_unsupported(cls, control: Control, node: str) -> str:
+    def why_unsupported(cls, control: TaskControl, node: str) -> str:
         """Return why a power loss cannot be simulated on this node, or "" if it can."""
         return cls([node]).missing(control)
 
-    def plan(self, control: Control) -> FaultPlan:
+    def plan(self, control: TaskControl) -> FaultPlan:
         """Return the shell script that shuts down each node's data file systems without a flush."""
         data = {name: control.cluster.data_folders(name) for name in self.targets}
         here = Path(__file__).parent
@@ -61,7 +61,7 @@ class PowerOff(HostFault):
             concurrently=True,
         )
 
-    def inject(self, control: Control) -> bool:
+    def inject(self, control: TaskControl) -> bool:
         """Simulate the power loss, and return whether it took effect.
 
         The nodes are paused, their file systems are shut down, and then the paused processes are
@@ -83,7 +83,7 @@ class PowerOff(HostFault):
         return True
 
     @classmethod
-    def restore(cls, control: Control, nodes: Sequence[str]) -> None:
+    def restore(cls, control: TaskControl, nodes: Sequence[str]) -> None:
         """Remount the nodes' data file systems after a power loss, but do not start the nodes.
 
         The file systems of all other nodes that lost power in the same fault are remounted too.
@@ -91,7 +91,7 @@ class PowerOff(HostFault):
         super().undo(control, nodes)
 
     @classmethod
-    def undo(cls, control: Control, nodes: Sequence[str]) -> None:
+    def undo(cls, control: TaskControl, nodes: Sequence[str]) -> None:
         """Remount the file systems and start the nodes."""
         if nodes:
             cls.restore(control, nodes)

@@ -10,7 +10,7 @@ from raftfleet.journal.values import MemberState
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
 __all__ = ["RemoveMember"]
 
@@ -29,7 +29,7 @@ class RemoveMember:
         self.node = node
         self.timeout = timeout
 
-    def missing(self, control: Control) -> str:
+    def missing(self, control: TaskControl) -> str:
         """Return why the node could not be added back after its removal, or "" if it could.
 
         The check is skipped if the removal is meant to be permanent.
@@ -37,7 +37,7 @@ class RemoveMember:
         return self.cannot_put_back(control, self.node) if control.undoes_faults else ""
 
     @staticmethod
-    def cannot_put_back(control: Control, node: str) -> str:
+    def cannot_put_back(control: TaskControl, node: str) -> str:
         """Return why raftfleet could not add the node back after removing it, or "" if it could.
 
         In most products, a removed node has to be wiped and restarted before it can rejoin.
@@ -58,18 +58,18 @@ class RemoveMember:
             return f"{node} is a learner, and a removed node is always added back as a voter"
         return ""
 
-    def inject(self, control: Control) -> bool:
+    def inject(self, control: TaskControl) -> bool:
         """Remove the node from the membership."""
         control.change_member(self.node, MemberState.ABSENT, self.timeout)
         return True
 
     @classmethod
-    def injected(cls, control: Control) -> tuple[str, ...]:
+    def injected(cls, control: TaskControl) -> tuple[str, ...]:
         """Return the nodes that this run removed and that have not become voters again."""
         return control.removed
 
     @classmethod
-    def undo(cls, control: Control, nodes: Sequence[str]) -> None:
+    def undo(cls, control: TaskControl, nodes: Sequence[str]) -> None:
         """Add the nodes back to the cluster as voters."""
         for node in nodes:
             control.members.rejoin(node)

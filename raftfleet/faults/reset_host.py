@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
-from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.cluster.hosts.host_faults import FaultPlan
 from raftfleet.portability import boot_id
 
 from .host_fault import HostFault, functions_of, neighbour
 
 if TYPE_CHECKING:
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
 __all__ = ["ResetHost"]
 
@@ -23,7 +23,7 @@ class ResetHost(HostFault):
 
     kind: ClassVar[str] = "reset-host"
 
-    def missing(self, control: Control) -> str:
+    def missing(self, control: TaskControl) -> str:
         """Return why the hosts cannot be reset, for example because another node shares one."""
         for node in self.targets:
             other = neighbour(control, node)
@@ -31,7 +31,7 @@ class ResetHost(HostFault):
                 return f"{node} shares its host with {other}, which the reset would also kill"
         return super().missing(control)
 
-    def plan(self, control: Control) -> FaultPlan:
+    def plan(self, control: TaskControl) -> FaultPlan:
         """Return the shell script that reboots each target node's host without a clean shutdown."""
         del control
         controller = boot_id()
@@ -49,7 +49,7 @@ class ResetHost(HostFault):
             reboots=True,
         )
 
-    def inject(self, control: Control) -> bool:
+    def inject(self, control: TaskControl) -> bool:
         """Reset the hosts and wait until the nodes are up. Return whether the reset was confirmed."""
         if not super().inject(control):
             return False

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from raftfleet.cluster import Control
-    from raftfleet.cluster.heal import Residue
+    from raftfleet.cluster.locking.heal import Residue
 
 __all__ = ["undo_first", "undo_residue"]
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from raftfleet.cluster.host_faults import FaultPlan
+from raftfleet.cluster.hosts.host_faults import FaultPlan
 
 from .host_fault import queue_program
 from .link_fault import LinkFault
@@ -12,7 +12,7 @@ from .link_fault import LinkFault
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
 __all__ = ["SlowLink"]
 
@@ -43,7 +43,7 @@ class SlowLink(LinkFault):
         super().__init__(targets, peers)
         self.delay, self.jitter, self.loss = delay, jitter, loss
 
-    def plan(self, control: Control) -> FaultPlan:
+    def plan(self, control: TaskControl) -> FaultPlan:
         """Return the shell script that slows the network links, and its inputs for each node."""
         link = {"delay": str(self.delay), "jitter": str(self.jitter), "loss": str(self.loss)}
         program = queue_program("slow_queue")
@@ -66,7 +66,7 @@ class SlowLink(LinkFault):
             rights=("network",),
         )
 
-    def baseline(self, control: Control) -> list[float | None]:
+    def baseline(self, control: TaskControl) -> list[float | None]:
         """Measure each link's TCP connection time before the fault, as the basis for comparison.
 
         Each link is measured repeatedly and the fastest time is returned, because load on a machine
@@ -88,7 +88,7 @@ class SlowLink(LinkFault):
     def _least(self) -> float:
         return self.delay - self.jitter
 
-    def _slower(self, control: Control) -> bool:
+    def _slower(self, control: TaskControl) -> bool:
         """Return whether test connections over all links are now slower by about the injected delay.
 
         Links that were already down before the fault, such as those to a stopped node, are ignored.

@@ -10,7 +10,7 @@ from raftfleet.cluster.supervisors import EXTERNAL_SUPERVISORS, is_externally_ma
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
 __all__ = ["Stop"]
 
@@ -31,7 +31,7 @@ class Stop:
         self.grace = grace
         self.with_all = with_all
 
-    def missing(self, control: Control) -> str:
+    def missing(self, control: TaskControl) -> str:
         """Return why the node cannot be stopped or could not be restarted, or "" if both work."""
         node, system = self.targets[0], control.system
         if (
@@ -50,16 +50,19 @@ class Stop:
             )
         return ""
 
-    def inject(self, control: Control) -> bool:
+    def inject(self, control: TaskControl) -> bool:
         """Stop the node and return whether its process has exited."""
-        more = {"with_all": True} if self.with_all else {}
         stopped = control.cluster.stop(
-            self.targets[0], self.signal, self.grace, undo_later=control.undoes_faults, **more
+            self.targets[0],
+            self.signal,
+            self.grace,
+            undo_later=control.undoes_faults,
+            with_all=self.with_all,
         )
         return stopped.ending is not Ending.ALIVE
 
     @classmethod
-    def injected(cls, control: Control) -> tuple[str, ...]:
+    def injected(cls, control: TaskControl) -> tuple[str, ...]:
         """Return the nodes that this run stopped and that have not been started since.
 
         Nodes that were removed from the membership are excluded, because `RemoveMember.undo` starts
@@ -68,6 +71,6 @@ class Stop:
         return tuple(name for name in control.stopped if name not in control.removed)
 
     @classmethod
-    def undo(cls, control: Control, nodes: Sequence[str]) -> None:
+    def undo(cls, control: TaskControl, nodes: Sequence[str]) -> None:
         """Start the nodes."""
         control.cluster.start(nodes)

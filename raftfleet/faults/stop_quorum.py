@@ -18,14 +18,16 @@ from .stop import Stop
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from raftfleet.cluster import Control, RaftView
+    from raftfleet.cluster import RaftView, TaskControl
 
 __all__ = ["stop_together", "voters_to_stop_together"]
 
 _TIMEOUT: Final = 10.0
 
 
-def voters_to_stop_together(control: Control, view: RaftView, nodes: Sequence[str]) -> list[str]:
+def voters_to_stop_together(
+    control: TaskControl, view: RaftView, nodes: Sequence[str]
+) -> list[str]:
     """Return the voters among ``nodes`` if stopping them one at a time would hang, or else none.
 
     A drill always stops nodes one at a time, because it measures the product's own behaviour.
@@ -37,7 +39,7 @@ def voters_to_stop_together(control: Control, view: RaftView, nodes: Sequence[st
 
 
 def stop_together(
-    control: Control,
+    control: TaskControl,
     nodes: Sequence[str],
     signal: str,
     grace: float,
@@ -65,8 +67,8 @@ def stop_together(
     return [node for node in alive if node not in killed], killed
 
 
-def _still_serves(control: Control, node: str) -> bool:
+def _still_serves(control: TaskControl, node: str) -> bool:
     with suppress(AccessError):
-        groups = control.system.status(control.cluster.access(node), timeout=_TIMEOUT)
+        groups = control.system.status(control.live.cluster.access(node), timeout=_TIMEOUT)
         return not any(status.not_ready for status in groups.values())
     return False

@@ -12,48 +12,13 @@ from typing import Any, Union
 
 import msgspec
 
-from . import (
-    cleanup_events,
-    endpoint_events,
-    events,
-    load_events,
-    messaging_events,
-    probe_events,
-    timing_events,
-    watch_events,
-)
+from raftfleet.features import provided_classes
+
+from . import events, load_events, timing_events
 from .events import Event, UnknownEvent
 
-__all__ = ["TRAFFIC", "Stamps", "decode", "decode_lines", "encode", "skim"]
+__all__ = ["Stamps", "decode", "decode_lines", "encode", "skim", "traffic_kinds"]
 
-TRAFFIC: tuple[type[Event], ...] = (
-    events.StatusSeen,
-    events.WriteEnded,
-    events.ReadEnded,
-    endpoint_events.EndpointWrite,
-    endpoint_events.EndpointRead,
-    messaging_events.MessageSent,
-    messaging_events.MessageReceived,
-    messaging_events.MessagesAcknowledged,
-)
-"""The high-volume events that make up most of a journal: status polls, writes, reads and messages."""
-
-_MODULES = (
-    events,
-    cleanup_events,
-    endpoint_events,
-    load_events,
-    messaging_events,
-    probe_events,
-    timing_events,
-    watch_events,
-)
-_KINDS: dict[str, type[Event]] = {
-    str(kind.__struct_config__.tag): kind
-    for module in _MODULES
-    for kind in vars(module).values()
-    if isinstance(kind, type) and issubclass(kind, Event) and kind not in {Event, UnknownEvent}
-}
 _ENCODER = msgspec.json.Encoder()
 _STAMPS = ("seq", "t", "u", "wall")
 
@@ -66,17 +31,36 @@ class Stamps(msgspec.Struct, frozen=True, tag_field="event", gc=False):
 
 
 @functools.cache
+def _kinds() -> dict[str, type[Event]]:
+    """Return the event classes of the core and of the features, by the name in the journal."""
+    core = (
+        kind
+        for module in (events, load_events, timing_events)
+        for kind in vars(module).values()
+        if isinstance(kind, type) and issubclass(kind, Event) and kind not in {Event, UnknownEvent}
+    )
+    kinds = (*core, *provided_classes("events", Event))
+    return {str(kind.__struct_config__.tag): kind for kind in kinds}
+
+
+@functools.cache
+def traffic_kinds() -> frozenset[type[Event]]:
+    """Return the high-volume events that make up most of a journal, such as polls and writes."""
+    return frozenset(kind for kind in _kinds().values() if kind.high_volume)
+
+
+@functools.cache
 def _decoder() -> msgspec.json.Decoder[Event]:
     """Return the decoder for all event kinds. It is cached because it is slow to build."""
-    every: Any = Union[tuple(_KINDS.values())]  # noqa: UP007 - the kinds are known only here
+    every: Any = Union[tuple(_kinds().values())]  # noqa: UP007 - the kinds are known only here
     return msgspec.json.Decoder(every)
 
 
 @functools.cache
 def _skimming_decoder() -> msgspec.json.Decoder[Event | Stamps]:
     kinds = (
-        msgspec.defstruct(kind.__name__, [], bases=(Stamps,), tag=tag) if kind in TRAFFIC else kind
-        for tag, kind in _KINDS.items()
+        msgspec.defstruct(kind.__name__, [], bases=(Stamps,), tag=tag) if kind.high_volume else kind
+        for tag, kind in _kinds().items()
     )
     every: Any = Union[tuple(kinds)]  # noqa: UP007 - as above
     return msgspec.json.Decoder(every)
@@ -144,11 +128,11 @@ def _decode_loosely(raw: bytes) -> Event:
     kind = fields.pop("event", None) if isinstance(fields, dict) else None
     if not isinstance(kind, str):
         raise msgspec.ValidationError("expected a JSON object with the key 'event'")
-    if kind not in _KINDS:
+    if kind not in _kinds():
         stamps = {name: fields.pop(name) for name in _STAMPS if name in fields}
         return UnknownEvent(kind=kind, fields=fields, **stamps)
     opened = {name: _opened(value) for name, value in fields.items()}
-    return msgspec.convert({"event": kind, **opened}, _KINDS[kind])
+    return msgspec.convert({"event": kind, **opened}, _kinds()[kind])
 
 
 def _opened(value: object) -> object:

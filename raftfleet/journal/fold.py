@@ -7,6 +7,7 @@ is therefore assigned to a process by its timestamp, and not by its position in 
 from __future__ import annotations
 
 import math
+from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -23,7 +24,7 @@ from .cluster_state import (
     ProcessState,
 )
 from .dynamic_groups import with_dynamic_groups
-from .messaging_events import MessagingDescribed
+from .feature_events import PartitionsCreated
 from .values import GroupStatus, MemberState, Role
 
 if TYPE_CHECKING:
@@ -42,14 +43,14 @@ def fold(events: Iterable[ev.Event], cluster_state: ClusterState | None = None) 
     now = cluster_state.t
     for event in events:
         now = event.t if event.t > now else now  # noqa: FURB136 - `max` takes four times as long
-        if step := _STEPS.get(type(event)):
+        if step := _step_for(type(event)):
             cluster_state = step(cluster_state, event)
     return replace(cluster_state, t=now)
 
 
 def advance(cluster_state: ClusterState, event: ev.Event) -> ClusterState:
     """Return the cluster state that results from applying one event."""
-    step = _STEPS.get(type(event))
+    step = _step_for(type(event))
     if step is not None:
         cluster_state = step(cluster_state, event)
     return replace(cluster_state, t=event.t) if event.t > cluster_state.t else cluster_state
@@ -137,7 +138,7 @@ def _drill_ended(cluster_state: ClusterState, event: ev.DrillEnded) -> ClusterSt
     return replace(cluster_state, drill=None, own_partitions=())
 
 
-def _messaging(cluster_state: ClusterState, event: MessagingDescribed) -> ClusterState:
+def _partitions_created(cluster_state: ClusterState, event: PartitionsCreated) -> ClusterState:
     return replace(cluster_state, own_partitions=(*cluster_state.own_partitions, *event.partitions))
 
 
@@ -448,7 +449,7 @@ _STEPS: dict[type[ev.Event], Callable[[ClusterState, Any], ClusterState]] = {
     ev.ClusterGeneration: _generation,
     ev.DrillStarted: _drill_started,
     ev.DrillEnded: _drill_ended,
-    MessagingDescribed: _messaging,
+    PartitionsCreated: _partitions_created,
     ev.NodeFound: _found,
     ev.NodeStarted: _started,
     ev.NodeReady: _ready,
@@ -472,3 +473,8 @@ _STEPS: dict[type[ev.Event], Callable[[ClusterState, Any], ClusterState]] = {
     ev.FaultUndone: _fault_over,
     ev.FaultFailed: _fault_over,
 }
+
+
+@cache
+def _step_for(kind: type[ev.Event]) -> Callable[[ClusterState, Any], ClusterState] | None:
+    return next((step for base, step in _STEPS.items() if issubclass(kind, base)), None)

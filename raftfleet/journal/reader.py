@@ -20,7 +20,7 @@ from raftfleet.encodings import marked_encoding
 from raftfleet.errors import JournalError
 from raftfleet.record import Record
 
-from .codec import TRAFFIC, Stamps, decode, decode_lines, skim
+from .codec import Stamps, decode, decode_lines, skim
 from .events import DrillEnded, DrillStarted, Event, RunEnded, RunStarted
 
 if TYPE_CHECKING:
@@ -125,7 +125,7 @@ class Journal(Record, frozen=True, dict=True):
         events = self.events
         if isinstance(events, _OnDisk):
             return tuple(events.notable.items())
-        return tuple((i, event) for i, event in enumerate(events) if type(event) not in TRAFFIC)
+        return tuple((i, event) for i, event in enumerate(events) if not event.high_volume)
 
     def notable_between(self, first: int, until: int) -> Sequence[tuple[int, Event]]:
         """Return the events with an index from ``first`` up to ``until``, as (index, event) pairs.
@@ -146,7 +146,7 @@ class Journal(Record, frozen=True, dict=True):
 
     def of(self, kind: type[E]) -> tuple[E, ...]:
         """Return all events of one kind, in order."""
-        if kind in TRAFFIC:
+        if kind.high_volume:
             return tuple(event for event in self.events if isinstance(event, kind))
         return cast("tuple[E, ...]", self._kinds.get(kind, ()))
 
@@ -216,7 +216,7 @@ class _OnDisk(Sequence[Event]):
         self.notable |= {
             index: event
             for index, event in enumerate(decoded, first)
-            if not isinstance(event, Stamps) and type(event) not in TRAFFIC
+            if not isinstance(event, Stamps) and not event.high_volume
         }
         self.seqs.extend([event.seq for event in decoded])
         self.times.extend([event.t for event in decoded])

@@ -25,6 +25,7 @@ __all__ = [
     "MissingKeys",
     "NodeIdentity",
     "Port",
+    "RetentionLimit",
     "Role",
     "Timing",
     "VoteOrder",
@@ -432,3 +433,19 @@ def majority(size: int) -> int:
 def describe_group(name: str) -> str:
     """Return how a message refers to a Raft group. A bare name would read like a log prefix."""
     return f"Raft group {name}"
+
+
+class RetentionLimit(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """A setting of the broker that lets it drop acknowledged messages from a drill's partitions.
+
+    If both ``messages`` and ``seconds`` are 0, the broker can drop a message in any drill.
+
+    Attributes:
+        setting: A sentence that names the setting, such as "the policy `all` sets max-length to 5".
+        messages: The number of messages that a partition can hold without dropping any.
+        seconds: For how long a partition keeps a message.
+    """
+
+    setting: str
+    messages: int = 0
+    seconds: float = 0.0

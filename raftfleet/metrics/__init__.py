@@ -7,12 +7,13 @@ import `Collector`, because the prometheus_client library is slow to import.
 
 from __future__ import annotations
 
+from .definition import BUCKETS, LONG_BUCKETS, Kind, Metric, Sample
 from .live import Live
-from .names import BUCKETS, LABELS, LONG_BUCKETS, METRICS, TABLE, Kind, Metric
+from .names import LABELS, METRICS, TABLE
 from .run_samples import run_metrics
 from .state import MetricsState, state_path
 from .textfile import write_textfile
-from .values import Histogram, MetricValues, Sample
+from .values import Histogram, MetricValues
 
 __all__ = [
     "BUCKETS",

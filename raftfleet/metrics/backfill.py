@@ -16,8 +16,9 @@ from typing import TYPE_CHECKING
 
 from raftfleet.journal import ClusterState, advance, write_file
 
+from .definition import Kind
 from .live import DrillProgress, live_samples
-from .names import METRICS, Kind
+from .names import METRICS
 from .run_samples import samples
 from .spool import Spool
 from .values import Histogram, MetricValues
@@ -29,7 +30,7 @@ if TYPE_CHECKING:
     from raftfleet.checks import Judgement
     from raftfleet.journal import Journal
 
-    from .values import Labels
+    from .definition import Labels
 
 __all__ = ["write_openmetrics"]
 

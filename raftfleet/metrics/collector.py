@@ -15,7 +15,8 @@ from prometheus_client.core import (
 from prometheus_client.samples import Exemplar as Example
 from prometheus_client.utils import floatToGoString
 
-from .names import METRICS, Kind
+from .definition import Kind
+from .names import METRICS
 from .values import Histogram, MetricValues
 
 if TYPE_CHECKING:
@@ -23,8 +24,7 @@ if TYPE_CHECKING:
 
     from prometheus_client import Metric as Family
 
-    from .names import Metric
-    from .values import Labels
+    from .definition import Labels, Metric
 
 __all__ = ["Collector", "Point", "Source", "make_family", "make_registry"]
 

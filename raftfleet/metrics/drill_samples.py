@@ -7,6 +7,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from raftfleet.checks import ExitClass, Outcome, Severity, Verdict, adds_up
+from raftfleet.features import provided
 from raftfleet.journal.events import (
     ClusterDescribed,
     DrillStarted,
@@ -17,11 +18,8 @@ from raftfleet.journal.events import (
 )
 from raftfleet.journal.values import IMPRECISE, Interval
 
-from .endpoint_samples import endpoint_samples
-from .latency_samples import latency_samples
-from .messaging_samples import messaging_samples
+from .definition import FeatureMetrics, Sample
 from .names import METRICS
-from .values import Sample
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -29,7 +27,7 @@ if TYPE_CHECKING:
     from raftfleet.checks import DrillJudgement, Failover, Outage, Timeline
     from raftfleet.journal import Journal, Span
 
-    from .values import Labels
+    from .definition import Labels
 
 __all__ = ["COUNTED", "LEVELS", "WRITES", "drill_samples"]
 
@@ -59,11 +57,9 @@ def drill_samples(
     yield from _exits(drill, labels, offset)
     yield from _rejoins(drill, labels, offset)
     yield from _outages(drill, labels, offset)
-    yield from _probes(drill, labels)
     yield from _writes(journal, span, labels)
-    yield from latency_samples(drill, labels)
-    yield from endpoint_samples(drill, labels)
-    yield from messaging_samples(drill, labels)
+    for feature in provided("metrics", FeatureMetrics):
+        yield from feature.samples(drill, labels)
     yield from _logs(journal, span, labels)
     yield from _findings(drill, labels)
     yield from _evidence(drill, labels)
@@ -87,17 +83,6 @@ def _outcome(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[S
         yield Sample(name, labels, drill.ended_at)
     if drill.verdict is Verdict.PASS:
         yield Sample("raftfleet_drill_last_success_timestamp_seconds", labels, drill.ended_at)
-
-
-def _probes(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
-    for probe in drill.probes:
-        series, failed = (*labels, probe.name), probe.failed or Interval(0.0, 0.0)
-        yield Sample("raftfleet_health_probe_failed_min_seconds", series, failed.lo)
-        if probe.recovered and probe.succeeded:
-            yield Sample("raftfleet_health_probe_failed_max_seconds", series, failed.hi)
-        yield Sample("raftfleet_health_probe_unknown_seconds", series, probe.unknown)
-        yield Sample("raftfleet_health_probe_limit_seconds", series, probe.limit)
-        yield Sample("raftfleet_health_probe_limit_exceeded", series, probe.tripped is not None)
 
 
 def _findings(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:

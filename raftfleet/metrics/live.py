@@ -10,8 +10,9 @@ from raftfleet.journal.dynamic_groups import DYNAMIC, is_changing
 from raftfleet.journal.events import CoverageSampled, DrillEnded, DrillStarted
 from raftfleet.journal.values import Role
 
+from .definition import Sample
 from .run_samples import cluster_name, cluster_samples
-from .values import MetricValues, Sample
+from .values import MetricValues
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

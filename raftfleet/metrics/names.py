@@ -8,99 +8,15 @@ node can disappear.
 
 from __future__ import annotations
 
-import enum
-from functools import cache
+from raftfleet.features import provided
+from raftfleet.lazy_mapping import LazyMapping
 
-from raftfleet.record import Record
+from .definition import LONG_BUCKETS, FeatureMetrics, Kind, Metric
 
-__all__ = [
-    "BUCKETS",
-    "FIRST_OBSERVED",
-    "LABELS",
-    "LONG_BUCKETS",
-    "METRICS",
-    "TABLE",
-    "Kind",
-    "Metric",
-]
+__all__ = ["FIRST_OBSERVED", "LABELS", "METRICS", "TABLE"]
 
 
-_START = 0.05
-_RATIO = 1.1
-
-
-BUCKETS = tuple(_START * _RATIO**step for step in range(80))
-"""The histograms' bucket bounds: 0.05 to 93.1 seconds, each 10% above the previous bound.
-
-Quantiles have the same relative error at 35 s as at 0.2 s. Prometheus's default buckets end at
-10 s and would hide a failover of half a minute. In 200 simulated sets of 300 failovers, 95% of the
-quantiles estimated from these buckets were within 2.5% of the exact value. The worst error was
-3.5%.
-"""
-
-LONG_BUCKETS = tuple(_START * _RATIO**step for step in range(130))
-"""Bucket bounds that continue up to three hours, for the durations of whole drills."""
-
-
-class Kind(enum.StrEnum):
-    """A Prometheus metric type."""
-
-    COUNTER = "counter"
-    GAUGE = "gauge"
-    HISTOGRAM = "histogram"
-    INFO = "info"
-
-
-_SUFFIXES = {
-    Kind.COUNTER: ("_total",),
-    Kind.GAUGE: ("",),
-    Kind.HISTOGRAM: ("_bucket", "_sum", "_count"),
-    Kind.INFO: ("_info",),
-}
-
-
-@cache
-def _rounded(buckets: tuple[float, ...]) -> tuple[float, ...]:
-    return tuple(float(f"{bound:.4g}") for bound in buckets)
-
-
-class Metric(Record, frozen=True):
-    """The definition of a Prometheus metric.
-
-    * ``name`` omits the type's suffix, such as `_total`.
-    * ``buckets`` holds the upper limits (`le`) of a histogram's buckets.
-    * ``kept`` applies to a gauge for which a later run of the same drill has no value. If it is
-      true, the gauge keeps its old value. Otherwise the gauge is removed.
-    * ``first_observation_of`` names a histogram. It marks this metric as the gauge that holds the
-      time of that histogram's first observation. PromQL queries use such a gauge to detect a new or
-      reset histogram.
-    """
-
-    name: str
-    kind: Kind
-    labels: tuple[str, ...]
-    help: str
-    kept: bool = False
-    buckets: tuple[float, ...] = BUCKETS
-    first_observation_of: str = ""
-
-    @property
-    def bounds(self) -> tuple[float, ...]:
-        """The upper bounds of the histogram's buckets, rounded to four significant digits."""
-        return _rounded(self.buckets)
-
-    @property
-    def expires(self) -> bool:
-        """Whether the metric's series are removed when a newer run has no value for them."""
-        return self.kind in {Kind.GAUGE, Kind.INFO} and not self.kept
-
-    @property
-    def series(self) -> tuple[str, ...]:
-        """The series names that Prometheus sees, including suffixes such as `_total` or `_bucket`."""
-        return tuple(self.name + suffix for suffix in _SUFFIXES[self.kind])
-
-
-LABELS = {
+_LABELS = {
     "cluster": "the cluster's name: `raft_cluster` in the inventory, or else its inventory group",
     "drill": "the id of the drill",
     "group": "a Raft group, or `(dynamic)` for all queues and partitions together",
@@ -110,16 +26,11 @@ LABELS = {
     "result": "of a write: ok, refused, unknown, skipped; of a run: the name of its exit code, or cut_short",
     "verdict": "of a drill: pass, fail, inconclusive; of log lines: benign, note, problem, unknown",
     "check": "the check that reported a finding",
-    "probe": "a health probe, by its name under `raft_probes`",
     "severity": "violation, gap or warning",
     "status": "of a task on a host: ok, changed, failed, skipped, unreachable, ignored, rescued",
     "phase": "of a failover: exit, detection, election, agreement, write; of a drill: steady, broken, healed; of latency: before, during, after, or whole without a fault",
-    "statistic": "of latency: p50, p99, max",
     "endpoint": "the name of a client endpoint or messaging client, or direct for writes to the nodes themselves",
     "connection": "through a client endpoint: pooled (long-lived) or new; messages for a messaging client; otherwise direct",
-    "workload": "a messaging client, by its name under `raft_messaging`",
-    "side": "of a stall of messages: producer, consumer",
-    "anomaly": "of messages: lost, lost_as_configured, undelivered, late, phantom, duplicated, redelivered, reordered, offset_conflicts",
     "kind": "of evidence (a key of a drill's `evidence:`), of members (voter, learner), of faults",
     "level": "error, warn, info, debug, trace, other",
     "role": "leader, follower, candidate, learner, stopped",
@@ -133,14 +44,10 @@ LABELS = {
     "page": "a page of `raftfleet serve`, or `other` for unknown paths",
     "code": "an HTTP status",
 }
-"""The meaning of each label."""
 
 _CLUSTER = ("cluster",)
 _DRILL = ("cluster", "drill")
 _FAILOVER = (*_DRILL, "group", "cause")
-_PATH = (*_DRILL, "endpoint", "connection")
-_WORKLOAD = (*_DRILL, "workload")
-_PROBE = (*_DRILL, "probe")
 _EXIT = (*_DRILL, "class")
 _NODE = ("cluster", "node")
 _RAFT = ("cluster", "group", "node")
@@ -148,7 +55,7 @@ _RAFT = ("cluster", "group", "node")
 C, G, H, I = Kind.COUNTER, Kind.GAUGE, Kind.HISTOGRAM, Kind.INFO  # noqa: E741 - abbreviations for the table below
 
 # fmt: off
-TABLE: dict[str, tuple[Metric, ...]] = {
+_TABLE = {
     "Runs": (
         Metric("raftfleet_build", I, ("version",),
                help="The version of raftfleet that produced these metrics."),
@@ -282,18 +189,6 @@ TABLE: dict[str, tuple[Metric, ...]] = {
                help="Lower bound of the longest write outage, excluding time in which the drill "
                     "itself had broken the quorum. Compare it with "
                     "raftfleet_outage_budget_seconds."),
-        Metric("raftfleet_health_probe_failed_min_seconds", G, _PROBE,
-               help="Lower bound of the time in which a health probe failed in the drill's latest "
-                    "run."),
-        Metric("raftfleet_health_probe_failed_max_seconds", G, _PROBE,
-               help="Upper bound of the time in which a health probe failed in the drill's latest "
-                    "run. Absent if the probe did not recover."),
-        Metric("raftfleet_health_probe_unknown_seconds", G, _PROBE,
-               help="Time in which a health probe could not run in the drill's latest run."),
-        Metric("raftfleet_health_probe_limit_seconds", G, _PROBE,
-               help="How long a health probe is allowed to go without a success."),
-        Metric("raftfleet_health_probe_limit_exceeded", G, _PROBE,
-               help="1 if a health probe exceeded its limit in the drill's latest run, else 0."),
         Metric("raftfleet_outage_budget_seconds", G, _DRILL,
                help="The drill's limit for the duration of a write outage, if it has one."),
         Metric("raftfleet_data_loss_budget_seconds", G, _DRILL,
@@ -307,56 +202,6 @@ TABLE: dict[str, tuple[Metric, ...]] = {
         Metric("raftfleet_writes", C, (*_DRILL, "result"),
                help="Number of writes, by result: ok, refused, unknown, or skipped (could not be "
                     "sent)."),
-    ),
-    "Latency": (
-        Metric("raftfleet_latency_seconds", G, (*_PATH, "phase", "statistic"),
-               help="Write latency (p50, p99 or max) before, during or after a fault in the "
-                    "drill's latest run. With several faults, the highest value. A p99 needs 100 "
-                    "writes."),
-        Metric("raftfleet_throughput_writes_per_second", G, (*_PATH, "phase"),
-               help="Acknowledged writes per second before, during or after a fault. With "
-                    "several faults, the lowest value."),
-        Metric("raftfleet_latency_recovery_seconds", G, _PATH,
-               help="Longest time from the start of a fault until write latency was back to its "
-                    "baseline. Absent if latency did not return after one of the faults."),
-        Metric("raftfleet_latency_unrecovered_faults", G, _PATH,
-               help="Number of faults in the drill's latest run after which write latency did not "
-                    "return to its baseline before the next fault or the end of the drill."),
-        Metric("raftfleet_latency_counted_seconds", G, _DRILL,
-               help="Highest p99 write latency that counts against the drill's latency limit, if "
-                    "it has one. Compare it with raftfleet_latency_budget_seconds."),
-        Metric("raftfleet_latency_budget_seconds", G, _DRILL,
-               help="The drill's limit for the 99th percentile of write latency, if it has one."),
-    ),
-    "Client endpoints": (
-        Metric("raftfleet_endpoint_outage_min_seconds", G, (*_DRILL, "endpoint", "connection"),
-               help="Lower bound of the longest time without an acknowledged write through a "
-                    "client endpoint, in the drill's latest run."),
-        Metric("raftfleet_endpoint_outage_max_seconds", G, (*_DRILL, "endpoint", "connection"),
-               help="Upper bound of the longest time without an acknowledged write through a "
-                    "client endpoint. Absent if the outage did not end."),
-        Metric("raftfleet_endpoint_recovered", G, (*_DRILL, "endpoint"),
-               help="1 if the client endpoint worked again after every fault of the drill's "
-                    "latest run, else 0."),
-        Metric("raftfleet_endpoint_lost_writes", G, (*_DRILL, "endpoint"),
-               help="Number of writes that were acknowledged through a client endpoint in the "
-                    "drill's latest run and were missing at its end."),
-    ),
-    "Messaging": (
-        Metric("raftfleet_messaging_acknowledged_messages", G, _WORKLOAD,
-               help="Number of messages that the cluster acknowledged in the drill's latest run."),
-        Metric("raftfleet_messaging_anomalies", G, (*_WORKLOAD, "anomaly"),
-               help="Number of messages that were lost, duplicated, reordered or otherwise not "
-                    "delivered exactly once in the drill's latest run."),
-        Metric("raftfleet_messaging_stall_min_seconds", G, (*_WORKLOAD, "side"),
-               help="Lower bound of the longest stall of a producer or consumer on a healthy "
-                    "node, in the drill's latest run."),
-        Metric("raftfleet_messaging_stall_max_seconds", G, (*_WORKLOAD, "side"),
-               help="Upper bound of the longest stall of a producer or consumer on a healthy "
-                    "node. Absent if the stall did not end."),
-        Metric("raftfleet_messaging_recovered", G, _WORKLOAD,
-               help="1 if messages were delivered again after every fault of the drill's latest "
-                    "run, else 0."),
     ),
     "Nodes": (
         Metric("raftfleet_exit_latency_seconds", H, _EXIT,
@@ -465,15 +310,29 @@ TABLE: dict[str, tuple[Metric, ...]] = {
                     "overlap (with another schedule), or probe (a health probe ended a drill)."),
     ),
 }
-"""All metrics, grouped by topic."""
 # fmt: on
 
-METRICS = {metric.name: metric for metrics in TABLE.values() for metric in metrics}
+
+def _of_features() -> list[FeatureMetrics]:
+    return provided("metrics", FeatureMetrics)
+
+
+LABELS = LazyMapping(
+    lambda: _LABELS | {name: text for each in _of_features() for name, text in each.labels.items()}
+)
+"""The meaning of each label."""
+
+TABLE = LazyMapping(lambda: _TABLE | {each.topic: each.metrics for each in _of_features()})
+"""All metrics, grouped by topic."""
+
+METRICS = LazyMapping(lambda: {metric.name: metric for each in TABLE.values() for metric in each})
 """All metrics, by name."""
 
-FIRST_OBSERVED = {
-    metric.first_observation_of: name
-    for name, metric in METRICS.items()
-    if metric.first_observation_of
-}
+FIRST_OBSERVED = LazyMapping(
+    lambda: {
+        metric.first_observation_of: name
+        for name, metric in METRICS.items()
+        if metric.first_observation_of
+    }
+)
 """The name of the gauge that holds the time of a histogram's first observation, by histogram."""

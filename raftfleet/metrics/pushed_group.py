@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING
 
 from raftfleet import __version__
 
-from .names import FIRST_OBSERVED, METRICS, Kind
+from .definition import Kind, Sample
+from .names import FIRST_OBSERVED, METRICS
 from .state import add_run
-from .values import MetricValues, Sample
+from .values import MetricValues
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -10,11 +10,12 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from .names import METRICS, Kind
+from .definition import Kind
+from .names import METRICS
 from .values import Histogram, MetricValues
 
 if TYPE_CHECKING:
-    from .names import Metric
+    from .definition import Metric
 
 __all__ = ["MetricsGroup", "parse_groups"]
 

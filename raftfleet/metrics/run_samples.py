@@ -21,9 +21,10 @@ from raftfleet.journal.events import (
     TaskResult,
 )
 
+from .definition import Sample
 from .drill_samples import drill_samples
 from .names import FIRST_OBSERVED, METRICS
-from .values import MetricValues, Sample
+from .values import MetricValues
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from raftfleet.checks import Judgement
     from raftfleet.journal import Journal
 
-    from .values import Labels
+    from .definition import Labels
 
 __all__ = ["cluster_name", "cluster_of", "cluster_samples", "run_metrics", "samples"]
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from prometheus_client import Metric as Family
 
-    from .values import Labels
+    from .definition import Labels
 
 __all__ = ["Spool"]
 

@@ -15,10 +15,11 @@ from raftfleet.journal import write_file
 from raftfleet.journal.events import ClusterDescribed
 
 from .cluster_files import file_name, file_of_cluster
-from .names import METRICS, Kind
+from .definition import Kind, Sample
+from .names import METRICS
 from .run_samples import cluster_name, cluster_of, run_metrics
 from .state_file import StateFile, encode, load, stored_cluster, to_state_file
-from .values import MetricValues, Sample
+from .values import MetricValues
 from .zero_counters import group_labels, zeros
 
 if TYPE_CHECKING:
@@ -29,8 +30,7 @@ if TYPE_CHECKING:
     from raftfleet.clock import Clock
     from raftfleet.journal import Journal
 
-    from .names import Metric
-    from .values import Labels
+    from .definition import Labels, Metric
 
 __all__ = ["MetricsState", "add_run", "single_run", "state_path"]
 

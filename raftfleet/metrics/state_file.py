@@ -14,14 +14,15 @@ import msgspec
 from raftfleet.errors import SourceError, UsageError
 from raftfleet.inventory.yaml_loader import read_text
 
-from .names import METRICS, Kind
+from .definition import Kind
+from .names import METRICS
 from .values import Exemplar, Histogram, MetricValues
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from .names import Metric
+    from .definition import Metric
 
 __all__ = ["FORMAT", "VERSION", "StateFile", "encode", "load", "stored_cluster", "to_state_file"]
 

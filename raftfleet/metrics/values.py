@@ -3,35 +3,19 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from typing import TYPE_CHECKING, Self, TypeAlias
+from typing import TYPE_CHECKING, Self
 
 from msgspec import field
 
 from raftfleet.record import Record
 
-from .names import METRICS, Kind
+from .definition import Kind, Labels, Sample
+from .names import METRICS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["Exemplar", "Histogram", "Labels", "MetricValues", "Sample"]
-
-Labels: TypeAlias = tuple[str, ...]
-"""The values of a metric's labels, in the order in which `Metric.labels` lists them."""
-
-
-class Sample(Record, frozen=True):
-    """One value for a time series.
-
-    The metric's type decides what the value means. It is an observation for a histogram, an
-    increment for a counter, and the new value for a gauge. ``at`` is the Unix time of the sample.
-    If it is 0, the sample is dated at the end of the run.
-    """
-
-    metric: str
-    labels: Labels
-    value: float
-    at: float = 0.0
+__all__ = ["Exemplar", "Histogram", "MetricValues"]
 
 
 class Exemplar(Record, frozen=True):

@@ -20,15 +20,16 @@ from raftfleet.journal.cluster_state import ISOLATING
 from raftfleet.journal.dynamic_groups import DYNAMIC
 from raftfleet.journal.log_rules import LogVerdict
 
+from .definition import Sample
 from .drill_samples import COUNTED, LEVELS, WRITES
-from .values import MetricValues, Sample
+from .values import MetricValues
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from raftfleet.journal.events import ClusterDescribed
 
-    from .values import Labels
+    from .definition import Labels
 
 __all__ = ["group_labels", "zeros"]
 

@@ -18,7 +18,7 @@ class LazyModules(Mapping[str, "Module"]):
     """A mapping of names to task modules that imports a module when it is first looked up.
 
     ``locations`` maps each name to ``file:Class``, where ``file`` is a dotted path relative to this
-    package. ``arguments`` are passed to the constructor of each class.
+    package or beginning with `raftfleet.`. ``arguments`` are passed to the constructor of each class.
     """
 
     def __init__(self, locations: Mapping[str, str], *arguments: object) -> None:
@@ -30,7 +30,10 @@ class LazyModules(Mapping[str, "Module"]):
         """Return the task module with this name. All threads share one instance of it."""
         if name not in self._instances:
             file, _, class_name = self._locations[name].partition(":")
-            module_class = getattr(import_module(f"raftfleet.modules.{file}"), class_name)
+            module_class = getattr(
+                import_module(file if file.startswith("raftfleet.") else f".{file}", __package__),
+                class_name,
+            )
             self._instances.setdefault(name, cast("Module", module_class(*self._arguments)))
         return self._instances[name]
 

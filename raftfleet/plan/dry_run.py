@@ -6,7 +6,8 @@ from functools import cache, partial
 from typing import TYPE_CHECKING, Any, Protocol, cast
 
 from raftfleet.cluster import missing_timing_hint, supervisor_of
-from raftfleet.cluster.supervision import is_supervised, logout_warning
+from raftfleet.cluster.inspection.supervision import is_supervised, logout_warning
+from raftfleet.drills.extension import DrillExtension, DrillTarget
 from raftfleet.errors import ExitCode, TaskError, worst
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.events import Event, TaskResult, TaskStarted
@@ -17,22 +18,22 @@ from raftfleet.record import Record
 
 from .dry_run_cluster import (
     DryRunCluster,
-    DryRunExtension,
     DryRunModules,
     PlanStep,
     fresh_view,
 )
-from .messaging import DryRunMessaging
 from .other_clusters import DryRunOtherClusters
+from .planned_steps import PlannedSteps
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
     from pathlib import Path
 
     from raftfleet.clock import SystemClock
-    from raftfleet.cluster import Control, RaftView
-    from raftfleet.cluster.topology import Topology
-    from raftfleet.cluster.watchdogs import Watchdog
+    from raftfleet.cluster import Control, RaftView, TaskControl
+    from raftfleet.cluster.inspection.watchdogs import Watchdog
+    from raftfleet.cluster.related.topology import Topology
+    from raftfleet.drills.declaration import Declaration
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Inventory
     from raftfleet.journal import ClusterState, Recorder
@@ -40,7 +41,7 @@ if TYPE_CHECKING:
     from raftfleet.playbook.module import Module
     from raftfleet.systems.protocol import Node, System
     from raftfleet.transport.protocol import Transport
-    from raftfleet.workload.messaging.settings import Selection
+    from raftfleet.workload.participants import Participants
 
 
 __all__ = ["DryRun", "dry_run", "inspect_cluster", "query_timing"]
@@ -80,10 +81,10 @@ class RelatedClusters(Protocol):
     def nodes_named(self, name: str) -> tuple[System, Sequence[Node]]: ...
 
 
-class Messaging(Protocol):
-    """Tells a dry run which messaging clients, such as Kafka's, a drill would run."""
+class Features(Protocol):
+    """The features of a run, which add their own steps to a plan."""
 
-    def selection(self, nodes: Sequence[Node]) -> Selection: ...
+    def plan(self, cluster: DryRunCluster, drill: Declaration) -> Participants: ...
 
 
 class Session(Protocol):
@@ -97,7 +98,7 @@ class Session(Protocol):
     def fleet(self) -> Fleet: ...
 
     @property
-    def messaging(self) -> Messaging: ...
+    def features(self) -> Features: ...
 
     @property
     def related(self) -> RelatedClusters: ...
@@ -118,7 +119,7 @@ class Session(Protocol):
     def load_stubbed(
         self,
         path: Path,
-        control: Callable[[], Control],
+        control: Callable[[], TaskControl],
         extensions: Mapping[str, PlayExtension],
         stub: Callable[[Mapping[str, Module]], Mapping[str, Module]],
     ) -> Playbook: ...
@@ -222,7 +223,6 @@ def dry_run(
     view = view or fresh_view(system, nodes)
     cluster = DryRunCluster(system, nodes, view, session.limited_nodes(), lacks, seen)
     cluster.watchdogs = session.watchdogs
-    cluster.messaging = DryRunMessaging(cluster, session.messaging.selection(nodes))
     related = session.related
     cluster.other_clusters = DryRunOtherClusters(
         cluster, related.selected_name, related.topology, related.nodes_named
@@ -277,11 +277,14 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
         elif isinstance(event, TaskResult) and event.status == "failed" and not event.ignored:
             failures.append(str(event.result.get("msg", "")))
 
-    control = cast("Control", cluster)
-    extensions = {"drill": DryRunExtension(cluster, *session.limits)}
+    def steps(drill: Declaration) -> PlannedSteps:
+        return PlannedSteps(drill, cluster, partial(session.features.plan, cluster, drill))
+
+    target = DrillTarget(cluster.system, cluster.nodes, steps)
+    extensions = {"drill": DrillExtension(lambda: target, *session.limits)}
     stub = partial(DryRunModules, cluster=cluster)
     engine = Engine(
-        session.load_stubbed(step.path, lambda: control, extensions, stub),
+        session.load_stubbed(step.path, lambda: cluster, extensions, stub),
         session.inventory,
         session.dry_run_options(step.extra_vars, cluster.variables),
         transports=lambda host, **_: cast("Transport", NoTransport(host.name)),

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import contextmanager
-from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, cast
 
 from msgspec.structs import replace
@@ -22,12 +21,11 @@ from raftfleet.cluster import (
     start_timeout,
     wait_timeout,
 )
-from raftfleet.cluster.after_start import after_start_obstacle, host_undo_warning
-from raftfleet.cluster.node_network import NodeNetwork
-from raftfleet.cluster.other_clusters import OtherClusters
+from raftfleet.cluster.inspection.node_network import NodeNetwork
+from raftfleet.cluster.inspection.watchdogs import refuse_host_reset
+from raftfleet.cluster.process.after_start import after_start_obstacle, host_undo_warning
+from raftfleet.cluster.related.other_clusters import OtherClusters
 from raftfleet.cluster.supervisors import external_supervisor
-from raftfleet.cluster.watchdogs import refuse_host_reset
-from raftfleet.drills.extension import DrillExtension
 from raftfleet.errors import PrerequisiteError, TaskError, UnreachableError
 from raftfleet.faults import undo
 from raftfleet.journal import phrases
@@ -36,9 +34,9 @@ from raftfleet.journal.values import MemberState, majority, reaction_of
 from raftfleet.playbook.module import Result, Status
 from raftfleet.record import Record
 from raftfleet.systems import needed
+from raftfleet.workload.participants import Participants, Producer
 from raftfleet.workload.verification import REQUEST_TIMEOUT, Verification
 
-from .messaging import DryRunMessaging
 from .operations import DryRunOperations
 from .predicted_state import healthy, predict_state
 from .supervision import DryRunSupervision
@@ -47,23 +45,20 @@ from .upgrades import DryRunUpgrades
 from .waits import USUAL, DryRunWaits
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator, Sequence
+    from collections.abc import Collection, Iterator, Sequence
 
-    from raftfleet.cluster import Control
-    from raftfleet.cluster.host_faults import FaultPlan
-    from raftfleet.cluster.watchdogs import Watchdog
-    from raftfleet.drills.declaration import Declaration
-    from raftfleet.drills.time_limits import TimeLimit
+    from raftfleet.cluster.hosts.host_faults import FaultPlan
+    from raftfleet.cluster.inspection.watchdogs import Watchdog
+    from raftfleet.cluster.live_control import LiveControl
     from raftfleet.errors import RaftfleetError
     from raftfleet.journal import ClusterState
-    from raftfleet.playbook.extension import PlayInfo
     from raftfleet.playbook.module import Argument, Module, ModuleContext
     from raftfleet.systems import Node, System
     from raftfleet.transport.protocol import Transport
 
 __all__ = [
+    "WRITE_TIMEOUT",
     "DryRunCluster",
-    "DryRunExtension",
     "DryRunModules",
     "PlanStep",
     "fresh_view",
@@ -72,13 +67,11 @@ __all__ = [
 
 
 _MARGIN = 15.0
-"""Seconds added to a grace period for connections and interpreter start-up (see `cluster/stop.py`)."""
+"""Seconds beyond a grace period, for connections and interpreters (see `cluster/process/stop.py`)."""
 _STARTS = 1.5
-_WRITE = 16.0
-_COLLECT = 300.0
+WRITE_TIMEOUT = 16.0
 _BURST = 500
 """Writes per second that a burst usually reaches."""
-_FIRST_WRITES = 20.0
 _WIPE = 120.0
 _BY_HOST = "or by its host 15 s after it loses contact with raftfleet"
 _HEAL = f"started again at the end, {_BY_HOST}"
@@ -133,7 +126,7 @@ def fresh_view(system: System, nodes: Sequence[Node]) -> RaftView:
 class DryRunCluster:
     """A simulated cluster for dry runs, which records each action instead of performing it.
 
-    It has the same interface as `raftfleet.cluster.Control`.
+    It implements `raftfleet.cluster.TaskControl`, and also the parts of that interface.
 
     Attributes:
         view: The predicted cluster state, which each action updates.
@@ -159,7 +152,7 @@ class DryRunCluster:
         self.view = replace(view, assumes=unobserved) if system.dynamic_groups else view
         self.guarded = self.in_drill = False
         self.hashing = ""
-        self._verification = Verification()
+        self.verification = Verification()
         self.limit = limit
         self.unsupported = unsupported or {}
         self.watchdogs: Mapping[str, Watchdog] = {}
@@ -180,11 +173,11 @@ class DryRunCluster:
         self._removed: set[str] = set()
         self.undoes_faults = False
         self.cluster = self.host_faults = self.members = self.writes = self
-        self.other_clusters = OtherClusters(cast("Control", self))
+        self.other_clusters: OtherClusters[DryRunCluster] = OtherClusters(self)
         self.triggers = DryRunTriggers(self)
         self.supervision = DryRunSupervision(self)
         self.waits = DryRunWaits(self)
-        self.messaging = DryRunMessaging(self)
+        self.participants = Participants()
         self.operations = DryRunOperations(self, self.supervision.warn)
         self.upgrades = DryRunUpgrades(
             self, {node.name: self._seen.node(node.name).version for node in self.nodes}
@@ -192,7 +185,7 @@ class DryRunCluster:
         # The node and condition that triggered the fault which is being injected, if any.
         self.moment: tuple[str, str] | None = None
         self._isolated: dict[str, tuple[str, ...]] = {}
-        self.traffic = SimpleNamespace(budget=SimpleNamespace(room=None))
+        self.remaining_budget: int | None = None
         timing = system.timing.elections(self.nodes[0]) if system.timing else None
         self.wait_timeout = wait_timeout(timing)
         self.reaction = reaction_of(timing)
@@ -228,42 +221,12 @@ class DryRunCluster:
     def _voters(self) -> set[str]:
         return {name for name, state in self._members.items() if state is MemberState.VOTER}
 
-    def begin(self, drill: Declaration) -> None:
-        """Record a drill's setup as dry-run steps: wait for a healthy cluster, start writing."""
-        self.guarded, self.in_drill = not drill.allow_quorum_loss, True
-        self._verification = drill.verification
-        self.undoes_faults = drill.leaves == "running"
-        self.note("all", "query the nodes, and wait until they agree", self.wait_timeout)
-        if drill.writes and self.system.writes:
-            generated = self.system.fast_writes and drill.rates.generated
-            default = 0 if generated else (self.system.writes.log_keeps or 0) // 2
-            entries = drill.rates.entries or default
-            self.traffic.budget.room = entries or None
-            limit = f", at most {entries} entries while a node is down" if entries else ""
-            does = f"write {drill.rates.total:g} times a second through every node{limit}"
-            self.note("all", does, _FIRST_WRITES, "removed at the end, unless keep_data is set")
-        self.messaging.begin(needed=drill.writes)
-
-    def finish(self, drill: Declaration) -> None:
-        """Record a drill's cleanup in the dry run: undo faults, verify writes and collect logs."""
-        self.triggers.cancel()
-        for kind, nodes in tuple(self._isolated.items()):
-            self.undo(kind, nodes)
-        if drill.leaves == "running":
-            undo(cast("Control", self))
-        watch = self.reaction if drill.watch is None else drill.watch
-        self.note("all", "observe the cluster for delayed effects", watch, usual=watch)
-        self.messaging.finish(keep_data=drill.keep_data)
-        if drill.writes and self.system.writes:
-            self.note("all", "stop writing", _WRITE)
-            self.read_back(None)
-        self.note("all", "collect the logs", _COLLECT)
-        if drill.writes and self.system.writes and not drill.keep_data:
-            self.note("all", "remove the test keys", _WRITE)
-        self.guarded = self.undoes_faults = self.in_drill = False
-        self.traffic.budget.room = None
-
     # --- queries -----------------------------------------------------------------------------
+
+    @property
+    def live(self) -> LiveControl:
+        """Raise `UnreachableError`, because a dry run does not connect to hosts."""
+        raise self._needs_connection("the hosts")
 
     @property
     def stopped(self) -> tuple[str, ...]:
@@ -283,6 +246,9 @@ class DryRunCluster:
         """Return the predicted cluster state after the steps so far."""
         return self.view
 
+    def await_fresh_status(self) -> None:
+        """Do nothing, because the predicted cluster state is always current."""
+
     def look_at_reachable(self) -> dict[str, RaftfleetError]:
         """Return no errors, because a dry run assumes that every host is reachable."""
         return {}
@@ -299,8 +265,11 @@ class DryRunCluster:
 
     def transport(self, name: str) -> Transport:
         """Raise `UnreachableError`, because a dry run does not connect to hosts."""
-        raise UnreachableError(
-            f"`--plan` cannot predict the task {self.task!r}, which needs a connection to {name}: `--plan` does not connect to hosts",
+        raise self._needs_connection(name)
+
+    def _needs_connection(self, target: str) -> UnreachableError:
+        return UnreachableError(
+            f"`--plan` cannot predict the task {self.task!r}, which needs a connection to {target}: `--plan` does not connect to hosts",
             hint="the task needs no change, and runs normally without `--plan`",
         )
 
@@ -472,6 +441,13 @@ class DryRunCluster:
             self._isolated[plan.kind] = (*self._isolated.get(plan.kind, ()), *plan.targets)
         return True
 
+    def heal(self) -> None:
+        """Simulate undoing all faults."""
+        self.triggers.cancel()
+        for kind, nodes in tuple(self._isolated.items()):
+            self.undo(kind, nodes)
+        undo(self)
+
     def nodes_with(self, kind: str) -> tuple[str, ...]:
         """Return the nodes on which a fault of this kind is active."""
         return self._isolated.get(kind, ())
@@ -548,7 +524,7 @@ class DryRunCluster:
             return ""
         return supervisor.planned(use)
 
-    def wipe(self, names: Sequence[str]) -> None:
+    def wipe(self, names: Sequence[str]) -> bool:
         """Record a dry-run step that empties the data directories of each of these nodes."""
         for name in names:
             deploy = needed(self.system.deploy, "deploy", self.system)
@@ -556,6 +532,7 @@ class DryRunCluster:
             undo = "none: it recovers its data from the other nodes"
             does = f"empty {paths} (only if it contains raftfleet's marker file)"
             self.note(name, does, _WIPE, undo, harm="empty its data")
+        return True
 
     def state(self, name: str) -> MemberState | None:
         """Return whether a node is predicted to be a voter, a learner or absent from the cluster.
@@ -618,7 +595,8 @@ class DryRunCluster:
     @property
     def only_messages(self) -> bool:
         """Whether the drill would send messages, on a product that has no key-value writes."""
-        return self.messaging.is_running and self.system.writes is None
+        producer = self.participants.find(Producer)
+        return producer is not None and producer.is_running and self.system.writes is None
 
     def recovery(self, node: str, timeout: float | None) -> None:
         """Record a dry-run step that waits until a node accepts writes again."""
@@ -632,9 +610,9 @@ class DryRunCluster:
 
         All writes are predicted to succeed if the cluster has a quorum, and none otherwise.
         """
-        worst = _WRITE * -(-count // len(names))
+        worst = WRITE_TIMEOUT * -(-count // len(names))
         through = ", ".join(names)
-        room = self.traffic.budget.room
+        room = self.remaining_budget
         past = room is not None and self.view.down and count > room
         does = f"write {count} of kind {kind}{', past the entry budget' if past else ''}"
         undo = "removed at the end, unless keep_data is set"
@@ -644,7 +622,7 @@ class DryRunCluster:
     def read_back(self, timeout: float | None) -> tuple[dict[str, int], str | None]:
         """Record dry-run steps that verify the acknowledged writes and compare the replicas."""
         rest = 2 * (self.wait_timeout if timeout is None else timeout)
-        settings = self._verification
+        settings = self.verification
         does = f"wait for convergence, and read the writes back {settings.describe_timeout()}"
         self.note("all", does, rest + settings.seconds_for(0))
         if self.system.digests:
@@ -683,26 +661,6 @@ def is_predictable(modules: Collection[str]) -> bool:
     return all(
         name.startswith("raft_") or name in {*_COMPUTING, "pause", "wait_for"} for name in modules
     )
-
-
-class DryRunExtension(DrillExtension):
-    """Handles the `drill:` keyword in a dry run, by recording the drill's setup and cleanup steps."""
-
-    def __init__(
-        self,
-        cluster: DryRunCluster,
-        commanded: Mapping[str, TimeLimit],
-        project: Mapping[str, TimeLimit],
-    ) -> None:
-        super().__init__(lambda: cast("Control", cluster), commanded, project)
-        self._cluster = cluster
-
-    def wrap(self, parsed: Declaration, play: PlayInfo, proceed: Callable[[], None]) -> None:
-        """Simulate a drill, recording its setup, its tasks and its cleanup as dry-run steps."""
-        declaration = self._completed(parsed, play)
-        self._cluster.begin(declaration)
-        proceed()
-        self._cluster.finish(declaration)
 
 
 class DryRunModules(Mapping[str, "Module"]):

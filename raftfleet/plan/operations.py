@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from raftfleet.cluster import RaftView
-    from raftfleet.cluster.operations import Operations
+    from raftfleet.cluster.membership.operations import Operations
     from raftfleet.systems.protocol import MaintenanceOperation, Switchover
 
 __all__ = ["DryRunOperations"]
@@ -42,7 +42,7 @@ class _Cluster(Protocol):
 class DryRunOperations:
     """Records each switchover and maintenance command of a dry run as a step of the plan.
 
-    It has the same interface as `raftfleet.cluster.operations.Operations`. ``warn`` adds a warning
+    It has the same interface as `raftfleet.cluster.membership.operations.Operations`. ``warn`` adds a warning
     to the plan. If the attribute ``real`` is set, the nodes are queried for the risks of commands.
     """
 

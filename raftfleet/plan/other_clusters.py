@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.cluster.host_faults import FaultPlan
-from raftfleet.cluster.other_clusters import OtherClusters
+from raftfleet.cluster.hosts.host_faults import FaultPlan
+from raftfleet.cluster.related.other_clusters import OtherClusters
 
 from .dry_run_cluster import DryRunCluster, fresh_view
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Sequence
 
-    from raftfleet.cluster import Control
-    from raftfleet.cluster.topology import Topology
+    from raftfleet.cluster.related.topology import Topology
     from raftfleet.errors import TaskError
     from raftfleet.journal.events import FaultAcrossClusters
     from raftfleet.systems import Node, System
@@ -42,7 +41,7 @@ class _OtherCluster(DryRunCluster):
         self._main.note(f"{host} ({self._name})", does, worst, undo, **more)
 
 
-class DryRunOtherClusters(OtherClusters["Control"]):
+class DryRunOtherClusters(OtherClusters[DryRunCluster]):
     """The other clusters of the inventory in a dry run. All their nodes are assumed to be up.
 
     ``nodes_of`` returns the product adapter and the nodes of a cluster, given its name.
@@ -59,12 +58,12 @@ class DryRunOtherClusters(OtherClusters["Control"]):
     ) -> None:
         simulated: dict[str, DryRunCluster] = {}
 
-        def simulate(other: str) -> Control:
+        def simulate(other: str) -> DryRunCluster:
             if other not in simulated:
                 simulated[other] = _OtherCluster(other, *nodes_of(other), cluster)
-            return cast("Control", simulated[other])
+            return simulated[other]
 
-        super().__init__(cast("Control", cluster), name, topology, simulate)
+        super().__init__(cluster, name, topology, simulate)
         self._cluster = cluster
 
     def prepare(self, cluster: str, nodes: Collection[str], uses: Collection[str]) -> None:

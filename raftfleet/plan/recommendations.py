@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.checks.recommendations import from_configuration
-from raftfleet.cluster.tunable_settings import tunable_settings
+from raftfleet.cluster.inspection.tunable_settings import tunable_settings
 
 if TYPE_CHECKING:
     from raftfleet.checks.recommendations import Recommendation

@@ -10,7 +10,7 @@ from collections import Counter
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Protocol
 
-from raftfleet.cluster.dependent_nodes import nodes_stopped_with, with_cause
+from raftfleet.cluster.process.dependent_nodes import nodes_stopped_with, with_cause
 from raftfleet.errors import TaskError
 from raftfleet.journal.values import majority
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from raftfleet.cluster import RaftView
-    from raftfleet.cluster.supervision import Supervision
+    from raftfleet.cluster.inspection.supervision import Supervision
 
 __all__ = ["DryRunSupervision"]
 

@@ -61,9 +61,9 @@ class DryRunWaits:
         """Record a dry-run step that waits until all nodes agree on the leader."""
         self.until("all agree", timeout)
 
-    def converged(self, timeout: float | None = None, names: Sequence[str] | None = None) -> None:
+    def converged(self, timeout: float | None = None, nodes: Sequence[str] | None = None) -> None:
         """Record a dry-run step that waits until the nodes have caught up with the leader."""
-        self.until(f"{', '.join(names) if names else 'every node'} has caught up", timeout)
+        self.until(f"{', '.join(nodes) if nodes else 'every node'} has caught up", timeout)
 
     def leaders(self, timeout: float | None = None) -> None:
         """Record a dry-run step that waits until every Raft group has a leader.
@@ -73,9 +73,9 @@ class DryRunWaits:
         self._cluster.elect()
         self.until("every group has a leader", timeout)
 
-    def answers(self, names: Sequence[str], timeout: float | None = None) -> None:
+    def answers(self, nodes: Sequence[str], timeout: float | None = None) -> None:
         """Record a dry-run step that waits until the nodes respond to status requests."""
-        self.until(f"{', '.join(names)} responds", timeout)
+        self.until(f"{', '.join(nodes)} responds", timeout)
 
     def ready(self, timeout: float | None = None) -> None:
         """Record a dry-run step that waits until every node has started and is ready."""

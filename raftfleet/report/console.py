@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Final, Self
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.cleanup_events import SetupReplaced
-from raftfleet.journal.probe_events import ProbeTripped
+from raftfleet.journal.feature_events import Alert
 from raftfleet.journal.values import Role
 
 from .diffs import diff_lines
@@ -265,6 +265,8 @@ class ClusterLines:
         show = _CLUSTER_VIEWS.get(type(event))
         if show is not None:
             show(self, event)
+        elif isinstance(event, Alert):
+            self._terminal.line(f"  {one_line(event.text)}", "red")
 
     def _described(self, event: ev.ClusterDescribed) -> None:
         self._cluster = event
@@ -275,10 +277,6 @@ class ClusterLines:
     def _drill_ended(self, event: ev.DrillEnded) -> None:
         if event.aborted:
             self._terminal.line(f"  drill {event.drill} was aborted: {event.aborted}", "red")
-
-    def _tripped(self, event: ProbeTripped) -> None:
-        text = f"  the health probe {event.probe} exceeded its limit: {one_line(event.reason)}"
-        self._terminal.line(text, "red")
 
     def _after_start(self, event: ev.AfterStartEnded) -> None:
         outcome = f"failed: {one_line(event.error)}" if event.error else "succeeded"
@@ -371,7 +369,6 @@ _CLUSTER_VIEWS: dict[type[ev.Event], Callable[[ClusterLines, Any], None]] = {
     ev.ClusterDescribed: ClusterLines._described,  # noqa: SLF001
     ev.NodeStopIntent: ClusterLines._acted,  # noqa: SLF001
     ev.FaultIntent: ClusterLines._acted,  # noqa: SLF001
-    ProbeTripped: ClusterLines._tripped,  # noqa: SLF001
     ev.DrillEnded: ClusterLines._drill_ended,  # noqa: SLF001
     ev.AfterStartEnded: ClusterLines._after_start,  # noqa: SLF001
     ev.NodeReady: ClusterLines._ready,  # noqa: SLF001

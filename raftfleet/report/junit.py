@@ -23,9 +23,8 @@ from raftfleet.checks.evidence import NEEDS
 from raftfleet.journal import events as ev
 from raftfleet.record import Record
 
-from .endpoint_lines import endpoint_text
-from .messaging_lines import messaging_text
-from .probe_lines import describe_probe, probe_verdict
+from .feature_report import feature_reports
+from .junit_cases import NOT_PASSED, Case
 from .results import outcome, result_lines
 from .series_results import run_rows, series_rows
 from .text import one_line, plain
@@ -39,30 +38,11 @@ if TYPE_CHECKING:
     from raftfleet.checks.series import Series
     from raftfleet.journal import Journal
 
-    from .verdict_lines import ResultRow
+    from .rows import ResultRow
 
-__all__ = ["Case", "Suite", "junit_xml", "series_junit_xml", "suites_xml"]
+__all__ = ["Suite", "junit_xml", "series_junit_xml", "suites_xml"]
 
 _NO_XML: Final = re.compile("[\ufffe\uffff]")  # not escaped by `plain`, but invalid in XML
-_BAD: Final = {
-    Verdict.FAIL: ("failure", Severity.VIOLATION),
-    Verdict.INCONCLUSIVE: ("error", Severity.GAP),
-}
-
-
-class Case(Record, frozen=True):
-    """A JUnit test case. ``kind`` is "failure", "error", "skipped", or "" if it passed.
-
-    The ``text`` of a passed case is written as its `system-out`.
-    """
-
-    name: str
-    where: str
-    seconds: float
-    kind: str = ""
-    message: str = ""
-    text: str = ""
-    type: str = ""
 
 
 class Suite(Record):
@@ -261,7 +241,7 @@ def _task_case(
 
 def _drill_case(drill: DrillJudgement, started: ev.DrillStarted) -> Case:
     name, seconds = f"verdict: {drill.drill}", drill.end - drill.start
-    if drill.verdict not in _BAD:
+    if drill.verdict not in NOT_PASSED:
         words = format_verdict(summarize_drill(drill, started))
         text = "" if words == str(drill.verdict).upper() else words
         return Case(name, "raftfleet.drill", seconds, text=text)
@@ -269,9 +249,9 @@ def _drill_case(drill: DrillJudgement, started: ev.DrillStarted) -> Case:
 
 
 def _judged_case(name: str, seconds: float, verdict: Verdict, findings: Sequence[Finding]) -> Case:
-    if verdict not in _BAD:
+    if verdict not in NOT_PASSED:
         return Case(name, "raftfleet.drill", seconds)
-    kind, severity = _BAD[verdict]
+    kind, severity = NOT_PASSED[verdict]
     reported = [f"{f.check}: {f.message}" for f in findings if f.severity is severity]
     rest = [
         f"{f.severity}: {f.check}: {f.message}"
@@ -290,11 +270,11 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
     included only if it failed or was inconclusive.
     """
     suite = Suite(f"drill {drill.drill}", drill.start, started.wall, drill.end)
-    kinds = {severity: (kind, verdict) for verdict, (kind, severity) in _BAD.items()}
+    kinds = {severity: (kind, verdict) for verdict, (kind, severity) in NOT_PASSED.items()}
     not_passed = [
         finding.check
         for finding in drill.findings
-        if finding.severity in kinds and not (finding.endpoint or finding.workload)
+        if finding.severity in kinds and not finding.client
     ]
     for check in dict.fromkeys([*started.expects, *started.forbids, *not_passed]):
         bad = [
@@ -306,7 +286,11 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
         if not bad and drill.ended_by_probe:
             suite.cases.append(Case(check, where, 0.0, "skipped", "a health probe ended the drill"))
             continue
-        if not bad and drill.messaging_scope.only_messages and NEEDS.get(check) == "writes":
+        if (
+            not bad
+            and drill.features.scope.messaging.only_messages
+            and NEEDS.get(check) == "writes"
+        ):
             reason = "the drill had no key-value writes"
             suite.cases.append(Case(check, where, 0.0, "skipped", reason))
             continue
@@ -317,47 +301,5 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> Suite:
         kind, verdict = kinds[worst.severity]
         text = "\n".join(finding.message for finding in bad)
         suite.cases.append(Case(check, where, 0.0, kind, worst.message, text, str(verdict)))
-    suite.cases += [*_endpoint_cases(drill), *_messaging_cases(drill), *_probe_cases(drill)]
+    suite.cases += [case for report in feature_reports() for case in report.cases(drill)]
     return suite
-
-
-def _probe_cases(drill: DrillJudgement) -> Iterator[Case]:
-    """Yield a JUnit test case for each health probe of a drill."""
-    for probe in drill.probes:
-        verdict, text = probe_verdict(probe), describe_probe(probe)
-        kind = _BAD[verdict][0] if verdict in _BAD else ""
-        text += f": {probe.error or probe.why_unknown}" if kind else ""
-        where = f"raftfleet.drill.{drill.drill}"
-        yield Case(f"probe {probe.name}", where, 0.0, kind, text, text, str(verdict))
-
-
-def _messaging_cases(drill: DrillJudgement) -> Iterator[Case]:
-    """Yield a JUnit test case for each messaging client of a drill."""
-    for result in drill.messaging:
-        name, where = f"messages {result.name}", f"raftfleet.drill.{drill.drill}"
-        verdict, text = Verdict.of_messaging(result, drill.findings), messaging_text([result])
-        if verdict not in _BAD:
-            yield Case(name, where, 0.0, text=text)
-            continue
-        kind, severity = _BAD[verdict]
-        if messages := [f.message for f in drill.of(severity) if f.workload == result.name]:
-            yield Case(name, where, 0.0, kind, messages[0], "\n".join(messages), str(verdict))
-        else:  # the drill ended early or leaves the cluster down
-            yield Case(name, where, 0.0, "skipped", text)
-
-
-def _endpoint_cases(drill: DrillJudgement) -> Iterator[Case]:
-    """Yield a JUnit test case for each client endpoint of a drill."""
-    for endpoint in drill.endpoints:
-        name, where = f"endpoint {endpoint.name}", f"raftfleet.drill.{drill.drill}"
-        verdict, text = Verdict.of_endpoint(endpoint, drill.findings), endpoint_text(endpoint)
-        if verdict not in _BAD:
-            yield Case(name, where, 0.0, text=text)
-            continue
-        kind, severity = _BAD[verdict]
-        messages = [f.message for f in drill.of(severity) if f.endpoint == endpoint.name]
-        if messages or not (drill.verdict is Verdict.PASS or drill.ended_by_probe):
-            lines = [*messages, text]
-            yield Case(name, where, 0.0, kind, lines[0], "\n".join(lines), str(verdict))
-        else:  # the drill ended early or leaves the cluster down, so the endpoint was not expected to recover
-            yield Case(name, where, 0.0, "skipped", text)

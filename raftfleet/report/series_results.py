@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.checks import Verdict
 
-from .verdict_lines import ResultRow, result_rows
+from .rows import ResultRow
+from .verdict_lines import result_rows
 from .verdict_summary import summarize_judgement
 
 if TYPE_CHECKING:

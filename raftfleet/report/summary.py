@@ -10,12 +10,10 @@ from raftfleet.journal import phrases
 from raftfleet.journal.events import RunStarted
 from raftfleet.journal.values import Interval
 
-from .endpoint_lines import endpoint_text, scope_of
+from .feature_report import feature_reports
 from .finding_labels import check_tag
-from .latency_text import latency_table
 from .many_failovers import describe_dynamic, notable
-from .messaging_lines import messaging_details
-from .probe_lines import describe_probe
+from .scope_text import scope_text
 from .summary_footer import show_closing
 from .terminal import Terminal
 from .text import aligned, duration_range, one_line, seconds
@@ -75,7 +73,7 @@ def show_judgement(
             out.line(f"  {label}: {one_line(text)}")
     if judgement.drills:
         out.line(f"verdict: {format_verdict(summary.whole)}", _COLOURS[judgement.verdict])
-        out.line(f"measured {scope_of(judgement)}")
+        out.line(f"measured {scope_text(judgement.features.scope)}")
         if argv := next((event.argv for event in journal.of(RunStarted)), ()):
             out.line(f"command: {one_line(shlex.join(['raftfleet', *argv[1:]]))}")
     show_closing(out, journal, folder)
@@ -94,19 +92,11 @@ def _show_drill(out: Terminal, drill: DrillJudgement, answers: DrillSummary) -> 
     _show_failovers(out, drill.failovers)
     _show_timelines(out, drill.timelines)
     _show_exits(out, drill.exits)
-    if not drill.messaging_scope.only_messages:
+    if not drill.features.scope.messaging.only_messages:
         _show_outages(out, drill)
-    for result in drill.messaging:
-        for line in messaging_details(result):
+    for report in feature_reports():
+        for line in report.details(drill):
             out.line(f"  {line}")
-    for endpoint in drill.endpoints:
-        out.line(f"  endpoint {endpoint_text(endpoint)}")
-    for number, line in enumerate(latency_table(drill.latency)):
-        if not number:
-            out.line("  latency" if drill.messaging else "  write latency")
-        out.line(f"    {line}")
-    for probe in drill.probes:
-        out.line(f"  probe {describe_probe(probe)}")
     _show_findings(out, drill.findings)
     out.line(f"  evidence: {_evidence(drill)}", "dim")
 
@@ -259,7 +249,7 @@ def _evidence(drill: DrillJudgement) -> str:
         if count and name not in drill.needed and name not in _COVERAGE
     ]
     read = [f"data read from {counts.get('nodes_read', 0)} nodes"]
-    if drill.messaging_scope.only_messages:
+    if drill.features.scope.messaging.only_messages:
         read = []
     return ", ".join([*wanted, *happened, *_coverage(counts), *read])
 

@@ -4,43 +4,29 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from raftfleet.analysis.operations import MAINTENANCE, SWITCHOVER
-from raftfleet.analysis.outages import longest_bounds
-from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import ExitClass, Outcome, Verdict
-from raftfleet.checks.broker_recovery import DELIVERY_SAMPLE
-from raftfleet.checks.message_findings import INTEGRITY_CHECKS, count_of
+from raftfleet.checks.finding import count_of
 from raftfleet.errors import ExitCode
 
-from .endpoint_lines import endpoint_text, scope_text
-from .latency_text import latency_line
+from .feature_report import feature_reports
 from .many_failovers import describe_groups
-from .messaging_lines import (
-    by_workload,
-    faulty_node_text,
-    lost_cell,
-    lost_text,
-    messaging_text,
-    samples_text,
-    stall_text,
-)
-from .probe_lines import describe_probes
+from .rows import ResultRow, Rows, with_limit
+from .scope_text import scope_text
 from .text import duration_range, one_line, seconds
 from .verdict_load import describe_write_rate
-from .watch_text import watch_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.checks import AppliedChanges, Exit, Upgrades
+    from raftfleet.checks import Exit
 
-    from .verdict_summary import DrillSummary, Limit, VerdictSummary
+    from .verdict_summary import DrillSummary, VerdictSummary
 
-__all__ = ["ResultRow", "format_verdict", "headline", "result_rows", "table_cells"]
+__all__ = ["format_verdict", "headline", "result_rows", "table_cells"]
 
-_ROUNDING = 0.05
 _EXITS = {
     ExitClass.GRACEFUL: "exited cleanly",
     ExitClass.SLOW: "was slow to exit",
@@ -59,17 +45,6 @@ _CODES = {
 }
 
 
-class ResultRow(NamedTuple):
-    """One line of the results printed after a run, such as the `failover` line.
-
-    ``about`` is the line's label. ``verdict`` determines its colour.
-    """
-
-    about: str
-    text: str
-    verdict: Verdict = Verdict.PASS
-
-
 def format_verdict(drill: DrillSummary) -> str:
     """Return a drill's verdict as text, such as "FAIL" or "PASS, 3 writes lost as configured".
 
@@ -77,8 +52,9 @@ def format_verdict(drill: DrillSummary) -> str:
     loss.
     """
     text, lost = str(drill.verdict).upper(), max(drill.lost.values(), default=0)
-    messages = sum(result.losses.as_configured.count for result in drill.messaging)
-    counts = {"write": lost + drill.lost_as_configured, "message": messages}
+    counts = Counter(write=lost + drill.lost_as_configured)
+    for loss in (loss for workload in drill.features.workloads for loss in workload.losses()):
+        counts[loss.noun] += loss.count if loss.allowed else 0
     losses = " and ".join(count_of(count, noun) for noun, count in counts.items() if count)
     if drill.verdict is Verdict.FAIL or not losses:
         return text
@@ -103,24 +79,20 @@ def headline(summary: VerdictSummary) -> str:
 def result_rows(summary: VerdictSummary) -> list[ResultRow]:
     """Return the lines that follow `verdict:`, such as `failover`, `outage` and `lost`."""
     whole = summary.whole
-    answers = [
-        *_upgrade(whole.upgrades),
-        *_maintenance(whole),
-        *_failover(summary),
-        ResultRow("outage", *_outage(whole)),
-        *_latency(whole),
-        *_kubectl(whole.applied_changes),
-        *([ResultRow("probes", *describe_probes(whole.probes))] if whole.probes else []),
-        *_load(summary),
-        ResultRow("lost", *_lost(whole)),
-        *_endpoints(whole),
-        *_messages(whole),
-        *_hashes(summary),
-        *([ResultRow("watches", watch_line(whole.watches))] if whole.watches else []),
-        ResultRow("exits", *_exits(whole)),
-    ]
-    endpoints = [endpoint.name for endpoint in whole.endpoints]
-    scope = ResultRow("measured", scope_text(endpoints, whole.messaging_scope))
+    answers = Rows(
+        [
+            *_maintenance(whole),
+            *_failover(summary),
+            ResultRow("outage", *_outage(whole), minor=True),
+            *_load(summary),
+            ResultRow("lost", *_lost(whole), minor=True),
+            *_hashes(summary),
+            ResultRow("exits", *_exits(whole), minor=True),
+        ]
+    )
+    for report in feature_reports():
+        report.rows(whole, answers)
+    scope = ResultRow("measured", scope_text(whole.features.scope))
     return [
         *_simulated(summary),
         *(map(_unconfirmed, answers) if whole.damaged else answers),
@@ -129,9 +101,8 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
 
 
 def _unconfirmed(answer: ResultRow) -> ResultRow:
-    return ResultRow(
-        answer.about, f"unconfirmed (damaged journal): {answer.text}", Verdict.INCONCLUSIVE
-    )
+    text = f"unconfirmed (damaged journal): {answer.text}"
+    return answer._replace(text=text, verdict=Verdict.INCONCLUSIVE)
 
 
 def _simulated(summary: VerdictSummary) -> Iterator[ResultRow]:
@@ -141,28 +112,6 @@ def _simulated(summary: VerdictSummary) -> Iterator[ResultRow]:
             "simulated",
             f"{count} nodes ran a simulator, so these results do not apply to the real product",
         )
-
-
-def _upgrade(upgrades: Upgrades) -> Iterator[ResultRow]:
-    """Yield the result line of an upgrade drill, or nothing if no upgrade was attempted."""
-    steps = upgrades.steps
-    if not steps:
-        return
-    failed = [step for step in steps if step.ended is None]
-    upgraded = [step for step in steps if not step.back]
-    back = [step for step in steps if step.back]
-    text = f"{sum(step.ended is not None for step in upgraded)} of {len(upgraded)} nodes upgraded"
-    text += f", {sum(step.ended is not None for step in back)} rolled back" if back else ""
-    costly = [(step.outage, step.node) for step in steps if step.outage]
-    if bounds := longest_bounds(outage for outage, _ in costly):
-        _, node = max(costly, key=lambda pair: pair[0].seconds)
-        text += f"; the longest outage was {duration_range(bounds)}, at the restart of {node}"
-    else:
-        text += "; no outage was measured"
-    if upgrades.mixed:
-        together = " and ".join(map(one_line, upgrades.mixed))
-        text += f"; mixed versions ({together}) ran for {upgrades.seconds:.1f} s"
-    yield ResultRow("upgrade", text, Verdict.FAIL if failed else Verdict.PASS)
 
 
 def _maintenance(whole: DrillSummary) -> Iterator[ResultRow]:
@@ -177,7 +126,7 @@ def _maintenance(whole: DrillSummary) -> Iterator[ResultRow]:
         took = slowest.hi - slowest.lo
         text += f"; the slowest was {one_line(slowest.name)} on {slowest.node}, {took:.2f} s"
     failed = any(each.problem for each in commands)
-    yield ResultRow("commands", text, Verdict.FAIL if failed else Verdict.PASS)
+    yield ResultRow("commands", text, Verdict.FAIL if failed else Verdict.PASS, minor=True)
 
 
 def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
@@ -204,7 +153,7 @@ def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
     yield ResultRow("failover", f"{text})")
     yield ResultRow("expected", *_expected(whole))
     if sum(failover.dynamic for failover in whole.failovers) > 1:
-        yield ResultRow("groups", describe_groups(whole.failovers))
+        yield ResultRow("groups", describe_groups(whole.failovers), minor=True)
 
 
 def _hidden_failover(drill: DrillSummary) -> str:
@@ -262,38 +211,10 @@ def _expected(whole: DrillSummary) -> tuple[str, Verdict]:
     if others:
         text += f"; {others} of the other {len(whole.failovers) - 1} failovers were out of range"
         verdict = Verdict.FAIL
-    return _with_limit(text, verdict, whole.failover_limit)
-
-
-def _with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, Verdict]:
-    """Return a result line's text and verdict, updated with whether the user's time limit was met.
-
-    Time during which the drill's own faults had broken the quorum does not count towards the limit.
-    """
-    if limit is None:
-        return text, verdict
-    how = {
-        Verdict.PASS: "is met",
-        Verdict.FAIL: "is EXCEEDED",
-        Verdict.INCONCLUSIVE: "could not be checked",
-    }
-    text += f"; your limit of {limit.seconds:g} s {how[limit.verdict]}"
-    if limit.total and limit.counted and limit.counted.hi < limit.total.hi - _ROUNDING:
-        text += f" (only {duration_range(limit.counted)} counts: the drill had broken the quorum for the rest)"
-    return text, Verdict.worst([verdict, limit.verdict])
-
-
-def _has_only_samples(drill: DrillSummary) -> bool:
-    """Return whether a drill sent messages with `raft_deliver`, but ran no continuous workload."""
-    return bool(drill.samples) and drill.messaging_scope.only_messages and not drill.messaging
+    return with_limit(text, verdict, whole.failover_limit)
 
 
 def _outage(drill: DrillSummary) -> tuple[str, Verdict]:
-    if _has_only_samples(drill):
-        return "not measured: the drill ran no continuous workload", Verdict.PASS
-    if drill.messaging_scope.only_messages:
-        text, verdict = _with_limit(*stall_text(drill.messaging), drill.outage_limit)
-        return "; ".join(filter(None, (text, faulty_node_text(drill.messaging)))), verdict
     if not drill.acknowledged and drill.outage is None:
         return "not known: no write was acknowledged", Verdict.INCONCLUSIVE
     bounds, verdict = drill.outage_bounds, Verdict.PASS
@@ -314,61 +235,11 @@ def _outage(drill: DrillSummary) -> tuple[str, Verdict]:
         verdict = Verdict.INCONCLUSIVE
     if drill.outage and (store := drill.outage.dcs_remark):
         text += f": {store}"
-    text, verdict = _with_limit(text, verdict, drill.outage_limit)
+    text, verdict = with_limit(text, verdict, drill.outage_limit)
     if drill.outage_of_one:
         alone = duration_range(drill.outage_of_one.bounds)
         text += f"; {alone} for clients of {drill.outage_of_one.via}"
     return text, verdict
-
-
-def _latency(drill: DrillSummary) -> Iterator[ResultRow]:
-    line = latency_line(drill.latency)
-    if line or drill.latency_limit:
-        figures, recovery = line or ("not measured", "")
-        text, verdict = _with_limit(figures, Verdict.PASS, drill.latency_limit)
-        yield ResultRow("latency", f"{text}; {recovery}" if recovery else text, verdict)
-
-
-def _endpoints(drill: DrillSummary) -> Iterator[ResultRow]:
-    """Yield a result line for each client endpoint, beginning with those that did not pass."""
-    limit = drill.outage_limit.seconds if drill.outage_limit else None
-    rows = [
-        ResultRow("endpoint", endpoint_text(e, limit), Verdict.of_endpoint(e, drill.look_at))
-        for e in drill.endpoints
-    ]
-    yield from sorted(rows, key=lambda row: list(Verdict).index(row.verdict), reverse=True)
-
-
-def _messages(drill: DrillSummary) -> Iterator[ResultRow]:
-    """Yield a result line for each messaging client that the drills ran."""
-    limit = drill.outage_limit.seconds if drill.outage_limit else None
-    workloads = by_workload(drill.messaging)
-    brief = drill.messaging_scope.only_messages and len(workloads) == 1
-    for results in workloads:
-        verdicts = [Verdict.of_messaging(result, drill.look_at) for result in results]
-        verdict = Verdict.worst([*verdicts, lost_text(results)[1]])
-        if brief:  # stalls and losses have their own lines
-            verdict = Verdict.of(f for f in drill.look_at if f.check in INTEGRITY_CHECKS)
-        yield ResultRow("messages", messaging_text(results, limit, brief=brief), verdict)
-    if drill.samples:
-        verdict = Verdict.of(f for f in drill.look_at if f.check == DELIVERY_SAMPLE.name)
-        yield ResultRow("messages", samples_text(drill.samples), verdict)
-
-
-def _kubectl(servers: Sequence[AppliedChanges]) -> Iterator[ResultRow]:
-    """Yield a result line on how long `kubectl apply` failed on each Kubernetes API server."""
-    if not servers:
-        return
-    failed = [
-        f"{'' if server.recovered else '> '}{server.failed.lo:.1f}-{server.failed.hi:.1f} s through {server.server}"
-        for server in servers
-        if server.failed
-    ]
-    text = f"apply failed for {', '.join(failed)}" if failed else "apply never failed"
-    slowest = max((server.slowest for server in servers if server.slowest is not None), default=0.0)
-    text += f"; the slowest took {slowest:.1f} s" if slowest >= 1 else ""
-    verdict = Verdict.PASS if all(server.recovered for server in servers) else Verdict.INCONCLUSIVE
-    yield ResultRow("kubectl", text, verdict)
 
 
 def _load(summary: VerdictSummary) -> Iterator[ResultRow]:
@@ -378,12 +249,6 @@ def _load(summary: VerdictSummary) -> Iterator[ResultRow]:
 
 
 def _lost(drill: DrillSummary) -> tuple[str, Verdict]:
-    if _has_only_samples(drill):
-        if any(sample.problem for sample in drill.samples):
-            return "not known: not all messages arrived", Verdict.INCONCLUSIVE
-        return f"none of {sum(sample.count for sample in drill.samples)} messages", Verdict.PASS
-    if drill.messaging_scope.only_messages:
-        return lost_text(drill.messaging)
     lost = [
         f"{node} is missing {'at least ' if node in drill.unread else ''}{count}"
         for node, count in drill.lost.items()
@@ -419,7 +284,7 @@ def _lost(drill: DrillSummary) -> tuple[str, Verdict]:
 
 def _hashes(summary: VerdictSummary) -> Iterator[ResultRow]:
     if summary.forwards_reads and summary.whole.lost:
-        yield ResultRow("replicas", "not read: followers forward reads to the leader")
+        yield ResultRow("replicas", "not read: followers forward reads to the leader", minor=True)
     if summary.digests_skipped:
         yield ResultRow("hashes", f"not compared: {summary.digests_skipped}")
 
@@ -459,12 +324,6 @@ def _clean(exits: Sequence[Exit]) -> str:
 def _lost_cell(drill: DrillSummary) -> str:
     if any(drill.lost.values()):
         return str(max(drill.lost.values()))
-    if _has_only_samples(drill):
-        return "unknown" if any(sample.problem for sample in drill.samples) else "none"
-    if drill.messaging_scope.only_messages or any(
-        result.lost or not result.is_verified for result in drill.messaging
-    ):
-        return lost_cell(drill.messaging)
     if drill.lost_as_configured:
         return f"{drill.lost_as_configured} as configured"
     if not drill.acknowledged:
@@ -486,23 +345,20 @@ def table_cells(drill: DrillSummary) -> dict[str, str]:
             failover = duration_range(took)
     elif _hidden_failover(drill):
         failover = "unknown"
-    stalls = (stall for result in drill.messaging for stall in result.stalls)
-    healthy = (stall.bounds for stall in stalls if not stall.on_faulty_node)
-    writes = None if drill.messaging_scope.only_messages else drill.outage_bounds
-    if bounds := longest_of([writes, *healthy]):
-        outage = duration_range(bounds)
-    lost = _lost_cell(drill)
+    if drill.outage_bounds:
+        outage = duration_range(drill.outage_bounds)
     if drill.exits:
         exits = f"{len(drill.unclean)} not clean" if drill.unclean else "clean"
-    if drill.damaged:
-        expected = lost = exits = "unknown"
-    return {
+    cells = {
         "drill": one_line(drill.drill),
         "target": drill.target or "-",
         "verdict": str(drill.verdict),
         "failover": failover,
         "expected": expected,
         "outage": outage,
-        "lost": lost,
+        "lost": _lost_cell(drill),
         "exits": exits,
     }
+    for report in feature_reports():
+        cells |= report.cells(drill)
+    return cells | dict.fromkeys(("expected", "lost", "exits") if drill.damaged else (), "unknown")

@@ -8,19 +8,21 @@ from __future__ import annotations
 
 import math
 import shlex
+from itertools import groupby
 from typing import TYPE_CHECKING
 
 from raftfleet.checks import Severity, Verdict
 
 from .finding_labels import FINDING_LABELS, check_tag
+from .rows import ResultRow
 from .summary import show_judgement
 from .terminal import Terminal
 from .text import aligned, cells, one_line, shortened, wrapped
-from .verdict_lines import ResultRow, headline, result_rows, table_cells
+from .verdict_lines import headline, result_rows, table_cells
 from .verdict_summary import summarize_verdict
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
     from pathlib import Path
 
     from raftfleet.checks import Finding, Judgement
@@ -42,7 +44,7 @@ _COMMAND = 3
 _LOOK_AT = 4
 """The number of lines that are reserved for findings."""
 _FINDINGS = 3
-_ENDPOINTS = 2
+_PER_LABEL = 2
 _LINES_PER_RESULT = ((4, 4), (3, 4), (2, 4), (1, 4), (1, 3), (1, 2), (1, 1))
 """The maximum lines of (a passed result, any other result). The first pair that fits is used."""
 
@@ -73,33 +75,16 @@ def _show_refusal(out: Terminal, summary: VerdictSummary, reason: Finding) -> No
     out.line(shortened(headline(summary), _WIDTH), f"bold {_COLOURS[summary.whole.verdict]}")
     lines = _lines(ResultRow("reason", reason.message), most=_HEIGHT - 4)
     lines += _lines(ResultRow("next", reason.hint)) if reason.hint else []
-    for about, text, _ in lines:
+    for about, text, *_ in lines:
         out.parts((f"{about:<{_LABEL}}", "dim"), (text, ""))
 
 
 def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | None) -> None:
     """Print the verdict, the measurements and the most important findings of a run with drills."""
     several = len(summary.drills) > 1
-    answers = _with_few_endpoints(result_rows(summary))
+    answers = list(_with_few_per_label(result_rows(summary)))
     if several:  # the table shows the remaining measurements
-        answers = [
-            answer
-            for answer in answers
-            if answer.about
-            in {
-                "simulated",
-                "upgrade",
-                "failover",
-                "expected",
-                "kubectl",
-                "probes",
-                "load",
-                "hashes",
-                "endpoint",
-                "messages",
-                "measured",
-            }
-        ]
+        answers = [answer for answer in answers if not answer.minor]
     below = [ResultRow("report", str(_report(folder)))] if folder else []
     below += _again(summary.argv)
     room = _HEIGHT - 2 - sum(math.ceil((_LABEL + cells(line.text)) / _WIDTH) for line in below)
@@ -129,20 +114,21 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
     out.line(shortened(headline(summary), _WIDTH), f"bold {_COLOURS[summary.whole.verdict]}")
     for line, verdict in table:
         out.line(line, _style(verdict))
-    for about, text, verdict in [*above, *findings, *quoted, *advice, *below]:
+    for about, text, verdict, _ in [*above, *findings, *quoted, *advice, *below]:
         out.parts((f"{about:<{_LABEL}}", "dim"), (text, _style(verdict)))
 
 
-def _with_few_endpoints(rows: Sequence[ResultRow]) -> list[ResultRow]:
-    """Shorten the result lines to fit the screen if there are many client endpoints.
+def _with_few_per_label(rows: Sequence[ResultRow]) -> Iterator[ResultRow]:
+    """Shorten the result lines to fit the screen if many have the same label, such as `endpoint`.
 
-    The first few endpoints keep their lines. The rest are replaced by one line, "and N more".
+    The first few keep their lines. The rest are replaced by one line, "and N more".
     """
-    hidden = [row for row in rows if row.about == "endpoint"][_ENDPOINTS:]
-    if len(hidden) <= 1:
-        return list(rows)
-    more = ResultRow("endpoint", f"and {len(hidden)} more: see the report", hidden[0].verdict)
-    return [more if row is hidden[0] else row for row in rows if row not in hidden[1:]]
+    for _, group in groupby(rows, key=lambda row: row.about):
+        same = list(group)
+        yield from same[:_PER_LABEL]
+        if len(hidden := same[_PER_LABEL:]) > 1:
+            hidden = [hidden[0]._replace(text=f"and {len(hidden)} more: see the report")]
+        yield from hidden
 
 
 def _report(folder: Path) -> Path:

@@ -9,31 +9,24 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.messaging.scope import MessagingScope, combined_scope
 from raftfleet.analysis.outages import longest_bounds
 from raftfleet.analysis.spans import longest_of
-from raftfleet.checks import ExitClass, Finding, Outcome, Severity, Upgrades, Verdict
+from raftfleet.checks import ExitClass, Finding, Outcome, Severity, Verdict
+from raftfleet.checks.released_attributes import OfSeveralDrills
 from raftfleet.journal.events import ClusterDescribed, DrillStarted, RunEnded, RunStarted
 from raftfleet.record import Record
 
-from .endpoint_lines import combined_endpoints
 from .targets import describe_targets
 from .verdict_load import lowest_write_rate
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from raftfleet.analysis.endpoints import EndpointResult
-    from raftfleet.analysis.latency import PathLatency
-    from raftfleet.analysis.messaging.result import MessagingResult
     from raftfleet.analysis.operations import Operation
-    from raftfleet.analysis.probes import ProbeResult
-    from raftfleet.analysis.watches import WatchSummary
     from raftfleet.analysis.write_rate import WriteRate
-    from raftfleet.checks import AppliedChanges, DrillJudgement, Exit, Failover, Judgement, Outage
+    from raftfleet.checks import DrillJudgement, Exit, Failover, Judgement, Outage
     from raftfleet.checks.recommendations import Recommendation
     from raftfleet.journal import Journal
-    from raftfleet.journal.messaging_events import DeliverySampled
     from raftfleet.journal.values import Interval
 
 __all__ = [
@@ -74,7 +67,7 @@ class Limit(Record, frozen=True):
     """The longest duration, including time in which the drill itself had broken the quorum."""
 
 
-class DrillSummary(Record, frozen=True):
+class DrillSummary(OfSeveralDrills, frozen=True):
     """The key results of one drill, or of all drills of a run combined."""
 
     drill: str
@@ -95,10 +88,7 @@ class DrillSummary(Record, frozen=True):
     outage_of_one: Outage | None
     """The longest time without an acknowledged write through one particular node."""
     outage_limit: Limit | None
-    latency: tuple[PathLatency, ...]
-    """The latency and throughput around each fault, of direct writes and of each client endpoint."""
     latency_limit: Limit | None
-    watches: tuple[WatchSummary, ...]
     acknowledged: int
     lost: Mapping[str, int]
     """The number of acknowledged writes missing from each node read, except ``lost_as_configured``."""
@@ -112,11 +102,7 @@ class DrillSummary(Record, frozen=True):
     unclean: tuple[Exit, ...]
     look_at: tuple[Finding, ...]
     """The findings, most important first: violations, then missing evidence, then warnings."""
-    upgrades: Upgrades
     operations: tuple[Operation, ...]
-    applied_changes: tuple[AppliedChanges, ...]
-    """The longest failure of `kubectl apply` through each Kubernetes API server."""
-    endpoints: tuple[EndpointResult, ...]
     outage_bounds: Interval | None
     """The range in which the longest outage lies. It is wide if there were observation gaps."""
     unobserved_outage: Outage | None
@@ -125,13 +111,6 @@ class DrillSummary(Record, frozen=True):
     """Whether the journal is missing events, so that these results may be incomplete."""
     lost_contact: tuple[str, ...]
     """The nodes that were in an observation gap when the drill ended."""
-    probes: tuple[ProbeResult, ...]
-    """For how long each health probe failed, with one item per probe and drill."""
-    messaging: tuple[MessagingResult, ...]
-    """The results of the producers and consumers, with one item per messaging client and drill."""
-    messaging_scope: MessagingScope
-    samples: tuple[DeliverySampled, ...]
-    """The results of the `raft_deliver` tasks, which each send a fixed number of messages."""
     target: str
     """The nodes into which the drill injected faults, as short text such as "leader n2"."""
 
@@ -241,8 +220,7 @@ def summarize_drill(
         shortest_outage=drill.shortest_outage,
         outage_of_one=_longest(outage for outage in drill.outages if outage.via),
         outage_limit=_outage_limit(drill, declared),
-        latency=drill.latency,
-        watches=(drill.watches,) if drill.watches else (),
+        features=drill.features,
         latency_limit=_limit(drill, declared, "latency", "latency"),
         acknowledged=drill.evidence["acknowledged_writes"]
         + (drill.write_rate.generated if drill.write_rate else 0),
@@ -253,19 +231,12 @@ def summarize_drill(
         exits=drill.exits,
         unclean=tuple(exit_ for exit_ in drill.exits if not is_clean(exit_)),
         look_at=_by_importance(drill.findings if drill.completed else _without_consequences(drill)),
-        upgrades=drill.upgrades,
         operations=drill.operations,
-        applied_changes=drill.applied_changes,
-        endpoints=drill.endpoints,
         outage_bounds=longest_bounds(outage for outage in drill.outages if not outage.via),
         unobserved_outage=_longest(
             outage for outage in drill.outages if outage.gaps and not outage.via
         ),
         damaged=drill.damaged,
-        probes=drill.probes,
-        messaging=drill.messaging,
-        messaging_scope=drill.messaging_scope,
-        samples=drill.samples,
         lost_contact=drill.lost_contact,
     )
 
@@ -302,8 +273,7 @@ def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSumm
         shortest_outage=max((drill.shortest_outage for drill in drills), default=0.0),
         outage_of_one=_longest(drill.outage_of_one for drill in drills),
         outage_limit=_worst_limit(drill.outage_limit for drill in drills),
-        latency=tuple(path for drill in drills for path in drill.latency),
-        watches=tuple(watches for drill in drills for watches in drill.watches),
+        features=judgement.features,
         latency_limit=_worst_limit(drill.latency_limit for drill in drills),
         acknowledged=sum(drill.acknowledged for drill in drills),
         lost=lost,
@@ -314,38 +284,13 @@ def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSumm
         unclean=tuple(exit_ for drill in drills for exit_ in drill.unclean),
         look_at=_by_importance(findings),
         operations=tuple(operation for drill in drills for operation in drill.operations),
-        upgrades=Upgrades(
-            steps=tuple(step for drill in drills for step in drill.upgrades.steps),
-            mixed=tuple(sorted({version for drill in drills for version in drill.upgrades.mixed})),
-            seconds=sum(drill.upgrades.seconds for drill in drills),
-        ),
-        applied_changes=_worst_changes(drills),
-        endpoints=combined_endpoints(result for drill in drills for result in drill.endpoints),
         outage_bounds=longest_bounds(
             outage for drill in judgement.drills for outage in drill.outages if not outage.via
         ),
         unobserved_outage=_longest(drill.unobserved_outage for drill in drills),
-        probes=tuple(probe for drill in drills for probe in drill.probes),
-        messaging=tuple(result for drill in drills for result in drill.messaging),
-        messaging_scope=combined_scope(drill.messaging_scope for drill in drills),
-        samples=tuple(sample for drill in drills for sample in drill.samples),
         damaged=any(drill.damaged for drill in drills),
         lost_contact=tuple(dict.fromkeys(node for drill in drills for node in drill.lost_contact)),
     )
-
-
-def _worst_changes(drills: Sequence[DrillSummary]) -> tuple[AppliedChanges, ...]:
-    """Return the worst `kubectl apply` result of each Kubernetes API server over all drills."""
-    worst: dict[str, AppliedChanges] = {}
-    for changes in (changes for drill in drills for changes in drill.applied_changes):
-        known = worst.get(changes.server)
-        if known is None or _seconds_failed(changes) > _seconds_failed(known):
-            worst[changes.server] = changes
-    return tuple(worst.values())
-
-
-def _seconds_failed(changes: AppliedChanges) -> float:
-    return changes.failed.hi if changes.failed else 0.0
 
 
 def _slowest(failovers: Iterable[Failover]) -> Failover | None:
@@ -383,7 +328,7 @@ def _limit(
 def _outage_limit(drill: DrillJudgement, declared: DrillStarted | None) -> Limit | None:
     """Return the user's outage limit with the result of checking it, or None if no limit is set."""
     limit = _limit(drill, declared, "outage", "progress")
-    if limit is None or not drill.messaging_scope.only_messages:
+    if limit is None or not drill.features.scope.messaging.only_messages:
         return limit
     if limit.counted is None:
         return replace(limit, verdict=Verdict.INCONCLUSIVE)

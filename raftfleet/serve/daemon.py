@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
     from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
-    from raftfleet.metrics.values import Labels
+    from raftfleet.metrics.definition import Labels
 
     from .self_metrics import SelfMetrics
     from .serve_yml import Schedule

@@ -10,7 +10,6 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.probes import probe_trip
 from raftfleet.checks import Severity
 from raftfleet.clock import SystemClock
 from raftfleet.drills.declaration import Declaration
@@ -337,7 +336,8 @@ class _Server:
         every = [finding for drill in drills for finding in drill.findings]
         findings = [f.message for f in sorted(every, key=lambda f: f.severity is Severity.NOTE)]
         message = "; ".join(findings[:_FINDINGS_IN_LOG])
-        return DrillResult(result.exit_code, directory, message, probe_trip(result.journal))
+        halted = result.judgement.features.halted if result.judgement else ""
+        return DrillResult(result.exit_code, directory, message, halted)
 
     def _run_steps(self, session: Session, schedule: Schedule) -> RunResult:
         watched = [node.identity for node in self._files.session.fleet.nodes]

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from raftfleet.analysis.operations import PRECAUTION
 from raftfleet.checks.evidence import NEEDS
-from raftfleet.cluster.operations import why_unsupported
+from raftfleet.cluster.membership.operations import why_unsupported
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import TaskError
 from raftfleet.faults import FillDisk, RemoveMember, injected_by, stalls_nodes

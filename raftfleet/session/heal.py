@@ -7,21 +7,19 @@ from typing import TYPE_CHECKING
 
 from raftfleet.checks import judge
 from raftfleet.cluster.api.direct_address import direct_address
-from raftfleet.cluster.heal import take_over
-from raftfleet.errors import ExitCode, UsageError, worst
+from raftfleet.cluster.locking.heal import take_over
+from raftfleet.errors import ExitCode, worst
 from raftfleet.faults import undo_residue
 from raftfleet.journal import failover_obstacles
 from raftfleet.journal.events import RunEnded
 from raftfleet.systems.protocol import AccessError
-from raftfleet.workload.endpoints.residue import find_endpoint_residue
 from raftfleet.workload.residual_keys import find_residual_keys, remove
 
-from .endpoints import endpoints_of
 from .messages import say
 from .status import advice_for_stuck_nodes
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
 
     from raftfleet.cluster import Control
     from raftfleet.workload.residual_keys import ResidualKeys
@@ -56,8 +54,7 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
     codes = [error.exit_code for error in failed.values()]
     nodes = [node.identity for node in session.fleet.nodes]
     residual_keys = list(find_residual_keys(session.options.runs, nodes))
-    client_codes = list(_remove_endpoint_keys(session, report))
-    client_codes += session.messaging.remove_residue(session.recorder, session.clock, report)
+    client_codes = [code for feature in session.features for code in feature.remove_residue(report)]
     codes += client_codes
     codes += [_remove_keys(control, keys, report) for keys in residual_keys]
     control.waits.disagreement()
@@ -93,27 +90,6 @@ def _finish_starts(control: Control, report: Callable[[str], None]) -> list[str]
         control.start(names)
         report(f"ran the step `{step.name}` on {', '.join(names)}")
     return list(unready)
-
-
-def _remove_endpoint_keys(session: Session, report: Callable[[str], None]) -> Iterator[ExitCode]:
-    """Delete the test keys that earlier runs wrote through client endpoints, such as a proxy.
-
-    Yields one exit code per attempted deletion, which shows whether it succeeded.
-    """
-    try:
-        endpoints = endpoints_of(session.fleet, session.connections)
-    except UsageError as error:  # an invalid endpoint must not keep the cluster from being healed
-        say(f"keys written through endpoints were not checked: {error.message}")
-        return
-    for residue in find_endpoint_residue(session.options.runs, endpoints):
-        keys = (
-            f"the keys that run {residue.run} had written through endpoint {residue.endpoint.name}"
-        )
-        if reason := session.recorder.record(residue.remove()).reason:
-            say(f"could not remove {keys}: {reason}")
-        else:
-            report(f"removed {keys}")
-        yield ExitCode.TASK_FAILED if reason else ExitCode.PASSED
 
 
 def _remove_keys(control: Control, run: ResidualKeys, report: Callable[[str], None]) -> ExitCode:

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.cluster.discovery import find_setup
+from raftfleet.cluster.inspection.discovery import find_setup
+from raftfleet.cluster.inspection.privileges import missing_privileges
 from raftfleet.cluster.nodes import identity_of, user_to_become
-from raftfleet.cluster.privileges import missing_privileges
 from raftfleet.cluster.supervisors import is_externally_managed
 from raftfleet.errors import RaftfleetError, UnreachableError, UsageError, nearest
 from raftfleet.systems import Node

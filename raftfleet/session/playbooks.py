@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NoReturn
 
 from raftfleet.drills import DrillExtension
 from raftfleet.errors import SourceError, UsageError
@@ -32,7 +32,7 @@ from .raftfleet_toml import project_settings
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import Control, TaskControl
     from raftfleet.playbook import Module, Playbook
     from raftfleet.playbook.extension import PlayExtension
 
@@ -47,7 +47,7 @@ __all__ = [
 ]
 
 
-def task_modules(control: Callable[[], Control]) -> Mapping[str, Module]:
+def task_modules(control: Callable[[], TaskControl]) -> Mapping[str, Module]:
     """Return the modules that playbook tasks can use, by name.
 
     These are the project's custom modules, the `raft_*` modules, raftfleet's implementations of
@@ -105,7 +105,7 @@ _ERRORS_IGNORED: Final = "this is only a warning, because the task's errors are 
 def check_syntax(paths: Sequence[Path], ansible: AnsibleSettings = _NO_SETTINGS) -> None:
     """Validate playbooks without an inventory. Raises `SourceError` if any is invalid."""
 
-    def no_cluster() -> Control:
+    def no_cluster() -> NoReturn:
         raise UsageError("--syntax-check does not connect to hosts, so no cluster is available")
 
     for playbook in read_playbooks(
@@ -122,7 +122,7 @@ def explain(paths: Sequence[Path], ansible: AnsibleSettings) -> Iterator[tuple[s
     name, or the reason why the task cannot run.
     """
 
-    def no_cluster() -> Control:
+    def no_cluster() -> NoReturn:
         raise UsageError("--explain does not connect to hosts, so no cluster is available")
 
     for path in paths:
@@ -144,7 +144,7 @@ def explain(paths: Sequence[Path], ansible: AnsibleSettings) -> Iterator[tuple[s
 
 def read_playbooks(
     paths: Sequence[Path],
-    control: Callable[[], Control],
+    control: Callable[[], TaskControl],
     extensions: Mapping[str, PlayExtension],
     ansible: AnsibleSettings = _NO_SETTINGS,
     connection: Mapping[str, object] = MappingProxyType({}),
@@ -161,7 +161,7 @@ def read_playbooks(
 
 def read_playbook(
     path: Path,
-    control: Callable[[], Control],
+    control: Callable[[], TaskControl],
     extensions: Mapping[str, PlayExtension],
     ansible: AnsibleSettings = _NO_SETTINGS,
     connection: Mapping[str, object] = MappingProxyType({}),
@@ -195,7 +195,7 @@ def read_playbook(
 
 def read_stubbed_playbook(
     path: Path,
-    control: Callable[[], Control],
+    control: Callable[[], TaskControl],
     extensions: Mapping[str, PlayExtension],
     ansible: AnsibleSettings,
     connection: Mapping[str, object],

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.cluster import Control, MissingPrivilege
-    from raftfleet.cluster.watchdogs import Watchdog
+    from raftfleet.cluster.inspection.watchdogs import Watchdog
     from raftfleet.playbook import Playbook
     from raftfleet.systems import Node
 

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from raftfleet.cluster import Control
-    from raftfleet.cluster.topology import Topology
+    from raftfleet.cluster.related.topology import Topology
     from raftfleet.systems import Node, System
 
     from .fleet import Fleet
@@ -106,7 +106,7 @@ class RelatedClusters:
         Raises `UsageError` if inventory hosts with the same SSH address have different zones.
         """
         from raftfleet.cluster import identity_of  # noqa: PLC0415 - only for a cluster
-        from raftfleet.cluster.topology import Placement, Topology  # noqa: PLC0415
+        from raftfleet.cluster.related.topology import Placement, Topology  # noqa: PLC0415
 
         selected = self._selected
         members = {cluster.name: cluster.hosts for cluster in selected.clusters}

@@ -13,11 +13,9 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec.structs import replace
 
-from raftfleet.analysis.probes import probe_trip
 from raftfleet.checks import Verdict, judge
 from raftfleet.checks.parallel import can_fork, in_parallel
 from raftfleet.checks.series import PercentileLimit, Series, SeriesRun
-from raftfleet.checks.summary_json import series_json
 from raftfleet.errors import ExitCode, JournalError, UsageError
 from raftfleet.journal import (
     is_series,
@@ -38,6 +36,7 @@ from raftfleet.journal.events import (
 )
 from raftfleet.journal.run_folder import SERIES
 from raftfleet.redaction import same_without_secrets
+from raftfleet.report.summary_json import series_json
 
 from .exports import write_index, write_series_page
 
@@ -148,7 +147,7 @@ def make_runs(folder: Path, series: Series, run: Callable[[Series], RunResult]) 
         result = run(series)
         assert result.judgement is not None  # noqa: S101 - a stored run is always evaluated
         series = _with(series, _run_or_why_not(result.journal, result.judgement))
-        series = replace(series, stopped=series.stopped or probe_trip(result.journal))
+        series = replace(series, stopped=series.stopped or result.judgement.features.halted)
         _write(series, folder)
         set_latest(folder)
         _pack_previous_run(series, folder)

@@ -8,11 +8,9 @@ from __future__ import annotations
 import math
 import os
 import sys
-import threading
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
-from dataclasses import dataclass, replace
-from functools import cached_property
+from dataclasses import replace
+from functools import cached_property, partial
 from importlib import metadata
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
@@ -23,83 +21,65 @@ from raftfleet import __version__
 from raftfleet.clock import SystemClock
 from raftfleet.debug_log import internal_error_text, run_log
 from raftfleet.drills import DrillExtension
+from raftfleet.drills.extension import DrillTarget
 from raftfleet.drills.time_limits import LIMITS, named_limit
 from raftfleet.errors import (
     ExitCode,
     InterruptedRun,
     RaftfleetError,
     TaskError,
-    UnreachableError,
     UsageError,
-    worst,
 )
-from raftfleet.journal import Recorder, make_run_folder, set_latest, write_summary
-from raftfleet.journal.events import DrillStarted, FindingMade, RunEnded, RunStarted, VerdictGiven
+from raftfleet.journal import Recorder, make_run_folder, set_latest
+from raftfleet.journal.events import RunEnded, RunStarted
 from raftfleet.playbook import Engine, FactCache, Options, index_of_start_playbook, undefined
 from raftfleet.playbook.syntax.problems import raise_together
 from raftfleet.playbook.templating.other_functions import close_ansible_fallback
 from raftfleet.redaction import without_secrets
 from raftfleet.shipped import shipped
-from raftfleet.transport import SILENT_HOST_TIMEOUT, add_defaults
 
+from .cluster_access import ClusterAccess
 from .connections import Connections
 from .ctrl_c import SignalHandler
 from .disk_space import check_free_space
-from .endpoints import endpoints_of
 from .errors import all_errors, as_event
 from .event_log import log_event
-from .exports import Exports, write_index, write_junit, write_report
+from .exports import Exports, write_junit
 from .fleet import Fleet
 from .messages import say, warn
 from .options import PROJECT
+from .outcome import RunResult, finish
+from .playbook_kinds import acts_on_cluster, begins_with_drill, is_drill, is_shipped
 from .playbooks import read_playbook, read_playbooks, read_stubbed_playbook
 from .privileges import by_reason, find_watchdogs, privileges_missing_for, unsupported_faults
-from .probes import RunProbes
 from .raftfleet_toml import project_settings
 from .related import RelatedClusters
 from .shipped_drills import steps_of
 from .template_view import current_view
+from .variable_checks import check_variables, cluster_settings
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from types import TracebackType
 
     from raftfleet.checks import Judgement
-    from raftfleet.cluster import Cluster, Control, MissingPrivilege, RaftView
-    from raftfleet.cluster.watchdogs import Watchdog
-    from raftfleet.drills.misplaced_settings import ClusterSettings
+    from raftfleet.cluster import Control, MissingPrivilege, RaftView, TaskControl
+    from raftfleet.cluster.inspection.watchdogs import Watchdog
+    from raftfleet.drills.declaration import Declaration
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Host
-    from raftfleet.journal import ClusterState, Journal
+    from raftfleet.journal import ClusterState
     from raftfleet.playbook import Playbook, PlayExtension
     from raftfleet.playbook.module import Module
     from raftfleet.systems import Node
 
-    from .fleet import Variables
-    from .messaging import SessionMessaging
+    from .feature_run import FeatureRuns
     from .options import RunOptions
     from .shipped_drills import Step
 
 __all__ = ["RunResult", "Session"]
 
-_STORE_PERIOD = 0.5
-"""Seconds between status polls of the DCS. Only its leader matters, so this can be coarse."""
 _PACKAGES = ("fabric", "paramiko", "jinja2", "msgspec", "pyyaml")
-
-
-@dataclass(frozen=True, kw_only=True)
-class RunResult:
-    """The result of a run.
-
-    ``judgement`` holds the verdict of every drill. It can be None for a run without drills.
-    ``folder`` is the directory with the run's journal and reports, or None if the run was not
-    saved.
-    """
-
-    exit_code: ExitCode
-    judgement: Judgement | None
-    journal: Journal
-    folder: Path | None
 
 
 class Session:
@@ -112,12 +92,13 @@ class Session:
         self.options = options
         self.clock = SystemClock()
         self.exports = Exports(options.exports, PROJECT)
-        self.fleet = Fleet(options, self._find_setups)
+        self._access = ClusterAccess(self)
+        self.fleet = Fleet(options, self._access.find_setups)
         if selection := self.fleet.selection_variables:
             given = {**selection, **options.extra_vars}
             self.options = options = replace(options, extra_vars=given)
         self.inventory = self.fleet.inventory
-        self.related = RelatedClusters(self.fleet, self._related_cluster)
+        self.related = RelatedClusters(self.fleet, self._access.connect_related)
         keep = bool(self.fleet.hosts) if options.keep is None else options.keep
         self.folder = (
             make_run_folder(options.runs, options.folder_name, self.clock) if keep else None
@@ -131,12 +112,8 @@ class Session:
             options.transports,
         )
         self.signals = SignalHandler(self.recorder, immediately=options.read_only)
-        self.probes = RunProbes(
-            self.fleet, self.connections, self.signals, self.recorder, self.clock
-        )
         self._codes: list[ExitCode] = []
         self._playing: tuple[Step, Playbook] | None = None
-        self._cluster_lock = threading.Lock()
         self._cleanup = ExitStack()
         self.watchdogs: Mapping[str, Watchdog] = {}
         self._unsupported: Mapping[tuple[str, str], str] = {}
@@ -185,10 +162,7 @@ class Session:
                 self.recorder.record(as_event(problem))
             self.recorder.record(RunEnded(exit_code=error.exit_code, reason=error.message))
         self.signals.disarm()
-        for control in (self.__dict__.get("_control"), *self.related.controls.values()):
-            if control is not None:
-                control.release()
-                control.cluster.close()
+        self._access.close()
         self.connections.close()
         close_ansible_fallback()
         self.exports.close()
@@ -221,8 +195,8 @@ class Session:
         """
         playbooks = self.load_all([step.path for step in steps])
         raise_together([error for playbook in playbooks for error in playbook.blocking_errors])
-        nodes = self.fleet.nodes if any(map(_acts_on_cluster, playbooks)) else ()
-        if any(map(_is_shipped, playbooks)) and not self.fleet.hosts:  # or it would pass vacuously
+        nodes = self.fleet.nodes if any(map(acts_on_cluster, playbooks)) else ()
+        if any(map(is_shipped, playbooks)) and not self.fleet.hosts:  # or it would pass vacuously
             raise self.fleet.no_cluster()
         installs = installs or any(
             step.path == shipped("playbooks", "upgrade.yml") for step in steps
@@ -247,7 +221,7 @@ class Session:
             )
         memory = FactCache() if remember else None
         playbooks = [playbook for _, playbook in prepared]
-        keeps_drills = self.folder is not None and any(map(_is_drill, playbooks))
+        keeps_drills = self.folder is not None and any(map(is_drill, playbooks))
         if keeps_drills:
             check_free_space(self.options.runs)
         if missing := [
@@ -261,7 +235,7 @@ class Session:
         self._unsupported = self.unsupported_faults(playbooks)
         for why in [*by_reason(self._unsupported), *self.check_watchdogs(playbooks)]:
             warn(why)
-        if not _begins_with_drill(playbooks) or self._is_observable():
+        if not begins_with_drill(playbooks) or self._is_observable():
             self.check_failover(playbooks)
         start = index_of_start_playbook(playbooks, self.options.play.start_at_task)
         for number, (step, playbook) in enumerate(prepared[start:]):
@@ -269,7 +243,11 @@ class Session:
             code = self._play(playbook, step.extra_vars, first=number == 0, memory=memory)
             if code is not ExitCode.PASSED:
                 break
-        return self._finish()
+        interrupted = [ExitCode.INTERRUPTED] if self.signals.interrupted else []
+        result = finish(self.recorder, [*self._codes, *interrupted], self.folder, self.options.runs)
+        if result.judgement is not None:
+            self.export(result.judgement)
+        return result
 
     def _is_observable(self) -> bool:
         from .before_drill import is_observable  # noqa: PLC0415 - only for drills
@@ -282,7 +260,7 @@ class Session:
         An example is a sudo rule to stop the operator's systemd unit. Only nodes that raftfleet did
         not deploy need such rules, so the result is empty for other clusters.
         """
-        if any(map(_acts_on_cluster, playbooks)) and self.fleet.externally_managed:
+        if any(map(acts_on_cluster, playbooks)) and self.fleet.externally_managed:
             return privileges_missing_for(self.control(), playbooks)
         return []
 
@@ -299,7 +277,7 @@ class Session:
         A watchdog can fire when a drill kills or stalls its node. Only clusters that raftfleet did
         not deploy are checked. The devices are also stored in ``self.watchdogs``.
         """
-        if not (any(map(_is_drill, playbooks)) and self.fleet.externally_managed):
+        if not (any(map(is_drill, playbooks)) and self.fleet.externally_managed):
             return []
         from raftfleet.faults import stalls_nodes  # noqa: PLC0415 - only for drills
 
@@ -317,7 +295,7 @@ class Session:
         Returns the cluster state that was observed. The check is skipped, and None is returned, if
         the playbooks inject no faults or if the product does not report whether it can fail over.
         """
-        drills = list(filter(_is_drill, playbooks))
+        drills = list(filter(is_drill, playbooks))
         if not (drills and self.fleet.system.says_when_stuck):
             return None
         from raftfleet.faults import injects_faults  # noqa: PLC0415 - only for drills
@@ -350,7 +328,7 @@ class Session:
         ``first`` is true for the run's first playbook, the only one to which `--start-at-task`
         applies.
         """
-        options, on_cluster = self.options, _acts_on_cluster(playbook)
+        options, on_cluster = self.options, acts_on_cluster(playbook)
         play = msgspec.structs.replace(
             options.play,
             extra_vars={**options.extra_vars, **extra_vars},
@@ -360,7 +338,9 @@ class Session:
             verbosity=options.verbose,
             defaults=self._keywords(),
             providers={"raft": self._raft_variable},
-            check_scope=self._cluster_settings(extra_vars).check_task if on_cluster else None,
+            check_scope=cluster_settings(self.fleet, options, extra_vars).check_task
+            if on_cluster
+            else None,
             variables=options.ansible.variables,
             merge=options.ansible.merge,
             inventory_file=next(iter(options.inventories), None),
@@ -426,58 +406,6 @@ class Session:
         except UsageError as error:
             return undefined(error)
 
-    # --- evaluation ----------------------------------------------------------------------------
-
-    def _finish(self) -> RunResult:
-        """Compute the run's verdict from its journal, and write its summary, report and metrics.
-
-        The files are written only if the run is saved to disk. An unsaved run without drills needs
-        no verdict, so none is computed.
-        """
-        journal = self.recorder.journal()
-        judgement = None
-        if self.folder is not None or any(journal.of(DrillStarted)):
-            from raftfleet.checks import judge  # noqa: PLC0415 - only where there is something
-
-            judgement = judge(journal)
-        codes = [*self._codes, judgement.exit_code if judgement else ExitCode.PASSED]
-        if self.signals.interrupted:
-            codes.append(ExitCode.INTERRUPTED)
-        code = worst(codes)
-        self._record_judgement(judgement)
-        self.recorder.record(RunEnded(exit_code=code))
-        if judgement is not None and self.folder is not None:
-            from raftfleet.checks import judgement_json  # noqa: PLC0415 - as above
-
-            write_summary(self.folder, judgement_json(judgement))
-            if judgement.drills:
-                write_report(judgement, self.recorder.journal(), self.folder)
-                write_index(self.options.runs)
-            self.export(judgement)
-        return RunResult(
-            exit_code=code,
-            judgement=judgement,
-            journal=self.recorder.journal(),
-            folder=self.folder,
-        )
-
-    def _record_judgement(self, judgement: Judgement | None) -> None:
-        for drill in judgement.drills if judgement else ():
-            for finding in drill.findings:
-                self.recorder.record(
-                    FindingMade(
-                        drill=drill.drill,
-                        check=finding.check,
-                        severity=str(finding.severity),
-                        message=finding.message,
-                        node=finding.node,
-                        group=finding.group,
-                        at=finding.t,
-                        cause=finding.cause,
-                    )
-                )
-            self.recorder.record(VerdictGiven(drill=drill.drill, verdict=str(drill.verdict)))
-
     def export(self, judgement: Judgement) -> None:
         """Export the run's metrics if the run is saved to disk. A failure only causes a warning."""
         if self.folder is not None:
@@ -490,132 +418,37 @@ class Session:
 
         The first call connects to the hosts. Raises `UsageError` if the inventory has no nodes.
         """
-        with self._cluster_lock:
-            return self._control
+        return self._access.control()
 
     @property
     def nodes_as_started(self) -> tuple[Node, ...]:
-        """The cluster's nodes, with the settings that their running processes use.
-
-        These can differ from the inventory. Until the hosts have been queried, the inventory's
-        settings are returned.
-        """
-        asked = "_control" in self.__dict__
-        return self._control.cluster.settings.nodes if asked else self.fleet.nodes
-
-    @cached_property
-    def messaging(self) -> SessionMessaging:
-        """The messaging workloads of the cluster."""
-        from .messaging import SessionMessaging  # noqa: PLC0415 - only for a cluster
-
-        return SessionMessaging(self.fleet, self.connections, self.options)
-
-    @cached_property
-    def _control(self) -> Control:
-        from raftfleet.cluster import Control  # noqa: PLC0415
-        from raftfleet.cluster.coordinator_members import stop_store_members  # noqa: PLC0415 - only for a cluster
-        from raftfleet.cluster.coordinator_watch import watching_dcs  # noqa: PLC0415
-        from raftfleet.cluster.other_clusters import OtherClusters  # noqa: PLC0415
-
-        related, dcs = self.related, self.related.store
-        cluster = self._cluster_of(self.fleet, self.recorder)
-        uses_dcs = self.fleet.system.votes(self.fleet.nodes[0]).elsewhere
-        control = Control(
-            cluster,
-            self.signals.stop,
-            limit=self.limited_nodes(),
-            neighbour=related.neighbour,
-            stop_dcs_members=lambda control, count, seconds: stop_store_members(
-                control, dcs, count, seconds
-            ),
-            watch_dcs=(lambda control: watching_dcs(control, dcs)) if uses_dcs else None,
-        )
-        control.writes.endpoints = lambda: endpoints_of(self.fleet, self.connections)
-        control.writes.messaging.selection = lambda: self.messaging.selection(self.nodes_as_started)
-        control.other_clusters = OtherClusters(
-            control, related.selected_name, related.topology, related.control_named
-        )
-        return control
-
-    def _cluster_of(self, fleet: Fleet, recorder: Recorder, period: float = 0.0) -> Cluster:
-        """Connect to the nodes' hosts, and return a `Cluster` that records to ``recorder``.
-
-        ``period`` overrides the default polling interval, in seconds.
-        """
-        from raftfleet.cluster import Cluster, Holder  # noqa: PLC0415 - only for a cluster
-        from raftfleet.cluster.watch.observer import PERIOD  # noqa: PLC0415
-
-        from .default_system import check_default_system  # noqa: PLC0415
-
-        if not fleet.nodes:
-            raise fleet.no_cluster()
-        hosts = [replace(fleet.hosts[node.name], variables=node.variables) for node in fleet.nodes]
-        transports = self.connections.connect_all(hosts, self.silent_host_timeout(hosts))
-        check_default_system(fleet, transports)
-        return Cluster(
-            fleet.group,
-            fleet.system,
-            fleet.nodes,
-            transports,
-            recorder,
-            self.clock,
-            holder=Holder.ourselves(f"run {self.run_name}", self.clock.wall()),
-            period=period or PERIOD,
-        )
-
-    def _related_cluster(self, fleet: Fleet) -> Control:
-        """Connect to a second cluster of the inventory, such as a DCS, and return its `Control`.
-
-        That cluster's events are not part of this run's journal or verdict.
-        """
-        from raftfleet.cluster import Control  # noqa: PLC0415 - only for a cluster
-
-        cluster = self._cluster_of(fleet, Recorder(None, self.clock), period=_STORE_PERIOD)
-        return Control(
-            cluster,
-            self.signals.stop,
-            limit=self.limited_nodes(),
-            neighbour=lambda: self._control if self.fleet.hosts else None,
-        )
-
-    def _find_setups(self, fleet: Fleet, variables: Variables) -> Variables:
-        """Discover the nodes' configuration on their hosts. Inventory variables take precedence."""
-        from raftfleet.cluster import find_setup  # noqa: PLC0415 - only for a cluster
-
-        hosts = [replace(fleet.hosts[name], variables=values) for name, values in variables.items()]
-        transports = self.connections.connect_all(hosts, self.silent_host_timeout(hosts))
-
-        def ask(name: str) -> dict[str, Any]:
-            try:
-                return find_setup(
-                    fleet.system, fleet.group, name, variables[name], transports[name]
-                )
-            except UnreachableError:  # reported later, when the node is needed
-                return variables[name]
-
-        with ThreadPoolExecutor(len(variables), "setup") as pool:
-            return dict(zip(variables, pool.map(ask, variables), strict=True))
+        """The cluster's nodes, with the settings of their processes once those have been read."""
+        return self._access.nodes_as_started
 
     def silent_host_timeout(self, hosts: Sequence[Host]) -> float | None:
-        """Return how many seconds to wait for slow hosts after the first host has connected.
-
-        Only read-only commands give up on slow hosts and get a finite timeout. For other commands
-        the result is None (wait, and retry failed connections later), or infinity (wait, but do not
-        retry) if `RunOptions.retry` is off.
-        """
-        if not self.options.read_only:
-            return None if self.options.retry else math.inf
-        variables = [add_defaults(host.variables, self.options.connection) for host in hosts]
-        names = ("ansible_timeout", "ansible_ssh_timeout")
-        timeouts = [values.get(name) for values in variables for name in names]
-        return max([SILENT_HOST_TIMEOUT, *(float(str(seconds)) for seconds in timeouts if seconds)])
+        """Return how many seconds to wait for slow hosts after the first host has connected."""
+        return self._access.silent_host_timeout(hosts)
 
     def limited_nodes(self) -> tuple[str, ...] | None:
         """Return the names of the nodes that `--limit` selects, or None if there is no limit."""
-        if self.options.limit is None:
-            return None
-        chosen = {host.name for host in self.inventory.select("all", self.options.limit)}
-        return tuple(node.name for node in self.fleet.nodes if node.name in chosen)
+        return self._access.limited_nodes()
+
+    @cached_property
+    def features(self) -> FeatureRuns:
+        """The optional features of drills, such as client endpoints and messaging."""
+        from .feature_run import FeatureRuns, RunContext  # noqa: PLC0415 - only for a cluster
+
+        return FeatureRuns(
+            RunContext(
+                self.fleet,
+                self.related,
+                self.connections,
+                self.options,
+                self.signals,
+                self.recorder,
+                self.clock,
+            )
+        )
 
     # --- reading playbooks ---------------------------------------------------------------------
 
@@ -638,7 +471,7 @@ class Session:
     def load_stubbed(
         self,
         path: Path,
-        control: Callable[[], Control],
+        control: Callable[[], TaskControl],
         extensions: Mapping[str, PlayExtension],
         stub: Callable[[Mapping[str, Module]], Mapping[str, Module]],
     ) -> Playbook:
@@ -659,82 +492,34 @@ class Session:
             limit=options.limit,
             merge=options.ansible.merge,
             providers={"raft": raft},
-            check_scope=self._cluster_settings(extra_vars).check_task,
+            check_scope=cluster_settings(self.fleet, options, extra_vars).check_task,
             inventory_file=options.inventories[0],
         )
 
     def check_variables(self, given: Mapping[str, Any], playbooks: Sequence[Playbook]) -> None:
         """Reject or warn about misspelt and misplaced variables, if the playbooks act on the cluster."""
-        if not any(map(_acts_on_cluster, playbooks)):
-            return
-        from raftfleet.drills import misspelt_variables  # noqa: PLC0415 - only for clusters
-
-        folders = [*self.options.ansible.role_paths, *project_settings(Path()).modules]
-        hosts = self.fleet.hosts or self.inventory.hosts
-        inventory = [host.variables for host in hosts.values()]
-        settings = self._cluster_settings(given)
-        for playbook in playbooks:
-            settings.check_playbook(playbook)
-        for warning in misspelt_variables.check_settings(given, inventory, playbooks, folders):
-            warn(warning)
-        drills = list(filter(_is_drill, playbooks))
-        if not (drills and self.fleet.hosts):
-            return
-        self.probes.check()
-        endpoints_of(self.fleet, self.connections)  # rejects invalid settings early
-        self.messaging.selection()
-        warnings = misspelt_variables.refuse_misspelt(
-            given,
-            drills,
-            system=self.fleet.system.name,
-            folders=folders,
-            others=[str(host.variables) for host in self.inventory.hosts.values()],
-        )
-        for warning in warnings:
-            warn(warning)
-
-    def _cluster_settings(self, given: Mapping[str, Any]) -> ClusterSettings:
-        from raftfleet.drills.misplaced_settings import ClusterSettings  # noqa: PLC0415 - only for clusters
-
-        hosts = [*self.inventory.hosts.values(), self.inventory.implicit("localhost")]
-        variables = (host.variables for host in hosts)
-        return ClusterSettings({**self.options.extra_vars, **given}, variables)
+        check_variables(self.fleet, self.options, lambda: self.features, given, playbooks)
 
     @cached_property
     def _extensions(self) -> dict[str, DrillExtension]:
-        drill = DrillExtension(self.control, *self.limits, self._fail_early, self.probes.monitor)
-        return {"drill": drill}
+        return {"drill": DrillExtension(self._drill_target, *self.limits)}
+
+    def _drill_target(self) -> DrillTarget:
+        from raftfleet.drills.live_steps import LiveSteps  # noqa: PLC0415 - only for drills
+
+        control = self.control()
+
+        def steps(drill: Declaration) -> LiveSteps:
+            join = partial(self.features.join, control, drill)
+            return LiveSteps(drill, control, self._fail_early, join)
+
+        return DrillTarget(control.system, control.nodes, steps)
 
     def _fail_early(self, view: RaftView) -> None:
-        """Do a dry run of the drill that is about to start, to find problems before any fault.
+        from .dry_run_first import dry_run_first  # noqa: PLC0415 - only for drills
 
-        If a safety check (such as the quorum check) would refuse one of the drill's faults, its
-        error is raised now. If the hosts support none of the faults, the drill is marked as
-        inconclusive.
-        """
-        from raftfleet.cluster.watchdogs import HostResetError  # noqa: PLC0415 - only for drills
-        from raftfleet.plan.dry_run import dry_run  # noqa: PLC0415 - as above
-        from raftfleet.plan.dry_run_cluster import is_predictable  # noqa: PLC0415 - only for drills
-
-        if self._playing is None:
-            return
-        step, playbook = self._playing
-        # The tasks of `import_tasks` are already included in `modules`.
-        predictable = is_predictable(playbook.modules - {"import_tasks"})
-        if not (predictable or (self.watchdogs and _is_shipped(playbook))):
-            return
-        # Check again, because an earlier playbook of this run may have installed the missing tools.
-        unsupported = (
-            self.unsupported_faults([playbook]) if self._unsupported and predictable else {}
-        )
-        (plan,) = dry_run(
-            self, [step], view, unsupported, self.recorder.cluster_state, supervised=True
-        )
-        if plan.refused and (predictable or isinstance(plan.refused, HostResetError)):
-            raise plan.refused
-        if predictable and plan.skipped and not any(action.harm for action in plan.actions):
-            for reason in plan.inconclusive_reasons:
-                self.control().declare_inconclusive(reason)
+        if self._playing is not None:
+            dry_run_first(self, *self._playing, view, check_support=bool(self._unsupported))
 
     @cached_property
     def limits(self) -> tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]]:
@@ -751,23 +536,3 @@ class Session:
         }
         cluster = self.fleet.cluster.name if self.fleet.cluster else self.fleet.group
         return {**stated, **self.options.limits}, project.limits_of(cluster)
-
-
-def _is_shipped(playbook: Playbook) -> bool:
-    return playbook.directory == shipped("playbooks")
-
-
-def _is_drill(playbook: Playbook) -> bool:
-    return any(play.extensions for play in playbook.plays)
-
-
-def _begins_with_drill(playbooks: Sequence[Playbook]) -> bool:
-    return any(play.extensions for playbook in playbooks[:1] for play in playbook.plays[:1])
-
-
-def _acts_on_cluster(playbook: Playbook) -> bool:
-    """Return whether a playbook is a drill or uses a `raft_*` module.
-
-    Targeting the inventory group `raft` is not enough, because ordinary playbooks can do that too.
-    """
-    return _is_drill(playbook) or any(name.startswith("raft_") for name in playbook.modules)

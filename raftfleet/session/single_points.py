@@ -6,7 +6,7 @@ import dataclasses
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.cluster.topology import by_cluster
+from raftfleet.cluster.related.topology import by_cluster
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.values import majority
 from raftfleet.record import Record
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from raftfleet.cluster import Control
-    from raftfleet.cluster.topology import Placement, Topology
+    from raftfleet.cluster.related.topology import Placement, Topology
 
     from .clusters import InventoryCluster
     from .options import RunOptions

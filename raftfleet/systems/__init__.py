@@ -68,7 +68,7 @@ __all__ = [
 ]
 
 
-_NOT_SYSTEMS = ("described", "drivers")
+_NOT_SYSTEMS = ("capabilities", "described", "drivers")
 
 SYSTEMS = tuple(
     sorted(

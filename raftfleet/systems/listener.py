@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from raftfleet.journal.messaging_events import RetentionLimit
+    from raftfleet.journal.values import RetentionLimit
 
 __all__ = ["Listener"]
 

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Final, Protocol
 from raftfleet.checks.recommendations import from_configuration
 from raftfleet.errors import ExitCode, RaftfleetError, TaskError, UnreachableError, UsageError
 from raftfleet.journal.events import DrillStarted
-from raftfleet.journal.messaging_events import MessagingDescribed, MessagingOmitted
 from raftfleet.record import Record
 from raftfleet.redaction import mask_concealed
 from raftfleet.report import LiveConsole, Terminal
@@ -30,13 +29,12 @@ from .record import ClusterPlan, PlannedDrill
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from raftfleet.journal import Journal
     from raftfleet.journal.events import Event
     from raftfleet.session import InventoryCluster, RunOptions
 
     from .suite import SuiteDrill
 
-__all__ = ["Context", "Drill", "Job", "Recover", "Survey", "warn_of_unusable_clients"]
+__all__ = ["Context", "Drill", "Job", "Recover", "Survey"]
 
 _OVERHEAD: Final = 2.0
 """The seconds that a drill takes to connect to the hosts and to evaluate its journal."""
@@ -99,12 +97,10 @@ class Survey(Record, frozen=True):
         prepared = session.prepare(
             [drill.step(session.options.extra_vars) for drill in self.drills]
         )
-        selection = session.messaging.selection()
-        if any(workload.optional for workload in selection.workloads):
-            plan.messaging = tuple(workload.name for workload in selection.workloads)
-        for omitted in selection.omitted:
-            if omitted.reason:
-                warn(f"cluster {plan.name}: message delivery will not be tested: {omitted.reason}")
+        for feature in session.features:
+            plan.messaging += tuple(
+                feature.survey(lambda text: warn(f"cluster {plan.name}: {text}"))
+            )
         plan.machines = tuple(dict.fromkeys([*plan.machines, *_addresses(session)]))
         for refusal in session.refusals():
             raise refusal
@@ -150,7 +146,8 @@ class Drill(Record, frozen=True):
             else:
                 session.recorder.subscribe(_print_warning)
             result = session.run(session.prepare([self.drill.step(options.extra_vars)]))
-        warn_of_unusable_clients(name, result.journal)
+        for warning in result.judgement.features.scope.warnings if result.judgement else ():
+            warn(f"{name}: {warning}")
         left_down = any(drill.leaves == "down" for drill in result.journal.of(DrillStarted))
         return result.exit_code is ExitCode.PASSED and not left_down
 
@@ -159,14 +156,6 @@ def _print_warning(event: Event) -> None:
     """Print an event's warning, if it has one. Without `-v`, a worker prints no other event."""
     if text := warning_of(event):
         warn(text)
-
-
-def warn_of_unusable_clients(run: str, journal: Journal) -> None:
-    """Print a warning for each messaging client that a drill gave up because it could not send."""
-    started = {event.workload for event in journal.of(MessagingDescribed)}
-    for omitted in journal.of(MessagingOmitted):
-        for client in started.intersection(omitted.workloads):
-            warn(f"{run}: message delivery was not tested with {client}: {omitted.reason}")
 
 
 class Recover(Record, frozen=True):

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeAlias
 
 import msgspec
 
-from raftfleet.analysis.messaging.scope import MessagingScope
+from raftfleet.analysis.scope import MessagingScope
 from raftfleet.checks import Severity, Verdict
 from raftfleet.checks.recommendations import Recommendation
 from raftfleet.errors import ExitCode

@@ -11,7 +11,8 @@ from raftfleet.checks import Severity, judge
 from raftfleet.errors import UsageError
 from raftfleet.journal import read_journal, write_file
 from raftfleet.journal.run_folder import REPORT
-from raftfleet.report.junit import Case, Suite, suites_xml
+from raftfleet.report.junit import Suite, suites_xml
+from raftfleet.report.junit_cases import Case
 from raftfleet.report.markdown import escaped
 from raftfleet.report.page.render import render
 from raftfleet.session.exports import write_report

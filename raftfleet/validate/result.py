@@ -6,7 +6,7 @@ import datetime as dt
 import math
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.messaging.scope import combined_scope
+from raftfleet.analysis.scope import combined_scope
 from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.checks.recommendations import distinct
 from raftfleet.errors import ExitCode, JournalError
@@ -32,8 +32,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from pathlib import Path
 
-    from raftfleet.analysis.endpoints import EndpointResult
-    from raftfleet.analysis.messaging.result import MessagingResult
     from raftfleet.checks import DrillJudgement
     from raftfleet.journal import Journal
     from raftfleet.journal.values import Interval
@@ -44,8 +42,8 @@ if TYPE_CHECKING:
 __all__ = ["Attempts", "attempt_result", "is_pending", "result_of"]
 
 _MAX_ATTEMPTS: Final = 2
-_CAVEATS: Final = frozenset({"endpoint", "messages", "kubectl", "probes", "load"})
-"""The result lines of a run that have no column in a validation's table."""
+_IN_TABLE: Final = frozenset({"failover", "expected"})
+"""The result lines that are not minor, but for which a validation's table has a column."""
 
 
 class Attempts:
@@ -96,7 +94,8 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         outcome = Outcome.INCONCLUSIVE
         reasons = [*errors, *reasons, (f"the run ended with exit code {int(code)}", "")]
     drills = judgement.drills
-    endpoints = [endpoint for drill in drills for endpoint in drill.endpoints]
+    clients = [client for drill in drills for client in drill.features.clients]
+    scope = summary.features.scope
     expected = [failover.predicted.hi for failover in summary.failovers if failover.predicted]
     losses = sum(loss.count for drill in drills for loss in drill.stores.failovers)
     return AttemptResult(
@@ -110,29 +109,23 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         expected_failover=max(filter(math.isfinite, expected), default=None),
         outage=_worst(
             [_bounds(drill.longest.get("outage")) for drill in drills]
-            + [_bounds(endpoint.counted) for endpoint in endpoints]
-            + [_bounds(result.counted) for result in summary.messaging]
+            + [_bounds(client.counted) for client in clients]
         ),
         latency=_worst([_bounds(drill.longest.get("latency")) for drill in drills]),
         data_loss=_worst(
-            [
-                *map(_data_loss, drills),
-                *map(_endpoint_data_loss, endpoints),
-                *map(_message_loss, summary.messaging),
-            ]
+            [*map(_data_loss, drills), *(_bounds(client.data_loss) for client in clients)]
         ),
         lost_writes=max(
             [summary.lost_as_configured + max(summary.lost.values(), default=0), losses]
         )
-        + sum((endpoint.lost or 0) + endpoint.lost_as_configured for endpoint in endpoints)
-        + sum(result.lost for result in summary.messaging),
-        messaging=summary.messaging_scope,
-        endpoints=tuple(endpoint.name for endpoint in summary.endpoints),
+        + sum(client.total_lost for client in clients),
+        messaging=scope.messaging,
+        endpoints=scope.endpoints,
         problems=problems,
         caveats=tuple(
             (row.about, row.text)
             for row in result_rows(results)
-            if row.about in _CAVEATS and row.verdict is not Verdict.PASS
+            if not (row.minor or row.about in _IN_TABLE or row.verdict is Verdict.PASS)
         ),
         recommendations=judgement.recommendations,
     )
@@ -161,19 +154,6 @@ def _data_loss(drill: DrillJudgement) -> Bounds | None:
     span = round(max((loss.span for loss in stores.failovers), default=0.0), 6)
     unbounded = any(stores.lost.values()) or stores.not_read
     return span, None if unbounded else span
-
-
-def _endpoint_data_loss(endpoint: EndpointResult) -> Bounds | None:
-    if endpoint.lost is None and not endpoint.read_back_error:
-        return None
-    span = round(endpoint.lost_seconds, 6)
-    return span, span if endpoint.lost == 0 else None
-
-
-def _message_loss(result: MessagingResult) -> Bounds:
-    losses = result.losses
-    span = round(max(losses.lost.seconds, losses.as_configured.seconds), 6)
-    return span, span if result.is_verified and not losses.lost.count else None
 
 
 def is_pending(drill: PlannedDrill, evaluate: Callable[[Attempt], AttemptResult]) -> bool:

@@ -9,8 +9,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
-from raftfleet.checks import Severity
-from raftfleet.checks.probes import PROBES
+from raftfleet.checks import Severity, halting_checks
 from raftfleet.errors import ExitCode, UsageError
 from raftfleet.journal import phrases
 from raftfleet.record import Record
@@ -338,15 +337,16 @@ class _Run:
 
         Returns "" otherwise, and for a probe violation that the user listed in `accepted_failures`.
         """
+        halting = halting_checks()
         accepted = any(
-            entry.drill == activity.drill.name and entry.check in {"", PROBES.name}
+            entry.drill == activity.drill.name and entry.check in {"", *halting}
             for entry in activity.cluster.accepted
             if entry.expires >= dt.datetime.fromtimestamp(self.validation.started, dt.UTC).date()
         )
         for problem in self._evaluate(activity.attempt).problems:
-            if problem.check == PROBES.name and problem.severity is Severity.VIOLATION:
+            if problem.check in halting and problem.severity is Severity.VIOLATION:
                 return "" if accepted else f"the {problem.message}"
-            if problem.check == PROBES.name and problem.severity is Severity.GAP:
+            if problem.check in halting and problem.severity is Severity.GAP:
                 return f"the {problem.message}"
             if phrases.PROBE_FAILING in problem.message or phrases.PROBE_TRIPPED in problem.message:
                 return problem.message

@@ -5,10 +5,10 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.analysis.messaging.scope import MessagingScope, combined_scope
+from raftfleet.analysis.scope import MessagingScope, Scope, combined_scope
 from raftfleet.checks import Severity, Verdict
 from raftfleet.journal.values import Interval
-from raftfleet.report.endpoint_lines import scope_text
+from raftfleet.report.scope_text import scope_text
 from raftfleet.report.text import duration_range
 
 from .outcomes import Outcome, tally
@@ -158,7 +158,9 @@ def scope(cluster: ClusterResult) -> str:
     """
     attempts = [drill.final for drill in cluster.drills if drill.final]
     endpoints = dict.fromkeys(name for attempt in attempts for name in attempt.endpoints)
-    return f"measured {scope_text(list(endpoints), _messaging(cluster))}" if attempts else ""
+    return (
+        f"measured {scope_text(Scope(tuple(endpoints), _messaging(cluster)))}" if attempts else ""
+    )
 
 
 def change_text(change: Change) -> str:

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
 from types import MappingProxyType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 from msgspec.structs import replace
 
@@ -23,7 +23,6 @@ from raftfleet.journal.values import MissingKeys
 from raftfleet.systems.protocol import needed
 
 from .client import WriteClient, write_timeout
-from .clients import Clients
 from .entry_budget import EntryBudget, Pace
 from .gap_writes import GapWrites
 from .keys import MAX_IN_FLIGHT, Creates, Registers, WrittenKeys
@@ -33,7 +32,6 @@ from .rates import Rates
 from .read_back import ReadBack
 from .reader import Reader
 from .verification import Verification
-from .watchers import Watchers
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -54,14 +52,29 @@ _LONGEST_NAME = 60
 """Maximum bytes of a node name within a key. Some products limit keys to 128 characters."""
 
 
+class Companion(Protocol):
+    """Clients that write their own keys below the workload's prefix."""
+
+    @property
+    def keys(self) -> Sequence[str]:
+        """All keys that the clients may have created, which are deleted with the workload's."""
+
+    def begin(self) -> None:
+        """Start the clients."""
+
+    def end(self) -> None:
+        """Stop the clients, and wait for their requests in flight."""
+
+
 class Traffic:
-    """Runs a drill's writers, readers and lock clients, and deletes their keys afterwards.
+    """Runs a drill's writers and readers, and deletes their keys afterwards.
 
     Every key begins with ``prefix``. Setting the event ``stop`` interrupts long-running calls.
     ``locate`` returns the address of a node's port for the load generator. Call `close` at the end.
 
     The attribute ``vias`` names the nodes that receive client requests. It excludes witnesses. It
-    also excludes learners if the product's learners do not serve clients.
+    also excludes learners if the product's learners do not serve clients. ``serving`` holds their API
+    clients. ``system`` is the adapter, which pads the values if `write_value_size` is set.
     """
 
     def __init__(
@@ -79,8 +92,12 @@ class Traffic:
     ) -> None:
         self.prefix = prefix
         self.written = WrittenKeys()
-        self.on_pause: Callable[[bool], None] = lambda _paused: None
-        """Called with True when the writers stop or pause, and with False when they run."""
+        self.companions: list[Companion] = []
+        """Further clients that run and pause together with the writers."""
+        self.on_pause: list[Callable[[bool], None]] = []
+        """Each is called with True when the writers stop or pause, and with False when they run."""
+        self.on_acknowledged: list[Callable[[ev.WriteEnded], None]] = []
+        """Each is called for every acknowledged write, except those of the load generator."""
         most = rates.entries
         self._kinds = (writes := needed(system.writes, "writes", system)).kinds
         if most is None and writes.log_keeps is not None:
@@ -91,6 +108,7 @@ class Traffic:
             state.witnesses if system.learners_serve_clients else state.witnesses | state.learners
         )
         serving = {name: access for name, access in accesses.items() if name not in idle}
+        self.serving = serving
         self.vias = tuple(serving)
         self._accesses = accesses
         self._recorder = recorder
@@ -101,8 +119,8 @@ class Traffic:
         self._load = LoadSupervisor(
             system, serving, recorder, prefix=prefix, rates=rates, locate=locate
         )
-        system = self._load.system
-        self._client = WriteClient(system, accesses, clock)
+        self.system = system = self._load.system
+        self.client = WriteClient(system, accesses, clock)
         self._reading = ReadBack(
             system,
             accesses,
@@ -113,9 +131,7 @@ class Traffic:
             stop=stop,
         )
         self._reader = Reader(system, serving, recorder, clock)
-        self._clients = Clients(system, self._client, serving, recorder, clock, prefix)
         self._gap_writes = GapWrites(recorder, clock)
-        self._watchers = Watchers(system, serving, recorder, clock, prefix)
         self._bursts = 0
         self._failed: dict[str, str] = {}
         self._lock = threading.RLock()
@@ -141,7 +157,6 @@ class Traffic:
         ]
         self._running.set()
         self._reader.start()
-        self._watchers.begin()
         self._set_pace(self.budget.look(self._recorder.cluster_state))
         self._pacing = threading.Thread(target=self._keep_pace, name="write: pace", daemon=True)
         self._pacing.start()
@@ -153,10 +168,7 @@ class Traffic:
             self._pacing.join()
             self._pacing = None
         self._load.end()
-        try:
-            self._set_pace(None)
-        finally:
-            self._watchers.end()
+        self._set_pace(None)
         self._reader.end()
         if self._error is not None:
             raise self._error
@@ -184,7 +196,7 @@ class Traffic:
             kind,
             via,
             keys or (Creates(prefix) if kind == "create" else Registers(prefix, count)),
-            self._client,
+            self.client,
             self._recorder,
             self._clock,
             prefix=prefix,
@@ -199,7 +211,8 @@ class Traffic:
             self._failed[write.via] = write.reason
         else:
             self._gap_writes.acknowledged()
-            self._watchers.acknowledged(write)
+            for notify in self.on_acknowledged:
+                notify(write)
         if kind == "register" and write.outcome == "ok":
             self._reader.acknowledged(write.key)
 
@@ -233,12 +246,15 @@ class Traffic:
             acts: list[Callable[[], None]] = [partial(self._load.set_pace, pace and pace.value)]
             if self._pace not in {None, Pace.STOP}:
                 self._gap_writes.end()
-                acts += [self._clients.end, *(writer.end for writer in self._writers)]
+                acts += [writer.end for writer in self._writers]
+                acts += [companion.end for companion in self.companions]
             _run_concurrently(acts)
             self._pace = pace
-            self.on_pause(pace in {None, Pace.STOP})
+            for notify in self.on_pause:
+                notify(pace in {None, Pace.STOP})
             if pace not in {None, Pace.STOP} and pace is not None:
-                self._clients.begin()
+                for companion in self.companions:
+                    companion.begin()
                 for writer in self._writers:  # staggered, to detect short outages
                     period = self._period(writer.kind) / pace.value
                     writer.begin(period, period * self.vias.index(writer.via) / len(self.vias))
@@ -337,20 +353,21 @@ class Traffic:
     def remove(self) -> int:
         """Delete the workload's keys from the cluster, and return how many could not be deleted."""
         generated = self._load.remove()
-        self.written.add(self._clients.keys, "register")
+        for companion in self.companions:
+            self.written.add(companion.keys, "register")
         for _ in range(_REMOVE_ATTEMPTS):
             left = self.written.left
             live = self._live_vias()
             if not left or not live:
                 break
-            deleted = self._client.remove_all(left, live)
+            deleted = self.client.remove_all(left, live)
             self.written.forget(deleted)
             if self._stop.is_set() and not deleted:
                 break
         keys = sorted(self.written.left)
         if self.written.total:
             gone = self.written.total - len(keys)
-            rest = keys or self._client.clean_up(self._live_vias())
+            rest = keys or self.client.clean_up(self._live_vias())
             self._recorder.record(
                 ev.WritesRemoved(prefix=self.prefix, count=gone, left=MissingKeys.of(rest))
             )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Protocol, TypeVar, cast
 
 from raftfleet.errors import JournalError
 from raftfleet.journal import list_runs, runs_of
@@ -15,35 +15,48 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from raftfleet.journal import Journal
-    from raftfleet.journal.endpoint_events import EndpointDescribed, EndpointKeysRemoved
     from raftfleet.journal.events import Event
-    from raftfleet.journal.messaging_events import MessagingDescribed, MessagingRemoved, SampleBegan
 
 __all__ = ["unremoved"]
 
-E = TypeVar("E", bound="EndpointDescribed | MessagingDescribed | SampleBegan")
+
+class _Created(Protocol):
+    @property
+    def prefix(self) -> str: ...
+
+
+class _Removed(Protocol):
+    @property
+    def prefix(self) -> str: ...
+    @property
+    def reason(self) -> str: ...
+
+
+E = TypeVar("E", bound="Event")
 
 
 def unremoved(
-    runs: Path, created: Sequence[type[E]], removed: type[EndpointKeysRemoved | MessagingRemoved]
+    runs: Path, created: Sequence[type[E]], removed: type[Event]
 ) -> Iterator[tuple[str, Journal, E]]:
     """Find the test data, such as keys or topics, that earlier runs created and did not delete.
 
     ``runs`` contains the run directories. ``created`` and ``removed`` are the types of the journal
-    events that record the creation and the deletion. Yields (run name, journal, creation event).
+    events that record the creation and the deletion. All have a ``prefix``, and a failed deletion
+    has a ``reason``. Yields (run name, journal, creation event).
+
     Data that a run kept on purpose, or that a later run deleted, is omitted.
     """
     journals = dict(_journals(runs, [_tag(kind) for kind in created], _tag(removed)))
     gone = {
         event.prefix
         for journal in journals.values()
-        for event in journal.of(removed)
+        for event in cast("Sequence[_Removed]", journal.of(removed))
         if not event.reason
     }
     for run, journal in journals.items():
         for event in (event for kind in created for event in journal.of(kind)):
             drills = [drill for drill in journal.of(DrillStarted) if drill.seq < event.seq]
-            if drills and not drills[-1].keep_data and event.prefix not in gone:
+            if drills and not drills[-1].keep_data and cast("_Created", event).prefix not in gone:
                 yield run, journal, event
 
 

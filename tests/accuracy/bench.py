@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from raftfleet.clock import SystemClock
 from raftfleet.cluster import Cluster, Control, make_nodes
-from raftfleet.cluster.start_script import START, start_file
+from raftfleet.cluster.process.start_script import START, start_file
 from raftfleet.journal import Recorder
 from raftfleet.journal.values import Interval
 from raftfleet.session.options import RunOptions
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
-    from raftfleet.cluster.host_shell import HostShell
+    from raftfleet.cluster.hosts.host_shell import HostShell
     from raftfleet.sandbox import Sandbox
     from raftfleet.systems import System
     from raftfleet.transport.protocol import Transport

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Self
 
-from raftfleet.journal import endpoint_events
+from raftfleet.features.endpoints import events as endpoint_events
 from raftfleet.journal import events as ev
 from raftfleet.journal.load_events import LoadSampled, latency_bucket
 from raftfleet.testing.journal import Story

@@ -17,10 +17,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.checks import Outcome, Severity, Verdict, judge, judgement_json
+from raftfleet.checks import Outcome, Severity, Verdict, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.reader import parse_journal
 from raftfleet.journal.values import Interval
+from raftfleet.report.summary_json import judgement_json
 from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.lost_link import Cut, with_cut

@@ -7,9 +7,10 @@ from itertools import pairwise
 
 import msgspec
 
-from raftfleet.checks import Timeline, judge, judgement_json
+from raftfleet.checks import Timeline, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, Role
+from raftfleet.report.summary_json import judgement_json
 from raftfleet.testing.journal import Story, with_changes
 
 

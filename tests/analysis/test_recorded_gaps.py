@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.checks import Severity, Verdict, judge, judgement_json
+from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal import read_journal
 from raftfleet.metrics.run_samples import run_metrics
@@ -18,6 +18,7 @@ from raftfleet.report.junit import junit_xml
 from raftfleet.report.markdown import markdown
 from raftfleet.report.page.failover_rows import failover_rows
 from raftfleet.report.page.run_page import run_page
+from raftfleet.report.summary_json import judgement_json
 from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import with_changes

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.checks import Rejoin, judge, judgement_json
+from raftfleet.checks import Rejoin, judge
+from raftfleet.report.summary_json import judgement_json
 from raftfleet.testing.journal import Story
 
 

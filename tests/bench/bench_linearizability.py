@@ -19,7 +19,7 @@ from tests.checks.histories import porcupine
 OURS = """
 import sys
 from pathlib import Path
-from raftfleet.analysis.linearizability import first_unexplained
+from raftfleet.features.contention.analysis import first_unexplained
 from tests.checks.histories import histories, history
 for file in histories(Path(sys.argv[1])):
     first_unexplained(history(file), 10**6)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Self
 from msgspec.structs import replace
 
 from raftfleet.checks import judge
-from raftfleet.journal.messaging_events import MessagingDescribed
+from raftfleet.features.messaging.events import MessagingDescribed
 from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.testing.journal import POLL, TIMING, Story
 from raftfleet.testing.story_system import story_cluster

@@ -3,18 +3,8 @@
 from __future__ import annotations
 
 from raftfleet.checks import CHECKS
-from raftfleet.checks.message_findings import MESSAGING_CHECKS
 
-_OPTIONAL = {
-    "delivery-sample",
-    "endpoints",
-    "latency",
-    "leader-steps-down",
-    "maintenance-completes",
-    "probes",
-    "replicas-in-sync",
-    "switchover-completes",
-    "watches-complete",
-    *MESSAGING_CHECKS,
-}
-GENERAL_CHECKS = tuple(name for name in CHECKS if name not in _OPTIONAL)
+_OPTIONAL = {"leader-steps-down", "watches-complete"}
+GENERAL_CHECKS = tuple(
+    name for name, check in CHECKS.items() if not (check.needs or name in _OPTIONAL)
+)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from raftfleet.analysis.linearizability import Kind, Operation
+from raftfleet.features.contention.analysis import Kind, Operation
 
 PORCUPINE = "github.com/anishathalye/porcupine@v1.1.0"
 LINE = re.compile(r"INFO\s+jepsen\.util\s+-\s+(\d+)\s+:(\w+)\s+:(\w+)\s+(.*)")

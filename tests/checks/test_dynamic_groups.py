@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.checks import Outcome, Severity, Verdict, judge
-from raftfleet.cluster.quorum_guard import is_too_soon, may_stop
+from raftfleet.cluster.membership.quorum_guard import is_too_soon, may_stop
 from raftfleet.cluster.waits import failover, silent_nodes
 from raftfleet.journal import disagreement
 from raftfleet.journal.events import StatusSeen

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis import linearizability
 from raftfleet.checks import Severity
+from raftfleet.features.contention import analysis as linearizability
 from raftfleet.journal import events as ev
 from raftfleet.testing.journal import Story
 

@@ -8,7 +8,7 @@ from raftfleet.analysis.drill import drills_of
 from raftfleet.analysis.run import Run
 from raftfleet.checks import judge
 from raftfleet.checks.finding import Severity
-from raftfleet.cluster.quorum_guard import is_too_soon, may_stop
+from raftfleet.cluster.membership.quorum_guard import is_too_soon, may_stop
 from raftfleet.cluster.selection import RaftView, possible, select
 from raftfleet.journal.agreement import awaits_quorum, behind, disagreement
 from raftfleet.journal.takeover import no_successor

@@ -6,10 +6,10 @@ import pytest
 
 from raftfleet.checks import Finding, Severity, Verdict, judge
 from raftfleet.drills.declaration import Declaration
+from raftfleet.features.probes.events import ProbeStarted
 from raftfleet.journal import events as ev
-from raftfleet.journal.probe_events import ProbeStarted
 from raftfleet.testing.journal import Story
-from tests.checks.endpoint_story import EndpointStory
+from tests.features.endpoints.story import EndpointStory
 
 ACTIONS = {
     "probes": "`raft_probes`",

@@ -9,15 +9,16 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.checks import judge, judgement_json
+from raftfleet.checks import judge
 from raftfleet.checks.recommendations import from_configuration
-from raftfleet.checks.summary_types import summary_schema
 from raftfleet.journal import events as ev
 from raftfleet.journal.reader import parse_journal
 from raftfleet.journal.tuning import Figure, Proposal, Setting, Symptom
 from raftfleet.journal.values import MayLose
 from raftfleet.report.markdown import markdown
 from raftfleet.report.page.run_page import run_page
+from raftfleet.report.summary_json import judgement_json
+from raftfleet.report.summary_types import summary_schema
 from raftfleet.report.verdict_screen import show_end
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story, journal_bytes, with_changes

@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Any
 import jsonschema
 import pytest
 
-from raftfleet.checks import judge, judgement_json
-from raftfleet.checks.summary_types import summary_schema
+from raftfleet.checks import judge
 from raftfleet.journal import read_journal
+from raftfleet.report.summary_json import judgement_json
+from raftfleet.report.summary_types import summary_schema
 from tests.checks.test_verdict import good
 
 if TYPE_CHECKING:

@@ -9,11 +9,12 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.checks import EVIDENCE, Severity, Verdict, judge, judgement_json
+from raftfleet.checks import EVIDENCE, Severity, Verdict, judge
 from raftfleet.errors import ExitCode
 from raftfleet.journal import Journal
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Role
+from raftfleet.report.summary_json import judgement_json
 from raftfleet.testing.journal import Story, with_changes
 from tests.checks.general_checks import GENERAL_CHECKS
 

@@ -94,7 +94,7 @@ def test_it_ends_when_a_node_stays_down(
 ) -> None:
     runs = Runs(interrupted=9)
     monkeypatch.setattr("raftfleet.cli.run_and_show.run_live", runs)
-    monkeypatch.setitem(EVIDENCE, "nodes_seen", lambda _: 2)
+    monkeypatch.setitem(EVIDENCE._items, "nodes_seen", lambda _: 2)
     assert run(words) not in {ExitCode.PASSED, ExitCode.INTERRUPTED}
     assert "only 2 of its 3 nodes responded" in capsys.readouterr().err
     assert runs.made == 2

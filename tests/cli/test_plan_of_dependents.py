@@ -6,7 +6,7 @@ from pathlib import PurePosixPath
 
 import pytest
 
-from raftfleet.cluster.supervision import Supervision
+from raftfleet.cluster.inspection.supervision import Supervision
 from raftfleet.errors import TaskError
 from raftfleet.plan.dry_run_cluster import DryRunCluster, fresh_view
 from raftfleet.testing.system import FakeSystem, toy_node

@@ -54,7 +54,9 @@ def planner(
 ) -> Planner:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("raftfleet.session.session.unsupported_faults", lambda *_: {})
-    monkeypatch.setattr("raftfleet.session.session.Session._find_setups", lambda _s, _f, v: v)
+    monkeypatch.setattr(
+        "raftfleet.session.cluster_access.ClusterAccess.find_setups", lambda _s, _f, v: v
+    )
     monkeypatch.setattr("raftfleet.session.fleet.Fleet.externally_managed", False)
     monkeypatch.setattr("raftfleet.session.connections.Connections.connect_all", None)
     monkeypatch.setattr("raftfleet.session.session.Session.check_failover", lambda *_: None)

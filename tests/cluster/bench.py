@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, TypeVar
 
 from raftfleet.clock import SystemClock
 from raftfleet.cluster import Cluster
-from raftfleet.cluster.host_clocks import HostClocks
-from raftfleet.cluster.host_shell import HostShell
-from raftfleet.cluster.node_process import NodeProcess
+from raftfleet.cluster.hosts.host_clocks import HostClocks
+from raftfleet.cluster.hosts.host_shell import HostShell
+from raftfleet.cluster.process.node_process import NodeProcess
 from raftfleet.journal.events import Event
 from raftfleet.testing.running_cluster import free_ports, install
 from raftfleet.testing.system import FakeSystem, toy_node

@@ -15,10 +15,10 @@ import time
 
 from raftfleet import sandbox
 from raftfleet.clock import SystemClock
-from raftfleet.cluster.fence import Fence
-from raftfleet.cluster.host_shell import HostShell
-from raftfleet.cluster.lock import ClusterLock, LockHosts
-from raftfleet.cluster.lock_holder import Holder
+from raftfleet.cluster.hosts.host_shell import HostShell
+from raftfleet.cluster.locking.fence import Fence
+from raftfleet.cluster.locking.lock import ClusterLock, LockHosts
+from raftfleet.cluster.locking.lock_holder import Holder
 from raftfleet.errors import LockHeldError, LockLostError
 from raftfleet.journal import Recorder
 from raftfleet.testing.system import toy_node

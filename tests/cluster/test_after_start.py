@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.cluster.after_start import after_start_obstacle, host_undo_warning
-from raftfleet.cluster.quorum_guard import may_stop
+from raftfleet.cluster.membership.quorum_guard import may_stop
+from raftfleet.cluster.process.after_start import after_start_obstacle, host_undo_warning
 from raftfleet.cluster.waits import Waits
 from raftfleet.errors import NodeError, SourceError, UsageError
 from raftfleet.journal.events import AfterStartEnded, DrillStarted, NodeReady

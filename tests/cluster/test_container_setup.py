@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from raftfleet.cluster.container_setup import ContainerSetup
+from raftfleet.cluster.inspection.container_setup import ContainerSetup
 from raftfleet.errors import UsageError
 from raftfleet.journal.values import Port
 

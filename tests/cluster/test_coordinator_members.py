@@ -3,19 +3,15 @@
 from __future__ import annotations
 
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, cast
 
 import pytest
 
 from raftfleet.clock import FakeClock
-from raftfleet.cluster.coordinator_members import stop_store_members
+from raftfleet.cluster.related.coordinator_members import stop_store_members
 from raftfleet.cluster.selection import RaftView
 from raftfleet.errors import InterruptedRun, TaskError
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import FaultConfirmed, FaultIntent, FaultUndone
-
-if TYPE_CHECKING:
-    from raftfleet.cluster import Control
 
 
 class Scene:
@@ -60,7 +56,7 @@ class Scene:
 
 
 def stop(scene: Scene, count: int | None, seconds: float) -> tuple[str, ...]:
-    control = cast("Control", scene)
+    control = scene
     return stop_store_members(control, lambda: control, count, seconds)
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.cluster.coordinator_watch import dcs_leader
+from raftfleet.features.dcs.run import dcs_leader
 from raftfleet.journal.values import Role
 from raftfleet.testing.journal import Story
 

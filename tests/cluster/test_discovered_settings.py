@@ -9,7 +9,7 @@ from unittest.mock import Mock
 import pytest
 
 from raftfleet.cluster import find_setup, make_nodes
-from raftfleet.cluster.host_shell import HostShell, Reply
+from raftfleet.cluster.hosts.host_shell import HostShell, Reply
 from raftfleet.systems import system_named
 
 UNIT = {"raft_service": "etcd", "raft_node_id": "n1"}

@@ -7,7 +7,7 @@ import shlex
 import subprocess
 from pathlib import Path
 
-from raftfleet.cluster.host_shell import host_script
+from raftfleet.cluster.hosts.host_shell import host_script
 
 FILES = ("bin/program", "config/start.sh", "config/new.env")
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.cluster.first_start import bootstrap_node
+from raftfleet.cluster.process.first_start import bootstrap_node
 from raftfleet.errors import NodeError
 from raftfleet.systems import AccessError
 from tests.systems.described.examples import STORE, described, node, saying

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.clock import FakeClock, SystemClock
-from raftfleet.cluster.host_clocks import METHODS, HostClocks
-from raftfleet.cluster.host_shell import HostShell
-from raftfleet.cluster.processes import ExitRecord
+from raftfleet.cluster.hosts.host_clocks import METHODS, HostClocks
+from raftfleet.cluster.hosts.host_shell import HostShell
+from raftfleet.cluster.process.processes import ExitRecord
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import HostClockRead
 from raftfleet.journal.values import Interval

@@ -15,9 +15,9 @@ import msgspec
 import pytest
 
 from raftfleet.clock import SystemClock
-from raftfleet.cluster.heal import find_residue
-from raftfleet.cluster.host_faults import FaultPlan, HostFaults
-from raftfleet.cluster.host_shell import Reply
+from raftfleet.cluster.hosts.host_faults import FaultPlan, HostFaults
+from raftfleet.cluster.hosts.host_shell import Reply
+from raftfleet.cluster.locking.heal import find_residue
 from raftfleet.errors import NodeError, RaftfleetError, UnreachableError
 from raftfleet.faults.host_fault import functions_of
 from raftfleet.journal import Recorder

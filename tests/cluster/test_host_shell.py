@@ -7,7 +7,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.cluster.host_shell import ConnectionBrokenError, HostShell, Reply, number, plain
+from raftfleet.cluster.hosts.host_shell import (
+    ConnectionBrokenError,
+    HostShell,
+    Reply,
+    number,
+    plain,
+)
 from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.testing.system import toy_node
 from raftfleet.testing.transport import FakeTransport

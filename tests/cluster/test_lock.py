@@ -15,12 +15,12 @@ import pytest
 from msgspec.structs import replace
 
 from raftfleet.clock import FakeClock, SystemClock
-from raftfleet.cluster import lock as lock_module
-from raftfleet.cluster.fence import Fence
-from raftfleet.cluster.heal import take_over
-from raftfleet.cluster.host_shell import HostShell
-from raftfleet.cluster.lock import ClusterLock
-from raftfleet.cluster.lock_holder import Holder, LockStatus
+from raftfleet.cluster.hosts.host_shell import HostShell
+from raftfleet.cluster.locking import lock as lock_module
+from raftfleet.cluster.locking.fence import Fence
+from raftfleet.cluster.locking.heal import take_over
+from raftfleet.cluster.locking.lock import ClusterLock
+from raftfleet.cluster.locking.lock_holder import Holder, LockStatus
 from raftfleet.errors import LockHeldError, LockLostError, UnreachableError
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import (
@@ -304,7 +304,7 @@ def test_a_dead_holder_of_this_machine_is_taken_over_at_once(hosts: Hosts) -> No
     argv = [
         sys.executable,
         "-c",
-        "from raftfleet.cluster.lock_holder import Holder as H; print(H.ourselves('run x', 0).lines())",
+        "from raftfleet.cluster.locking.lock_holder import Holder as H; print(H.ourselves('run x', 0).lines())",
     ]
     said = subprocess.run(argv, capture_output=True, text=True, check=True).stdout
     fields = dict(line.split(" ", 1) for line in said.splitlines())

@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.clock import Deadline, FakeClock
-from raftfleet.cluster import log_download
-from raftfleet.cluster.host_clocks import HostClocks
-from raftfleet.cluster.host_shell import HostShell
-from raftfleet.cluster.log_download import shares
-from raftfleet.cluster.logs import NodeLogs
+from raftfleet.cluster.hosts.host_clocks import HostClocks
+from raftfleet.cluster.hosts.host_shell import HostShell
+from raftfleet.cluster.node_logs import log_download
+from raftfleet.cluster.node_logs.log_download import shares
+from raftfleet.cluster.node_logs.logs import NodeLogs
 from raftfleet.cluster.supervisors import external_supervisor
 from raftfleet.errors import SourceError, UsageError
 from raftfleet.inventory import load_yaml

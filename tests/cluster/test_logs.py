@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, cast
 
 import pytest
 
-from raftfleet.cluster import logs
-from raftfleet.cluster.host_clocks import HostClocks
-from raftfleet.cluster.host_shell import HostShell
-from raftfleet.cluster.logs import NodeLogs, _below
+from raftfleet.cluster.hosts.host_clocks import HostClocks
+from raftfleet.cluster.hosts.host_shell import HostShell
+from raftfleet.cluster.node_logs import logs
+from raftfleet.cluster.node_logs.logs import NodeLogs, _below
 from raftfleet.cluster.supervisors import external_supervisor
 from raftfleet.errors import UnreachableError
 from raftfleet.journal.events import (
@@ -487,7 +487,7 @@ def test_an_unreadable_log_is_not_reported_as_missing(open_folder: Path) -> None
             "--",
             *patterns,
         ],
-        input=(Path(logs.__file__).parent / "on_host/logs.sh").read_text(),
+        input=(Path(logs.__file__).parents[1] / "on_host/logs.sh").read_text(),
         env={"home": "/", "PATH": os.environ["PATH"]},
         capture_output=True,
         text=True,

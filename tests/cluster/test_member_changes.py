@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.cluster import Holder
-from raftfleet.cluster.members import Members as Membership
+from raftfleet.cluster.membership.members import Members as Membership
 from raftfleet.cluster.waits import Waits
 from raftfleet.errors import InterruptedRun, NodeError, TaskError
 from raftfleet.journal import ProcessState

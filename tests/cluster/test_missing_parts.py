@@ -14,6 +14,7 @@ from raftfleet.checks.finding import Severity
 from raftfleet.checks.verdict import Verdict
 from raftfleet.cluster import Cluster, Control
 from raftfleet.drills.declaration import Declaration
+from raftfleet.drills.live_steps import LiveSteps
 from raftfleet.drills.run import run_drill
 from raftfleet.errors import TaskError
 from raftfleet.faults import Stop, inject
@@ -65,7 +66,8 @@ def control(bench: Bench) -> Iterator[Control]:
 
 
 def drill(control: Control, tasks: Callable[[], None], **more: object) -> None:
-    run_drill(Declaration(id="all", expects=tuple(CHECKS), watch=0.1, **more), control, tasks)  # type: ignore[arg-type]
+    drill = Declaration(id="all", expects=tuple(CHECKS), watch=0.1, **more)  # type: ignore[arg-type]
+    run_drill(LiveSteps(drill, control), tasks)
 
 
 def test_every_check_that_a_missing_part_would_feed_is_named_in_a_gap(control: Control) -> None:

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from raftfleet.cluster.node_certificates import with_certificates
+from raftfleet.cluster.inspection.node_certificates import with_certificates
 from tests.requirements import need
 
 FILES = {"api_server_cert_file": "/node.pem", "api_host_key_file": "/node.pem"}

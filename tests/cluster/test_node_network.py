@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from raftfleet.cluster.host_shell import Reply
-from raftfleet.cluster.node_network import Listener, NodeNetwork, network_in
+from raftfleet.cluster.hosts.host_shell import Reply
+from raftfleet.cluster.inspection.node_network import Listener, NodeNetwork, network_in
 
 OUTPUT = {
     "address": ["192.0.2.1", "2001:db8::1", "usage:"],

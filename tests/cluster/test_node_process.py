@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.cluster.processes import find, latest_process
-from raftfleet.cluster.stop import Ending
+from raftfleet.cluster.process.processes import find, latest_process
+from raftfleet.cluster.process.stop import Ending
 from raftfleet.errors import NodeError, UnreachableError, UsageError
 from raftfleet.journal import ProcessState
 from raftfleet.journal.events import (
@@ -28,7 +28,7 @@ from tests.cluster.bench import until
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from raftfleet.cluster.node_process import NodeProcess
+    from raftfleet.cluster.process.node_process import NodeProcess
     from tests.cluster.bench import Bench
 
 

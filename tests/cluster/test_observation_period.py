@@ -6,10 +6,12 @@ import threading
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.cluster.drill_writes import DrillWrites
+from raftfleet.cluster.api.direct_address import direct_address
+from raftfleet.cluster.selection import view_of
 from raftfleet.cluster.waits import Waits
 from raftfleet.journal.events import NodeReady, WaitBegan, WaitEnded
 from raftfleet.testing.system import FakeSystem
+from raftfleet.workload.drill_writes import DrillWrites
 
 if TYPE_CHECKING:
     from tests.cluster.bench import Bench
@@ -23,7 +25,9 @@ def test_it_begins_when_started_nodes_are_up_and_ends_when_writes_resume(bench: 
         acknowledged=lambda: {"n1": next(counts, 21)},
         await_acknowledged=lambda *_: None,
     )
-    writes = DrillWrites(cluster, Waits(cluster), threading.Event())
+    writes = DrillWrites(
+        cluster, Waits(cluster), threading.Event(), lambda: view_of(cluster).down, direct_address
+    )
     writes.traffic = traffic
     with cluster.observing():
         cluster.launch("n1")

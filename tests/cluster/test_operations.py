@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.cluster.operations import Operations
+from raftfleet.cluster.membership.operations import Operations
 from raftfleet.cluster.waits import Waits
 from raftfleet.journal.events import OperationEnded
 from raftfleet.systems.protocol import Ack, Refused, Switchover, Unknown

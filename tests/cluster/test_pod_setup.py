@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.cluster.pod_setup import PodSetup
+from raftfleet.cluster.inspection.pod_setup import PodSetup
 from raftfleet.errors import UsageError
 
 MANIFEST = """

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.cluster.ports import holders, look
+from raftfleet.cluster.process.ports import holders, look
 from raftfleet.journal.values import Port
 from raftfleet.testing.running_cluster import free_ports
 from tests.cluster.bench import until

@@ -10,9 +10,9 @@ from pathlib import Path, PurePosixPath
 import pytest
 
 from raftfleet.cluster import supervisors
-from raftfleet.cluster.host_shell import host_script
-from raftfleet.cluster.privileges import missing_privileges
-from raftfleet.cluster.sudoers import sudoers_text
+from raftfleet.cluster.hosts.host_shell import host_script
+from raftfleet.cluster.inspection.privileges import missing_privileges
+from raftfleet.cluster.inspection.sudoers import sudoers_text
 from raftfleet.errors import UsageError
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.systems import Node, System, system_named

@@ -9,12 +9,12 @@ import signal
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from raftfleet.cluster.processes import find, latest_process, program_of
+from raftfleet.cluster.process.processes import find, latest_process, program_of
 from tests.cluster.bench import Bench, until
 
 if TYPE_CHECKING:
-    from raftfleet.cluster.node_process import NodeProcess
-    from raftfleet.cluster.processes import Program
+    from raftfleet.cluster.process.node_process import NodeProcess
+    from raftfleet.cluster.process.processes import Program
 
 
 def rewritten(bench: Bench, key: str, value: str) -> None:

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
-from raftfleet.cluster.quorum_guard import LAG, check_fault_allowed, may_remove, may_stop
+from raftfleet.cluster.membership.quorum_guard import LAG, check_fault_allowed, may_remove, may_stop
 from raftfleet.errors import TaskError
 from raftfleet.journal import ClusterState
 from raftfleet.journal.events import (

@@ -6,7 +6,7 @@ from base64 import b64encode
 
 import pytest
 
-from raftfleet.cluster.running import running_nodes
+from raftfleet.cluster.inspection.running import running_nodes
 from raftfleet.testing.transport import FakeTransport
 from raftfleet.transport import Exited
 

@@ -7,8 +7,8 @@ from dataclasses import replace
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, ClassVar
 
-from raftfleet.cluster.processes import find
-from raftfleet.cluster.start_script import START, start_file
+from raftfleet.cluster.process.processes import find
+from raftfleet.cluster.process.start_script import START, start_file
 from raftfleet.cluster.supervisors import MANAGER
 from raftfleet.journal.events import ClusterDescribed, SettingsDiffer
 from raftfleet.journal.tuning import Setting

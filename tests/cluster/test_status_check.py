@@ -7,11 +7,12 @@ from typing import TYPE_CHECKING, Any, cast
 
 import pytest
 
-from raftfleet.cluster import make_nodes, status_check
+from raftfleet.cluster import make_nodes
+from raftfleet.cluster.inspection import status_check
 from raftfleet.systems import AccessError, UnsentError, system_named
 
 if TYPE_CHECKING:
-    from raftfleet.cluster.status_check import NoStatus
+    from raftfleet.cluster.inspection.status_check import NoStatus
 
 REFUSED, LATE = UnsentError("connection refused"), AccessError("no answer within 2.5 s")
 NOW = 1000.0

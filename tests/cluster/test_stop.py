@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.cluster import stop as stopping
-from raftfleet.cluster.host_clocks import METHODS, HostClocks
-from raftfleet.cluster.host_shell import HostShell, host_script
-from raftfleet.cluster.processes import find
-from raftfleet.cluster.stop import Ending, Stopped, signal_number
+from raftfleet.cluster.hosts.host_clocks import METHODS, HostClocks
+from raftfleet.cluster.hosts.host_shell import HostShell, host_script
+from raftfleet.cluster.process import stop as stopping
+from raftfleet.cluster.process.processes import find
+from raftfleet.cluster.process.stop import Ending, Stopped, signal_number
 from raftfleet.errors import UnreachableError, UsageError
 from raftfleet.journal import ProcessState
 from raftfleet.journal.events import (
@@ -35,7 +35,7 @@ from raftfleet.transport import Exited, LocalOptions, Outcome, make_transport
 from tests.cluster.bench import Bench, until
 
 if TYPE_CHECKING:
-    from raftfleet.cluster.node_process import NodeProcess
+    from raftfleet.cluster.process.node_process import NodeProcess
     from raftfleet.transport import Command
 
 DELAY = 0.3

@@ -8,7 +8,7 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from raftfleet.cluster.node_settings import NodeSettings
+from raftfleet.cluster.inspection.node_settings import NodeSettings
 from raftfleet.systems import system_named
 from raftfleet.systems.unread_config import UNREAD_CONFIG
 from tests.systems.described.examples import node, saying

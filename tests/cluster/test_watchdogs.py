@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.cluster.host_shell import HostShell
+from raftfleet.cluster.hosts.host_shell import HostShell
+from raftfleet.cluster.inspection.watchdogs import Watchdog, Watchdogs
 from raftfleet.cluster.supervisors import external_supervisor
-from raftfleet.cluster.watchdogs import Watchdog, Watchdogs
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.systems import Node, system_named
 from raftfleet.transport import LocalOptions, make_transport

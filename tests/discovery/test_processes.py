@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.cluster import listening_services, running_nodes
-from raftfleet.cluster.program_names import matching_program
+from raftfleet.cluster.inspection.program_names import matching_program
 from raftfleet.transport.local import LocalTransport
 from tests.requirements import need
 

@@ -34,7 +34,7 @@ def verify(monkeypatch: pytest.MonkeyPatch, *statuses: object, **host: Any) -> s
     monkeypatch.setattr(system.writes, "read", lambda *_, **__: respond(host.get("read")))
     if "messaging" in host:
         monkeypatch.setattr(system, "writes", None)
-    messaging = SimpleNamespace(check_access=lambda: respond(host["messaging"]))
+    messaging = SimpleNamespace(check_access=lambda _: respond(host["messaging"]))
     logs = SimpleNamespace(all=lambda _: host.get("missing_logs", []))
     cluster = SimpleNamespace(
         system=system,
@@ -50,10 +50,9 @@ def verify(monkeypatch: pytest.MonkeyPatch, *statuses: object, **host: Any) -> s
         system=system,
         nodes=nodes,
         transport=lambda _: login,
-        writes=SimpleNamespace(messaging=messaging),
         node=lambda _: nodes[0],
     )
-    session = nullcontext(SimpleNamespace(control=lambda: control))
+    session = nullcontext(SimpleNamespace(control=lambda: control, features=[messaging]))
     monkeypatch.setattr(verifying, "Session", lambda _: session)
     monkeypatch.setattr(verifying, "check_access", lambda *_, **__: None)
     monkeypatch.setattr(verifying, "_PATIENCE", -1)

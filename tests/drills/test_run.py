@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 import pytest
 from msgspec.structs import replace
 
 from raftfleet.clock import FakeClock
 from raftfleet.drills.declaration import Declaration
+from raftfleet.drills.live_steps import LiveSteps
 from raftfleet.drills.run import run_drill
 from raftfleet.errors import InterruptedRun, NodeError, TaskError
 from raftfleet.journal import Recorder
@@ -19,7 +20,6 @@ from raftfleet.journal.events import DrillEnded, DrillStarted, NodeStopIntent
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.cluster import Control
     from raftfleet.workload.traffic import Rates
 
 DRILL = Declaration(id="d", expects=("starts",), watch=3.0)
@@ -51,7 +51,6 @@ class Scene:
         self._refused = refused
         self.traffic: object = None
         self.triggers = SimpleNamespace(cancel=lambda: None)
-        self.watch_dcs = nullcontext
         self.writes = self
         self.system = SimpleNamespace(
             check=lambda _: self.did.append("check"),
@@ -98,12 +97,6 @@ class Scene:
         self.did.append(f"write {rates.total:g}")
         self.traffic = object()
         return self._refused
-
-    def begin_messaging(self, *, needed: bool) -> None:
-        del needed
-
-    def drain_messages(self) -> None:
-        pass
 
     def end(self) -> None:
         self.did.append("write no more")
@@ -161,7 +154,7 @@ class Scene:
 
     def run_drill(self, drill: Declaration, tasks: Any) -> DrillEnded:
         try:
-            run_drill(drill, cast("Control", self), tasks)
+            run_drill(LiveSteps(drill, self), tasks)
         finally:
             (self.ended,) = self.recorder.journal().of(DrillEnded)
         return self.ended
@@ -256,7 +249,7 @@ def test_a_failed_precheck_ends_the_drill_before_any_change() -> None:
         raise TaskError(f"not with {view}")
 
     with pytest.raises(TaskError, match="not with who is up"):
-        run_drill(DRILL, cast("Control", scene), scene.stops("n1"), refuse)
+        run_drill(LiveSteps(DRILL, scene, refuse), scene.stops("n1"))
     assert not [call for call in scene.did if call.startswith(("write", "tasks", "restart"))]
     assert not scene.recorder.journal().of(DrillStarted)
 

@@ -49,8 +49,8 @@ def test_the_command_line_wins_then_the_drill_then_the_inventory(
 ) -> None:
     conducted: list[Declaration] = []
 
-    def note(declared: Declaration, *_: Any) -> None:
-        conducted.append(declared)
+    def note(steps: run.DrillSteps, *_: Any) -> None:
+        conducted.append(steps.drill)
 
     monkeypatch.setattr(run, "run_drill", note)
     node = {"ansible_connection": "local", "raft_node_id": 1, **variables}

@@ -11,8 +11,8 @@ from itertools import cycle, islice
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import ExitCode
+from raftfleet.features.messaging.events import DrainEnded
 from raftfleet.journal import read_journal
-from raftfleet.journal.messaging_events import DrainEnded
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

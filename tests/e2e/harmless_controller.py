@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from raftfleet.cli import main
-from raftfleet.cluster.host_shell import HostShell
+from raftfleet.cluster.hosts.host_shell import HostShell
 
 _run = HostShell._run
 

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from raftfleet.cluster.host_shell import HostShell
+from raftfleet.cluster.hosts.host_shell import HostShell
 from raftfleet.faults import (
     ClockJump,
     CpuLoad,

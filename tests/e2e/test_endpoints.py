@@ -18,8 +18,8 @@ import pytest
 
 from raftfleet import sandbox
 from raftfleet.errors import ExitCode
+from raftfleet.features.probes.events import ProbeEnded
 from raftfleet.journal import read_journal
-from raftfleet.journal.probe_events import ProbeEnded
 from raftfleet.testing.running_cluster import free_ports
 from tests.requirements import need
 

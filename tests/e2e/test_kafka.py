@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from raftfleet.errors import ExitCode
+from raftfleet.features.messaging.events import MessagingDescribed
 from raftfleet.journal import read_journal
-from raftfleet.journal.messaging_events import MessagingDescribed
 
 from .clean_drills import check_clean_drills
 from .conftest import REPOSITORY, only_in_soak

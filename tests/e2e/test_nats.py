@@ -14,8 +14,9 @@ import pytest
 from nats import connect
 from nats.js.errors import APIError
 
+from raftfleet.features.messaging import events as messaging_events
 from raftfleet.inventory import load_inventory
-from raftfleet.journal import messaging_events, read_journal
+from raftfleet.journal import read_journal
 from tests.published.releases import go_installed
 from tests.requirements import need
 

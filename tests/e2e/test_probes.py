@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
+from raftfleet.features.probes.events import ProbeTripped
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import DrillEnded, FaultConfirmed, FaultUndone, TaskStarted
-from raftfleet.journal.probe_events import ProbeTripped
 from tests.requirements import need
 
 from .conftest import only_in_soak, sandbox_fleet

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from raftfleet.features.messaging.events import RetentionLimited
 from raftfleet.journal import read_journal
-from raftfleet.journal.messaging_events import RetentionLimited
 
 from .clean_drills import check_clean_drills
 from .conftest import REPOSITORY, only_in_soak

@@ -83,7 +83,7 @@ def test_a_binary_that_does_not_start_is_rolled_back_and_the_upgrade_stops(
 def end_after_a_failed_start(fleet: Fleet, how: signal.Signals) -> int:
     """Signal the controller just after n2 has failed to start, and return its exit code."""
     ends = f"lambda *_: os.kill(os.getpid(), {how.value})"
-    first = f"import os, raftfleet.cluster.upgrades as u; u.Upgrades.go_back = {ends}"
+    first = f"import os, raftfleet.cluster.process.upgrades as u; u.Upgrades.go_back = {ends}"
     drill = fleet.start(*with_a_broken_program(fleet), first=first)
     output, _ = drill.communicate(timeout=180)
     assert "planted: no such option" in output

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from raftfleet.cluster.watchdogs import Watchdog, refuse_host_reset
+from raftfleet.cluster.inspection.watchdogs import Watchdog, refuse_host_reset
 from raftfleet.errors import UsageError
 from raftfleet.explore.applicability import describe_settings, exploration_limits
 from raftfleet.explore.sequences import Step

@@ -9,7 +9,7 @@ from raftfleet.explore.sequences import Step
 from raftfleet.explore.trials import _drill_of_mix
 from raftfleet.plan.dry_run import dry_run
 from raftfleet.session import shipped_drills
-from tests.session.test_messaging import ONLY_MESSAGES, session_with
+from tests.features.messaging.test_run import ONLY_MESSAGES, session_with
 
 if TYPE_CHECKING:
     from pathlib import Path

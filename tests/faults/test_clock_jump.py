@@ -91,6 +91,7 @@ class Dated:
     def __init__(self, ahead: float) -> None:
         self.ahead = ahead
         self.node, self.over_loopback = None, False
+        self.live = self
         self.cluster = SimpleNamespace(
             process=lambda _: SimpleNamespace(shell=SimpleNamespace(host="n1")),
             access=lambda _: self,

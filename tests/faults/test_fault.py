@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -48,7 +48,7 @@ class Scene:
     def acquire_lock(self) -> None:
         self.did.append("lock")
 
-    def stop(self, name: str, signal: str, grace: float, *, undo_later: bool) -> Stopped:
+    def stop(self, name: str, signal: str, grace: float, *, undo_later: bool, **_: bool) -> Stopped:
         assert undo_later
         self.did.append((name, signal, grace))
         return Stopped(name, Ending.EXITED)
@@ -58,7 +58,7 @@ class Scene:
 
 
 def of(scene: Scene) -> Control:
-    return cast("Control", scene)
+    return scene
 
 
 def test_the_quorum_is_checked_and_the_lock_acquired_before_injection() -> None:

@@ -8,18 +8,14 @@ import subprocess
 from contextlib import ExitStack
 from pathlib import Path
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, cast
 
 import pytest
 
-from raftfleet.cluster.host_shell import host_script
+from raftfleet.cluster.hosts.host_shell import host_script
 from raftfleet.errors import TaskError
 from raftfleet.faults import KillProcess
 from raftfleet.faults.host_fault import functions_of
 from raftfleet.modules.raft.kill_process import RaftKillProcess
-
-if TYPE_CHECKING:
-    from raftfleet.cluster import Control
 
 NAME = f"beside-{os.getpid()}"
 
@@ -58,7 +54,7 @@ def test_a_process_without_a_supervisor_is_rejected(
     processes: tuple[str, ...], wanted: str, message: str, hint: str
 ) -> None:
     control = SimpleNamespace(system=SimpleNamespace(name="toy", processes=processes))
-    module = RaftKillProcess(lambda: cast("Control", control))
+    module = RaftKillProcess(lambda: control)
     with pytest.raises(TaskError, match=message) as refused:
         module.check({"process": wanted})
     assert hint in (refused.value.hint or "")
@@ -66,5 +62,5 @@ def test_a_process_without_a_supervisor_is_rejected(
 
 def test_the_fault_does_not_apply_to_a_single_process_node() -> None:
     control = SimpleNamespace(system=SimpleNamespace(name="toy", processes=()))
-    missing = KillProcess(["n1"]).missing(cast("Control", control))
+    missing = KillProcess(["n1"]).missing(control)
     assert missing == "a node of toy has only one process"

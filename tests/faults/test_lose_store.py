@@ -3,15 +3,11 @@
 from __future__ import annotations
 
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, cast
 
 import pytest
 
 from raftfleet.faults import LoseStore
 from raftfleet.journal.values import Chooser, Port, Votes
-
-if TYPE_CHECKING:
-    from raftfleet.cluster import Control
 
 
 @pytest.mark.parametrize(
@@ -35,7 +31,7 @@ def test_the_fault_needs_a_separate_coordinator_with_a_known_port(
         missing_prerequisites=lambda plan: "" if plan.variables["n1"]["store"] else "no port"
     )
     control = SimpleNamespace(system=system, node=lambda name: name, host_faults=host_faults)
-    reason = LoseStore(["n1"]).missing(cast("Control", control))
+    reason = LoseStore(["n1"]).missing(control)
     assert why in reason
     assert bool(reason) is bool(why)
 
@@ -45,7 +41,7 @@ def test_a_node_is_partitioned_from_sentinels_on_other_hosts() -> None:
     ports = [Port("redis", 6379), Port("sentinel", 26379, beside=True)]
     system = SimpleNamespace(name="toy", votes=lambda _: votes, ports=lambda _: ports)
     control = SimpleNamespace(system=system, node=lambda name: name)
-    plan = LoseStore(["n1"]).plan(cast("Control", control))
+    plan = LoseStore(["n1"]).plan(control)
     assert plan.variables["n1"] == {
         "store": "",
         "ports": "6379",

@@ -7,7 +7,7 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast
 
-from raftfleet.cluster.host_shell import HostShell
+from raftfleet.cluster.hosts.host_shell import HostShell
 from raftfleet.faults import SlowLink
 from raftfleet.journal.values import Port
 from raftfleet.testing.system import toy_node

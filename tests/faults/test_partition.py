@@ -9,7 +9,7 @@ from typing import Any, cast
 
 import pytest
 
-from raftfleet.cluster.node_network import Listener, NodeNetwork
+from raftfleet.cluster.inspection.node_network import Listener, NodeNetwork
 from raftfleet.faults import Partition, SlowLink
 from raftfleet.journal.values import Chooser, NodeIdentity, Port, Votes
 from raftfleet.systems import Node

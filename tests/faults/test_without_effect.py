@@ -39,7 +39,6 @@ from tests.faults.test_clock_jump import Dated
 from tests.faults.test_partition import Links
 
 if TYPE_CHECKING:
-    from raftfleet.cluster import Control
     from raftfleet.faults import Fault
 
 FAULTS: dict[str, Fault] = {
@@ -73,6 +72,7 @@ class Idle(Scene):
         self.nodes = tuple(map(toy, (1, 2)))  # type: ignore[assignment]
         dated = Dated(0)
         folder = {"data_folders": lambda _: ("/data",)}
+        self.live = self
         self.cluster = SimpleNamespace(**vars(self.cluster), **vars(dated.cluster), **folder)
         self.system = SimpleNamespace(
             **vars(self.system),
@@ -110,7 +110,7 @@ def test_a_host_fault_without_effect_is_inconclusive(kind: str) -> None:
     scene = Idle() if isinstance(fault, LinkFault) else Idle(holds_n1="")
 
     def tasks() -> None:
-        done.append(inject_temporarily(cast("Control", scene), ["n1"], fault, 0.0, CONTEXT))
+        done.append(inject_temporarily(scene, ["n1"], fault, 0.0, CONTEXT))
 
     scene.run_drill(Declaration(id="d", expects=("starts",)), tasks)
     assert done[0].status is not Status.FAILED

@@ -14,15 +14,15 @@ import pytest
 import yaml
 
 from raftfleet.checks import judge
-from raftfleet.journal.messaging_events import DrainEnded
+from raftfleet.features.messaging.events import DrainEnded
 from raftfleet.journal.values import Role
 from raftfleet.metrics import METRICS, MetricsState, state_path
 from raftfleet.metrics.backfill import write_openmetrics
 from raftfleet.metrics.textfile import write_shared
 from raftfleet.shipped import shipped
 from raftfleet.testing.journal import Story
-from tests.checks.endpoint_story import EndpointStory
-from tests.checks.messaging_story import MessagingStory
+from tests.features.endpoints.story import EndpointStory
+from tests.features.messaging.story import MessagingStory
 from tests.grafana.dashboard import FILE, rendered
 from tests.metrics.servers import Prometheus, prometheus, promtool, running, tool, until
 from tests.metrics.test_prometheus_files import unknown, wrong_labels

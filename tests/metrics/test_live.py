@@ -16,14 +16,14 @@ from prometheus_client.parser import text_string_to_metric_families as plain
 
 from raftfleet.checks import judge
 from raftfleet.errors import UsageError
+from raftfleet.features.probes.events import ProbeEnded, ProbeStarted
 from raftfleet.journal import events as ev
-from raftfleet.journal.probe_events import ProbeEnded, ProbeStarted
 from raftfleet.journal.values import GroupStatus, NodeIdentity, Role
 from raftfleet.metrics import TABLE, Live, MetricValues, Sample, run_metrics
 from raftfleet.metrics.http_server import MetricsServer
 from raftfleet.testing.journal import Story
-from tests.checks.endpoint_story import EndpointStory
-from tests.checks.messaging_story import MessagingStory
+from tests.features.endpoints.story import EndpointStory
+from tests.features.messaging.story import MessagingStory
 from tests.metrics.servers import fetch, promtool, until
 
 if TYPE_CHECKING:

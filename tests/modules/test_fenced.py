@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.clock import SystemClock
-from raftfleet.cluster.fence import Fence
-from raftfleet.cluster.host_shell import HostShell
-from raftfleet.cluster.lock import ClusterLock
-from raftfleet.cluster.lock_holder import Holder
+from raftfleet.cluster.hosts.host_shell import HostShell
+from raftfleet.cluster.locking.fence import Fence
+from raftfleet.cluster.locking.lock import ClusterLock
+from raftfleet.cluster.locking.lock_holder import Holder
 from raftfleet.errors import TaskError
 from raftfleet.journal import Recorder
 from raftfleet.modules.ansible.files.attributes import Attributes

@@ -4,25 +4,23 @@ from __future__ import annotations
 
 import re
 from pathlib import PurePosixPath
-from typing import TYPE_CHECKING, cast
 
 import pytest
 from msgspec.structs import replace
 
 from raftfleet.drills.declaration import Declaration
+from raftfleet.drills.run import run_drill
 from raftfleet.errors import TaskError
 from raftfleet.faults import RemoveMember, Stop, inject
 from raftfleet.journal.values import Chooser, MemberState, Votes
 from raftfleet.plan.dry_run_cluster import DryRunCluster, fresh_view
+from raftfleet.plan.planned_steps import PlannedSteps
 from raftfleet.testing.journal import Story
 from raftfleet.testing.system import FakeSystem, toy_node
 
-if TYPE_CHECKING:
-    from raftfleet.cluster import Control
-
 
 def stop(cluster: DryRunCluster, name: str, signal: str = "INT") -> None:
-    inject(cast("Control", cluster), Stop(name, signal, 25.0))
+    inject(cluster, Stop(name, signal, 25.0))
 
 
 STORE = Votes(Chooser.STORE, replicas=0)
@@ -66,7 +64,7 @@ def test_a_group_moves_to_the_node_that_leads_most(cluster: DryRunCluster) -> No
 
 
 def test_the_quorum_guard_refuses_in_a_dry_run_too(cluster: DryRunCluster) -> None:
-    cluster.begin(DRILL)
+    cluster.guarded = True
     stop(cluster, "n1")
     with pytest.raises(TaskError, match="cost the quorum"):
         stop(cluster, "n2")
@@ -79,9 +77,10 @@ def test_the_quorum_guard_refuses_in_a_dry_run_too(cluster: DryRunCluster) -> No
 
 
 def test_every_step_has_a_host_action_undo_and_duration(cluster: DryRunCluster) -> None:
-    cluster.begin(DRILL)
-    stop(cluster, "n3", "TERM")
-    cluster.finish(DRILL)
+    def tasks() -> None:
+        stop(cluster, "n3", "TERM")
+
+    run_drill(PlannedSteps(DRILL, cluster), tasks)
     steps = {step.does: step for step in cluster.steps}
     stopped = steps["kill -TERM its process"]
     assert (stopped.host, stopped.worst, stopped.margin) == ("n3", 40.0, 0)
@@ -94,10 +93,12 @@ def test_every_step_has_a_host_action_undo_and_duration(cluster: DryRunCluster) 
 
 def test_a_drill_that_writes_nothing_reads_nothing_back(cluster: DryRunCluster) -> None:
     plain = Declaration(id="d", expects=("starts",), leaves="down", allow_quorum_loss=True)
-    cluster.begin(plain)
-    for name in ("n3", "n2", "n1"):
-        stop(cluster, name)
-    cluster.finish(plain)
+
+    def tasks() -> None:
+        for name in ("n3", "n2", "n1"):
+            stop(cluster, name)
+
+    run_drill(PlannedSteps(plain, cluster), tasks)
     assert not any("write" in step.does or "read" in step.does for step in cluster.steps)
     assert cluster.view.up == ()
 
@@ -105,12 +106,13 @@ def test_a_drill_that_writes_nothing_reads_nothing_back(cluster: DryRunCluster) 
 def test_a_removed_member_no_longer_counts_and_is_put_back_at_the_end(
     cluster: DryRunCluster,
 ) -> None:
-    cluster.begin(DRILL)
-    inject(cast("Control", cluster), RemoveMember("n1", None))
-    assert cluster.margin == 0
-    with pytest.raises(TaskError, match="stopping n3 would cost the quorum"):
-        stop(cluster, "n3")
-    cluster.finish(DRILL)
+    def tasks() -> None:
+        inject(cluster, RemoveMember("n1", None))
+        assert cluster.margin == 0
+        with pytest.raises(TaskError, match="stopping n3 would cost the quorum"):
+            stop(cluster, "n3")
+
+    run_drill(PlannedSteps(DRILL, cluster), tasks)
     assert cluster.state("n1") is MemberState.VOTER
     removal = next(step for step in cluster.steps if step.does.startswith("remove n1"))
     assert re.match(r"n1 is added again .*end.* interrupted", removal.undo)
@@ -118,19 +120,20 @@ def test_a_removed_member_no_longer_counts_and_is_put_back_at_the_end(
 
 
 def test_a_plan_shows_what_a_fault_waits_for(cluster: DryRunCluster) -> None:
-    cluster.begin(DRILL)
-    cluster.triggers.run_in_background(lambda: None)
-    trigger = cluster.triggers.arm("raft_kill", "rejoining", "n3", 60.0)
-    assert trigger.wait() == "n3"
-    stop(cluster, "n3", "KILL")
-    trigger.record_outcome(("n3",))
-    cluster.start(["n3"], timeout=None)
-    stop(cluster, "n2", "KILL")
-    shown = [(step.host, step.harm) for step in cluster.steps if step.harm]
-    assert shown == [("n3", "kill while rejoining"), ("n2", "kill")]
-    (waits,) = [step for step in cluster.steps if step.does == "wait until n3 is rejoining"]
-    assert waits.worst == 60.0
-    cluster.finish(DRILL)
+    def tasks() -> None:
+        cluster.triggers.run_in_background(lambda: None)
+        trigger = cluster.triggers.arm("raft_kill", "rejoining", "n3", 60.0)
+        assert trigger.wait() == "n3"
+        stop(cluster, "n3", "KILL")
+        trigger.record_outcome(("n3",))
+        cluster.start(["n3"], timeout=None)
+        stop(cluster, "n2", "KILL")
+        shown = [(step.host, step.harm) for step in cluster.steps if step.harm]
+        assert shown == [("n3", "kill while rejoining"), ("n2", "kill")]
+        (waits,) = [step for step in cluster.steps if step.does == "wait until n3 is rejoining"]
+        assert waits.worst == 60.0
+
+    run_drill(PlannedSteps(DRILL, cluster), tasks)
     assert any("no raft_wait task waited for" in step.does for step in cluster.steps)
 
 
@@ -151,7 +154,7 @@ def seen(votes: Votes, **printed: dict[str, object]) -> DryRunCluster:
     nodes = [toy_node(name, i, PurePosixPath(f"/{i}"), 7000 + i) for i, name in enumerate(NODES)]
     view = fresh_view(system, nodes)
     cluster = DryRunCluster(system, nodes, view, seen=story.recorder.cluster_state)
-    cluster.begin(DRILL)
+    cluster.guarded = True
     return cluster
 
 
@@ -187,5 +190,5 @@ def test_a_learner_does_not_count_in_a_plan() -> None:
         TaskError, match=r"would keep 1 of its 2 voters \(n1\), but a quorum needs 2"
     ):
         stop(cluster, "n2")
-    cluster.finish(DRILL)
+    cluster.heal()
     assert not [step for step in cluster.steps if "voter" in step.does], "it stays a learner"

@@ -108,7 +108,7 @@ def test_the_sandbox_reports_that_it_needs_linux(command: str, tmp_path: Path) -
 def test_a_dead_lock_holder_is_recognised_without_proc(tmp_path: Path) -> None:
     code = """
 import msgspec, subprocess
-from raftfleet.cluster.lock_holder import Holder
+from raftfleet.cluster.locking.lock_holder import Holder
 us = Holder.ourselves("run", 0)
 child = subprocess.Popen(["cat"], stdin=subprocess.PIPE)
 holder = msgspec.structs.replace(us, pid=str(child.pid))

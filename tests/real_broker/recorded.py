@@ -14,11 +14,12 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.checks import judge, judgement_json
+from raftfleet.checks import judge
 from raftfleet.errors import JournalError
 from raftfleet.journal import Journal, events, read_journal
 from raftfleet.journal.codec import encode
 from raftfleet.journal.reader import parse_journal
+from raftfleet.report.summary_json import judgement_json
 
 from .cluster import judged
 from .expectations import Expected, read_expected

@@ -16,9 +16,11 @@ import yaml
 
 from raftfleet import errors
 from raftfleet.checks import ALIASES, CHECKS, EVIDENCE, evidence
+from raftfleet.checks.finding import Counter
 from raftfleet.cli import root
 from raftfleet.drills import known_variables
 from raftfleet.drills.declaration import parse_declaration
+from raftfleet.features import provided
 from raftfleet.inventory import load_yaml
 from raftfleet.metrics import TABLE
 from raftfleet.metrics.names import LABELS
@@ -293,6 +295,7 @@ def _check_text(name: str) -> str:
 def checks() -> Iterator[str]:
     texts = {name: _check_text(name) for name in CHECKS}
     _, counters, _ = split_entries(constant_docstrings(evidence)["EVIDENCE"], "Counters")
+    counters |= {counter.name: counter.description for counter in provided("checks", Counter)}
     yield "# Checks"
     yield "A check evaluates the journal of a drill. The checks in the drill's `expects` determine the [verdict](../concepts/verdicts.md), as do those that are described as applying to every drill. A violation fails the drill, and missing evidence makes it inconclusive. A warning fails the drill only if its check is listed in `forbids`. Violations of other checks are reported as notes."
     yield "You can use a check's alias in `expects`, `forbids` and `--forbid`. Verdicts, reports, journals and metrics always use its name."

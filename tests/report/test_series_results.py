@@ -20,8 +20,8 @@ from raftfleet.report.terminal import Terminal
 from raftfleet.testing.journal import Story, with_changes
 from raftfleet.validate.record import Attempt
 from raftfleet.validate.result import attempt_result
-from tests.checks.endpoint_story import BOTH, EndpointStory
 from tests.checks.test_load import loaded, run_for
+from tests.features.endpoints.story import BOTH, EndpointStory
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -78,7 +78,7 @@ def test_a_series_reports_its_endpoints(report: Callable[[Series], str]) -> None
 def test_a_series_reports_the_warnings_of_every_endpoint(report: Callable[[Series], str]) -> None:
     judgement = judge(with_rate(990))
     warnings = tuple(
-        Finding("endpoints", Severity.WARNING, f"{name} lost writes", endpoint=name)
+        Finding("endpoints", Severity.WARNING, f"{name} lost writes", client=f"endpoint {name}")
         for name in ("a1", "a2", "a3", "a4", "a5")
     )
     drills = (replace(judgement.drills[0], findings=warnings),)

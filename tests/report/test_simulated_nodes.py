@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from raftfleet.checks import judge, judgement_json
+from raftfleet.checks import judge
 from raftfleet.journal import read_journal
 from raftfleet.journal.run_folder import write_summary
 from raftfleet.metrics.run_samples import samples
@@ -16,6 +16,7 @@ from raftfleet.report.markdown import markdown
 from raftfleet.report.page.all_runs import all_runs_page
 from raftfleet.report.page.run_page import run_page
 from raftfleet.report.run_list import run_rows, run_table
+from raftfleet.report.summary_json import judgement_json
 from raftfleet.report.verdict_screen import show_end
 from raftfleet.report.verdict_summary import summarize_verdict
 

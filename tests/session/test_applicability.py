@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.cluster.privileges import MissingPrivilege
+from raftfleet.cluster.inspection.privileges import MissingPrivilege
 from raftfleet.plan.dry_run_cluster import fresh_view
 from raftfleet.session import RunOptions, Session, Step
 from raftfleet.session.applicability import assess

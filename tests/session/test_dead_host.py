@@ -40,7 +40,7 @@ class Dead(FakeTransport):
 
 @pytest.fixture
 def project(fleet_project: Make, monkeypatch: pytest.MonkeyPatch) -> FleetProject:
-    monkeypatch.setattr("raftfleet.session.session.SILENT_HOST_TIMEOUT", 0.2, raising=False)
+    monkeypatch.setattr("raftfleet.session.cluster_access.SILENT_HOST_TIMEOUT", 0.2)
     return fleet_project({"hosts.yml": HOSTS})
 
 

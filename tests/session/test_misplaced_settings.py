@@ -9,8 +9,7 @@ import pytest
 from raftfleet.errors import ExitCode, SourceError
 from raftfleet.plan.dry_run import dry_run
 from raftfleet.session.shipped_drills import Step
-
-from .test_messaging import session_with
+from tests.features.messaging.test_run import session_with
 
 if TYPE_CHECKING:
     from pathlib import Path

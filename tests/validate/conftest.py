@@ -13,9 +13,9 @@ from msgspec.structs import replace
 
 from raftfleet.cli import run
 from raftfleet.errors import ExitCode
+from raftfleet.features.messaging.events import MessagingOmitted
+from raftfleet.features.probes.events import ProbeStarted, ProbeTripped
 from raftfleet.journal.events import ClusterDescribed, RunEnded
-from raftfleet.journal.messaging_events import MessagingOmitted
-from raftfleet.journal.probe_events import ProbeStarted, ProbeTripped
 from raftfleet.journal.values import Role
 from raftfleet.session import Session
 from raftfleet.testing.journal import Story, journal_bytes, with_changes
@@ -23,7 +23,7 @@ from raftfleet.validate.jobs import Drill, Survey
 from raftfleet.validate.objectives import accepted_failures, limits_of
 from raftfleet.validate.record import ClusterPlan, PlannedDrill
 from raftfleet.validate.worker import Failure, Finished, RunCreated
-from tests.checks.messaging_story import MessagingStory
+from tests.features.messaging.story import MessagingStory
 
 if TYPE_CHECKING:
     from collections.abc import Callable

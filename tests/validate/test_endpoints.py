@@ -6,13 +6,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.journal import endpoint_events as ev
+from raftfleet.features.endpoints import events as ev
 from raftfleet.testing.journal import Story
 from raftfleet.validate.outcomes import DrillResult
 from raftfleet.validate.record import Attempt
 from raftfleet.validate.result import attempt_result
 from raftfleet.validate.wording import remarks
-from tests.checks.endpoint_story import BOTH, EndpointStory
+from tests.features.endpoints.story import BOTH, EndpointStory
 
 if TYPE_CHECKING:
     from raftfleet.validate.outcomes import AttemptResult

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.validate.jobs import warn_of_unusable_clients
+from raftfleet.checks import judge
 
 from .conftest import journal_of
 
 if TYPE_CHECKING:
-    import pytest
-
     from .conftest import Project
 
 ONE_DRILL = ("validate", "-i", "hosts.yml", "--cluster", "east", "--drill", "crash")
@@ -31,9 +29,10 @@ def test_a_pass_without_a_clients_library_names_the_client(project: Project) -> 
     assert "1 cluster: 1 passed; message delivery not tested with bus" in project.unwrapped
 
 
-def test_a_worker_warns_of_a_client_that_it_gave_up(capsys: pytest.CaptureFixture[str]) -> None:
-    for kind in ("pass", "uninstalled", "unusable"):
-        warn_of_unusable_clients("east-crash", journal_of(kind, "east"))
-    assert capsys.readouterr().err == (
-        "warning: east-crash: message delivery was not tested with bus: it is unusable\n"
-    )
+def test_only_a_client_that_was_given_up_causes_a_warning() -> None:
+    runs = (judge(journal_of(kind, "east")) for kind in ("pass", "uninstalled", "unusable"))
+    assert [run.features.scope.warnings for run in runs] == [
+        (),
+        (),
+        ("message delivery was not tested with bus: it is unusable",),
+    ]

@@ -12,10 +12,11 @@ from typing import TYPE_CHECKING
 import click
 import pytest
 
-from raftfleet.checks import Severity, Verdict, judge, judgement_json
+from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.journal import read_journal, write_summary
 from raftfleet.report import Terminal
 from raftfleet.report.page.all_runs import all_runs_page
+from raftfleet.report.summary_json import judgement_json
 from raftfleet.validate.outcomes import AttemptResult, ClusterResult, DrillResult, Outcome, Problem
 from raftfleet.validate.runner import Progress
 from raftfleet.validate.screen import ProgressDisplay, _show_cluster

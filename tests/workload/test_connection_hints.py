@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from cryptography import x509
 
+from raftfleet.features.endpoints.workload.connection import Connection
 from raftfleet.systems.client import Client, Target
 from raftfleet.systems.drivers import load_messaging_client
 from raftfleet.workload.connection import ClientError, Connector
 from raftfleet.workload.connection_hints import ENDPOINT_SETTINGS, connection_hint
-from raftfleet.workload.endpoints.connection import Connection
 from tests.cluster.api.test_routes import certificate
 from tests.transport.sshd import free_port
 

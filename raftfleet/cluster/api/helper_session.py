@@ -17,8 +17,8 @@ from itertools import count
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.clock import HostClock
-from raftfleet.cluster.host_clocks import combined
-from raftfleet.cluster.host_shell import host_script, plain
+from raftfleet.cluster.hosts.host_clocks import combined
+from raftfleet.cluster.hosts.host_shell import host_script, plain
 from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
 from raftfleet.journal.values import Interval
 from raftfleet.systems.protocol import AccessError, UnsentError

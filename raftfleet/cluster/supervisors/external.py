@@ -66,7 +66,7 @@ class ExternalSupervisor:
 
     The node's setup is never changed. raftfleet's scripts run as the login user. Only individual
     commands run through sudo (``ansible_become``), so that a sudoers file can list them.
-    `cluster/privileges.py` checks that they are permitted. If sudo permits all commands, the scripts
+    `cluster/inspection/privileges.py` checks that they are permitted. If sudo permits all commands, the scripts
     run as root instead.
 
     Attributes:

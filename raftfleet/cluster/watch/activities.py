@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from raftfleet.clock import Clock
-    from raftfleet.cluster.logs import NodeLogs
+    from raftfleet.cluster.node_logs.logs import NodeLogs
     from raftfleet.journal import Recorder
     from raftfleet.transport.protocol import Stream
 

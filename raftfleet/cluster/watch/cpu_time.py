@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from raftfleet.clock import Clock
-    from raftfleet.cluster.host_shell import HostShell
+    from raftfleet.cluster.hosts.host_shell import HostShell
     from raftfleet.journal import Recorder
     from raftfleet.transport.protocol import Stream
 

@@ -14,10 +14,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
     from raftfleet.clock import Clock
-    from raftfleet.cluster.after_start import AfterStartSteps
     from raftfleet.cluster.api.connections import NodeAccess
-    from raftfleet.cluster.host_shell import HostShell
-    from raftfleet.cluster.logs import NodeLogs
+    from raftfleet.cluster.hosts.host_shell import HostShell
+    from raftfleet.cluster.node_logs.logs import NodeLogs
+    from raftfleet.cluster.process.after_start import AfterStartSteps
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import System
 

@@ -10,7 +10,7 @@ from shlex import join
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster import listening_services
-from raftfleet.cluster.host_shell import Reply, host_script, plain
+from raftfleet.cluster.hosts.host_shell import Reply, host_script, plain
 from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.record import Record
 from raftfleet.transport import Command, Exited

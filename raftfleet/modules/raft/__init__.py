@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.features import declarations
 from raftfleet.modules.lazy_modules import LazyModules
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
 
 __all__ = ["raft_modules"]
 
@@ -18,7 +19,6 @@ _MODULES: Final[Mapping[str, str]] = {
     "raft_clock_jump": "raft.clock_jump:RaftClockJump",
     "raft_config": "raft.config:RaftConfig",
     "raft_cpu_load": "raft.cpu_load:RaftCpuLoad",
-    "raft_deliver": "raft.messaging:RaftDeliver",
     "raft_disk": "raft.disk:RaftDisk",
     "raft_fill_disk": "raft.fill_disk:RaftFillDisk",
     "raft_gather": "raft.gather:RaftGather",
@@ -33,26 +33,24 @@ _MODULES: Final[Mapping[str, str]] = {
     "raft_pause": "raft.pause:RaftPause",
     "raft_power_off": "raft.power_off:RaftPowerOff",
     "raft_read_back": "raft.read_back:RaftReadBack",
-    "raft_replicas": "raft.messaging:RaftReplicas",
     "raft_reset_host": "raft.reset_host:RaftResetHost",
     "raft_slow_link": "raft.slow_link:RaftSlowLink",
     "raft_start": "raft.start:RaftStart",
     "raft_status": "raft.status:RaftStatus",
     "raft_stop": "raft.stop:RaftStop",
-    "raft_stop_store": "raft.stop_store:RaftStopStore",
     "raft_switchover": "raft.switchover:RaftSwitchover",
     "raft_unit": "raft.unit:RaftUnit",
-    "raft_upgrade": "raft.upgrade:RaftUpgrade",
     "raft_wait": "raft.wait:RaftWait",
     "raft_wipe": "raft.wipe:RaftWipe",
     "raft_write": "raft.write:RaftWrite",
 }
 
 
-def raft_modules(control: Callable[[], Control]) -> LazyModules:
+def raft_modules(control: Callable[[], TaskControl]) -> LazyModules:
     """Return the `raft_*` task modules by name.
 
     ``control`` returns the object through which the modules act on the cluster. It is not called
     until a module runs, so a playbook can be loaded without a cluster.
     """
-    return LazyModules(_MODULES, control)
+    of_features = (task for feature in declarations() for task in feature.tasks.items())
+    return LazyModules({**_MODULES, **dict(of_features)}, control)

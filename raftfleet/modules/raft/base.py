@@ -12,7 +12,7 @@ from raftfleet.playbook.module import Result, Status
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
     from raftfleet.playbook.module import ModuleContext
 
 __all__ = ["RaftModule"]
@@ -21,26 +21,26 @@ __all__ = ["RaftModule"]
 class RaftModule(TaskModule):
     """The base class of task modules that act on the whole cluster, by default once per task.
 
-    The constructor takes a function that returns `Control`, the object that queries the cluster and
+    The constructor takes a function that returns `TaskControl`, the object that queries the cluster and
     injects faults. The function is not called until the module runs, so a playbook can be loaded
     without a cluster.
     """
 
     once = True
 
-    def __init__(self, control: Callable[[], Control]) -> None:
+    def __init__(self, control: Callable[[], TaskControl]) -> None:
         self._control = control
 
     @property
-    def control(self) -> Control:
+    def control(self) -> TaskControl:
         """The object through which tasks query the cluster and inject faults.
 
         Raises `UsageError` if the inventory defines no cluster.
         """
         return self._control()
 
-    def checked_control(self, context: ModuleContext) -> Control:
-        """Return the `Control` object, through which a task queries the cluster and injects faults.
+    def checked_control(self, context: ModuleContext) -> TaskControl:
+        """Return the `TaskControl` object, through which a task queries the cluster and injects faults.
 
         Raise `TaskError` if the task's `become` user differs from the Unix user that the inventory
         sets for the nodes. The users must match because `raftfleet heal`, which undoes faults,
@@ -61,10 +61,10 @@ class RaftModule(TaskModule):
             )
         return control
 
-    def control_for_deployment(self, context: ModuleContext) -> Control:
+    def control_for_deployment(self, context: ModuleContext) -> TaskControl:
         """Check that this task is allowed to change the nodes' files, such as binaries or settings.
 
-        Return the `Control` object, through which the task acts on the cluster. Raise `TaskError`
+        Return the `TaskControl` object, through which the task acts on the cluster. Raise `TaskError`
         if another tool deployed a node, or if the task's `become` user differs from the Unix user
         that the inventory sets for the nodes.
         """

@@ -17,7 +17,7 @@ from .base import RaftModule
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
     from raftfleet.playbook.module import ModuleContext
     from raftfleet.systems import Node, Problem
 
@@ -41,7 +41,7 @@ class RaftCheck(RaftModule):
         return check_cluster(self.control_for_deployment(context))
 
 
-def check_cluster(control: Control) -> Result:
+def check_cluster(control: TaskControl) -> Result:
     """Validate the nodes' settings and hosts. Raise `TaskError` with all problems found."""
     control.system.check(control.nodes)
     view = control.look()
@@ -58,7 +58,7 @@ def check_cluster(control: Control) -> Result:
     return Result(values={"nodes": list(view.nodes)})
 
 
-def _host_problems(control: Control, node: Node, *, running: bool) -> Sequence[Problem]:
+def _host_problems(control: TaskControl, node: Node, *, running: bool) -> Sequence[Problem]:
     # Write permissions depend on the user, so run the check as the node's user.
     become = user_to_become(node.variables)
     deploy = needed(control.system.deploy, "deploy", control.system)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.cluster.start_script import START, start_file
+from raftfleet.cluster.process.start_script import START, start_file
 from raftfleet.modules.ansible.files.attributes import Attributes
 from raftfleet.modules.ansible.files.write_file import write_file
 from raftfleet.modules.on_host import OnHost, word
@@ -79,7 +79,7 @@ class RaftConfig(RaftModule):
             return seen if folder_exists else replace(seen, values={"dest": str(path)})
         control = self.control
         control.acquire_lock()
-        host = OnHost(context, fenced=control.cluster.process(node).shell.fenced)
+        host = OnHost(context, fenced=control.live.cluster.process(node).shell.fenced)
         host.ask(f"mkdir -p {word(str(path.parent))}", f"make {path.parent}")
         return write_file(host, content, str(path), wanted)
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from raftfleet.cluster import RaftView
-    from raftfleet.cluster.triggers import Trigger
+    from raftfleet.cluster.task_control import FaultTrigger
     from raftfleet.playbook.module import ModuleContext
 
 __all__ = ["WAITING", "FaultModule", "fault_arguments"]
@@ -141,7 +141,7 @@ class FaultModule(RaftModule):
             )
 
     def _inject_when_triggered(
-        self, trigger: Trigger, arguments: Mapping[str, Any], context: ModuleContext
+        self, trigger: FaultTrigger, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         node = trigger.wait()
         if not node:

@@ -12,7 +12,7 @@ from raftfleet.playbook.module import Argument, Result, Status
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
     from raftfleet.faults import Fault
     from raftfleet.playbook.module import ModuleContext
 
@@ -22,7 +22,7 @@ SECONDS: Final = Argument("float")
 
 
 def inject_temporarily(
-    control: Control,
+    control: TaskControl,
     nodes: Sequence[str],
     fault: Fault,
     seconds: float | None,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from raftfleet.cluster.topology import stays_in_cluster
+from raftfleet.cluster.related.topology import stays_in_cluster
 from raftfleet.errors import PrerequisiteError, TaskError
 from raftfleet.faults import injected, undo
 from raftfleet.faults.across_clusters import AcrossClusters
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from raftfleet.cluster import RaftView
-    from raftfleet.cluster.topology import Placement
+    from raftfleet.cluster.related.topology import Placement
     from raftfleet.playbook.module import ModuleContext
 
 __all__ = ["HostWideModule"]

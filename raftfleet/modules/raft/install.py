@@ -50,7 +50,7 @@ class RaftInstall(RaftModule):
             path = node.home / artifact.target
             changed |= self._send(node.name, artifact, path, context)
             files[str(path)] = artifact.digest
-            control.cluster.deployed(node.name, str(path), artifact.digest)
+            control.live.cluster.deployed(node.name, str(path), artifact.digest)
         return Result(Status.CHANGED if changed else Status.OK, values={"files": files})
 
     def _fenced(self, node: str, context: ModuleContext) -> OnHost:
@@ -60,7 +60,7 @@ class RaftInstall(RaftModule):
         """
         control = self.control
         control.acquire_lock()
-        return OnHost(context, fenced=control.cluster.process(node).shell.fenced)
+        return OnHost(context, fenced=control.live.cluster.process(node).shell.fenced)
 
     def _send(
         self, node: str, artifact: Artifact, path: PurePosixPath, context: ModuleContext

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from raftfleet.analysis.operations import PRECAUTION
 from raftfleet.cluster import select
-from raftfleet.cluster.operations import why_unsupported
+from raftfleet.cluster.membership.operations import why_unsupported
 from raftfleet.errors import TaskError
 from raftfleet.faults import injected
 from raftfleet.playbook.module import Argument

@@ -16,7 +16,7 @@ from .base import RaftModule
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
     from raftfleet.playbook.module import ModuleContext
 
 __all__ = ["RaftMember"]
@@ -90,7 +90,7 @@ class RaftMember(RaftModule):
         )
 
 
-def _check_addition(control: Control, node: str, to: MemberState, *, allow_lag: bool) -> None:
+def _check_addition(control: TaskControl, node: str, to: MemberState, *, allow_lag: bool) -> None:
     """Raise `TaskError` if adding or promoting the node is impossible or risks the quorum."""
     state = control.members.state(node)
     if control.system.rejoins_with_data:

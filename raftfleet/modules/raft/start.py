@@ -6,7 +6,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.cluster import select
-from raftfleet.cluster.stopped_by_others import (
+from raftfleet.cluster.process.stopped_by_others import (
     HOW_TO_PROCEED,
     describe_stopped_by_others,
     stopped_by_others,
@@ -20,7 +20,7 @@ from .base import RaftModule
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
     from raftfleet.playbook.module import ModuleContext
 
 __all__ = ["RaftStart"]
@@ -79,7 +79,7 @@ class RaftStart(RaftModule):
         return Result(status, values={"nodes": wanted}, acted_on=tuple(wanted))
 
     def _start(
-        self, control: Control, wanted: list[str], timeout: float | None, until: str
+        self, control: TaskControl, wanted: list[str], timeout: float | None, until: str
     ) -> None:
         if until == "ready":
             control.start(wanted, timeout=timeout)

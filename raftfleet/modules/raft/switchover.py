@@ -6,7 +6,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.cluster import select
-from raftfleet.cluster.operations import why_unsupported
+from raftfleet.cluster.membership.operations import why_unsupported
 from raftfleet.errors import TaskError
 from raftfleet.playbook.module import Argument, Result
 

@@ -46,7 +46,7 @@ class RaftUnit(RaftModule):
         del arguments
         control = self.control_for_deployment(context)
         node = control.node(context.host.name)
-        process = control.cluster.process(node.name)
+        process = control.live.cluster.process(node.name)
         unit = process.supervisor
         if not isinstance(unit, SystemdUnit):
             return Result(Status.SKIPPED, "raft_service_manager is not systemd")
@@ -61,7 +61,7 @@ class RaftUnit(RaftModule):
         changed = any(result.status is Status.CHANGED for result in seen)
         if changed and not context.check_mode:
             control.acquire_lock()
-            host = OnHost(context, fenced=control.cluster.process(node.name).shell.fenced)
+            host = OnHost(context, fenced=control.live.cluster.process(node.name).shell.fenced)
             for file in files:
                 _ensure_file(host, *file)
             host.ask("systemctl daemon-reload", "reload the systemd configuration")

@@ -14,7 +14,7 @@ from .base import RaftModule
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from raftfleet.cluster import Control
+    from raftfleet.cluster import TaskControl
     from raftfleet.playbook.module import ModuleContext
 
 __all__ = ["RaftWait"]
@@ -85,7 +85,7 @@ class RaftWait(RaftModule):
             case "failover":
                 missing = _together(control.waits.failover(node, timeout) for node in nodes)
                 missing = missing or _together(
-                    control.writes.await_writes_without(node, timeout) for node in nodes
+                    _await_clients(control, node, timeout) for node in nodes
                 )
             case "leader":
                 missing = control.waits.leaders(timeout)
@@ -102,7 +102,7 @@ class RaftWait(RaftModule):
         values = {"met": not missing, "last_seen": missing or ""}
         return Result(msg=msg, values=values, timed_out=bool(missing))
 
-    def _await_faults(self, control: Control) -> Result:
+    def _await_faults(self, control: TaskControl) -> Result:
         results: list[Result] = control.triggers.results()
         if not results:
             raise TaskError(
@@ -121,6 +121,14 @@ class RaftWait(RaftModule):
         }
         status = Status.SKIPPED if missed else Status.CHANGED
         return Result(status, str(values["last_seen"]), values, acted_on=tuple(nodes))
+
+
+def _await_clients(control: TaskControl, victim: str, timeout: float | None) -> str:
+    """Wait until all clients work without ``victim``, whose return would hide a missing failover."""
+    writes = control.writes
+    return writes.await_writes_without(victim, timeout) or writes.participants.await_recovery(
+        victim
+    )
 
 
 def _together(missing: Iterable[str | None]) -> str:

@@ -65,9 +65,8 @@ class RaftWrite(RaftModule):
             )
         if context.check_mode:
             return Result(Status.CHANGED, values={"acknowledged": 0})
-        traffic = control.writes.traffic
-        if traffic is not None and view.down and not arguments["exceed_budget"]:
-            room = traffic.budget.room
+        if view.down and not arguments["exceed_budget"]:
+            room = control.writes.remaining_budget
             if room is not None and count > room:
                 raise TaskError(
                     f"{count} writes while {', '.join(view.down)} is down would exceed `write_budget`, "

@@ -10,8 +10,7 @@ from raftfleet.journal.cluster_state import ClusterState
 from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.values import Interval
 from raftfleet.report.many_failovers import describe_dynamic, notable
-
-from .marks import Lane, Mark, in_rows
+from raftfleet.report.marks import Lane, Mark, in_rows
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -12,8 +12,7 @@ from raftfleet.analysis.processes import processes_of
 from raftfleet.analysis.rejoins import ready_at
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
-
-from .marks import Mark, in_rows
+from raftfleet.report.marks import Mark, in_rows
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -11,7 +11,7 @@ from jinja2 import Environment, FunctionLoader
 
 from raftfleet.report.text import seconds
 
-__all__ = ["render"]
+__all__ = ["render", "render_section"]
 
 
 def render(template: str, script: str | tuple[str, ...] | None, **values: object) -> str:
@@ -20,13 +20,23 @@ def render(template: str, script: str | tuple[str, ...] | None, **values: object
     The style sheet, the D3 library and the JavaScript files named by ``script`` are embedded in
     the page. A page without a script gets only the style sheet.
     """
-    environment = Environment(loader=FunctionLoader(_asset), autoescape=True)
-    environment.filters |= {"allowed": _allowed, "seconds": seconds}
-    environment.policies["json.dumps_function"] = _json
     if script is not None:
         names = (script,) if isinstance(script, str) else script
         values |= {"library": _asset("d3.min.js"), "script": "".join(map(_asset, names))}
-    return environment.get_template(template).render(style=_asset("style.css"), **values)
+    return _environment().get_template(template).render(style=_asset("style.css"), **values)
+
+
+def render_section(package: str, **values: object) -> str:
+    """Return a part of a page, rendered from the Jinja template `section.html` in a package."""
+    template = files(package).joinpath("section.html").read_text(encoding="utf-8")
+    return _environment().from_string(template).render(**values)
+
+
+def _environment() -> Environment:
+    environment = Environment(loader=FunctionLoader(_asset), autoescape=True)
+    environment.filters |= {"allowed": _allowed, "seconds": seconds}
+    environment.policies["json.dumps_function"] = _json
+    return environment
 
 
 def _asset(name: str) -> str:

@@ -9,8 +9,7 @@ from msgspec import field
 
 from raftfleet.journal.values import Interval, Role
 from raftfleet.record import Record
-
-from .marks import Mark
+from raftfleet.report.marks import Mark
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -7,17 +7,10 @@ from pathlib import PurePath
 from typing import TYPE_CHECKING, Final
 from urllib.parse import quote
 
-from raftfleet.analysis.write_paths import path_name
 from raftfleet.checks import Severity
 from raftfleet.journal import events as ev
-from raftfleet.report.latency_text import COLUMNS, phase_cells, recovery_text
+from raftfleet.report.feature_report import feature_reports
 from raftfleet.report.many_failovers import describe_dynamic
-from raftfleet.report.messaging_lines import (
-    PARTITION_COLUMNS,
-    messaging_text,
-    partition_cells,
-    worst_first,
-)
 from raftfleet.report.verdict_lines import headline, result_rows, table_cells
 from raftfleet.report.verdict_summary import summarize_verdict
 
@@ -48,14 +41,7 @@ _LEGEND: Final = (
     ("write unknown", "outcome unknown"),
     ("outage", "outage"),
 )
-_IF_DRAWN: Final = (
-    ("write skipped", "writes not sent"),
-    ("read failed", "reads failed"),
-    ("read stale", "stale reads"),
-    ("attempt ok", "probe succeeded"),
-    ("attempt failed", "probe failed"),
-    ("attempt unknown", "probe could not run"),
-)
+_IF_DRAWN: Final = (("write skipped", "writes not sent"),)
 
 
 def run_page(judgement: Judgement, journal: Journal) -> str:
@@ -64,6 +50,8 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
     drawn = timeline(judgement, journal)
     kinds = {mark.kind for lane in drawn.lanes for mark in lane.marks}
     rows = failover_rows(judgement)
+    reports = feature_reports()
+    optional = [*_IF_DRAWN, *(entry for report in reports for entry in report.legend)]
     leaders = [
         (leader_kind(position), f"{node} is leader") for position, node in enumerate(summary.nodes)
     ]
@@ -90,21 +78,8 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
         by_severity=_by_severity,
         timeline=drawn,
         moment=moment,
-        legend=[*leaders, *_LEGEND, *(entry for entry in _IF_DRAWN if entry[0] in kinds)],
-        latency=[
-            (drill.drill, path_name(path), fault)
-            for drill in judgement.drills
-            for number in range(len(drill.latency[0].faults) if drill.latency else 0)
-            for path in drill.latency
-            for fault in [path.faults[number]]
-        ],
-        latency_columns=COLUMNS,
-        phase_cells=phase_cells,
-        recovery_text=recovery_text,
-        messaging_text=messaging_text,
-        partition_columns=PARTITION_COLUMNS,
-        partition_cells=partition_cells,
-        worst_first=worst_first,
+        legend=[*leaders, *_LEGEND, *(entry for entry in optional if entry[0] in kinds)],
+        sections=[(report.section_before, report.section(judgement, moment)) for report in reports],
         failovers=rows,
         dynamic_failovers=describe_dynamic(row.failover for row in rows),
         longest=max((row.until for row in rows), default=1.0),

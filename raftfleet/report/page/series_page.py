@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.run_folder import REPORT
-from raftfleet.report.endpoint_lines import scope_of
+from raftfleet.report.scope_text import scope_text
 from raftfleet.report.series import headline, problems, spread
 from raftfleet.report.series_results import series_rows
 
@@ -36,7 +36,7 @@ def series_page(series: Series) -> str:
         name=series.name,
         verdict=str(series.judgement().verdict),
         headline=headline(series),
-        scope=scope_of(series.judgement()),
+        scope=scope_text(series.judgement().features.scope),
         results=[row for row in series_rows(series) if row.about != "measured"],
         measured=measured,
         problems=[(str(severity), text) for severity, text in problems(series)],

@@ -11,16 +11,13 @@ from raftfleet.analysis.operations import SWITCHOVER
 from raftfleet.checks import Outcome
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
+from raftfleet.report.feature_report import feature_reports
+from raftfleet.report.marks import Curve, Lane, Mark, in_rows
 from raftfleet.report.text import duration_range
 
-from .application_lanes import EndpointLanes, probe_lanes
-from .curves import Curve, curves, shaded_faults
 from .group_lanes import dynamic_lane, folded_groups, main_groups
-from .marks import Lane, Mark, in_rows
-from .messaging_lanes import messaging_lanes
 from .node_states import NodeStates
 from .roles import Roles
-from .shared_uses import shared_uses
 from .write_runs import WriteRuns
 
 if TYPE_CHECKING:
@@ -66,14 +63,13 @@ def timeline(judgement: Judgement, journal: Journal) -> Timeline:
     over = Interval(ended, math.inf)
     described = journal.of(ev.ClusterDescribed)
     nodes = [node.name for node in described[-1].nodes] if described else []
-    roles, writes, endpoints = _traffic(journal, nodes)
+    roles, writes = _traffic(journal, nodes)
     lanes = [
         *_lanes(judgement, journal, nodes, roles, writes, over),
-        *endpoints.lanes(judgement),
-        *messaging_lanes(judgement),
-        *probe_lanes(journal),
+        *(lane for report in feature_reports() for lane in report.lanes(judgement, journal)),
         *_finding_lanes(judgement, journal),
     ]
+    charts = [report.charts(judgement, zero) for report in feature_reports()]
     return Timeline(
         zero=zero,
         wall=round(wall, 3),
@@ -82,14 +78,14 @@ def timeline(judgement: Judgement, journal: Journal) -> Timeline:
         groups=roles.groups,
         main_groups=main_groups(journal, roles.groups),
         lanes=[_counted_from(zero, lane) for lane in lanes if lane.marks],
-        curves=curves(judgement, zero),
-        faults=shaded_faults(judgement, zero),
+        curves=[curve for chart in charts for curve in chart.curves],
+        faults=[fault for chart in charts for fault in chart.faults],
     )
 
 
-def _traffic(journal: Journal, nodes: list[str]) -> tuple[Roles, WriteRuns, EndpointLanes]:
+def _traffic(journal: Journal, nodes: list[str]) -> tuple[Roles, WriteRuns]:
     """Collect the nodes' roles and the client writes in one pass, because journals can be large."""
-    roles, writes, endpoints = Roles(nodes), WriteRuns(), EndpointLanes()
+    roles, writes = Roles(nodes), WriteRuns()
     for event in journal.events:
         match event:
             case ev.StatusSeen():
@@ -100,10 +96,8 @@ def _traffic(journal: Journal, nodes: list[str]) -> tuple[Roles, WriteRuns, Endp
                 roles.missed(event)
             case ev.WriteSkipped():
                 writes.skipped(event.via, event, event.reason)
-            case _:
-                endpoints.add(event)
     roles.finish()
-    return roles, writes, endpoints
+    return roles, writes
 
 
 def _lanes(
@@ -141,7 +135,9 @@ def _lanes(
         ]
         marks = [*silent, *roles.of_node(node, over), *states.of_node(node, over)]
         yield Lane("Nodes", node, marks, by_group=True)
-    wrote = [drill for drill in judgement.drills if not drill.messaging_scope.only_messages]
+    wrote = [
+        drill for drill in judgement.drills if not drill.features.scope.messaging.only_messages
+    ]
     outages = [outage for drill in wrote for outage in drill.outages]
     whole = [_outage(outage) for outage in outages if not outage.via]
     yield Lane("Writes through", "any node", whole, steps=True)
@@ -151,7 +147,6 @@ def _lanes(
 
 
 def _finding_lanes(judgement: Judgement, journal: Journal) -> Iterator[Lane]:
-    yield from shared_uses(_placed(judgement), journal)
     findings = [(finding.check == _LOGS, _finding(finding)) for finding in _placed(judgement)]
     others = [mark for of_logs, mark in findings if not of_logs]
     yield Lane("Findings", "checks", in_rows(others), steps=True)

@@ -6,20 +6,18 @@ Consecutive operations with the same outcome share one bar.
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from msgspec import field
 
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
-
-from .marks import Mark
+from raftfleet.report.marks import Mark
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-    from raftfleet.journal import events as ev
-    from raftfleet.journal.endpoint_events import EndpointWrite, EndpointWritesSkipped
+    from raftfleet.analysis.write_paths import SkippedWrites
 
 __all__ = ["Attempt", "WriteRuns", "outcome_bars"]
 
@@ -58,20 +56,29 @@ class _Run(Record):
     reasons: Counter[str] = field(default_factory=Counter)
 
 
+class _Write(Protocol):
+    @property
+    def sent(self) -> float: ...
+    @property
+    def t(self) -> float: ...
+    @property
+    def outcome(self) -> str: ...
+    @property
+    def reason(self) -> str: ...
+
+
 class WriteRuns(Record):
     """Groups a run's writes by the node or endpoint that received them, for the HTML timeline."""
 
     _writes: dict[str, list[Attempt]] = field(default_factory=dict)
 
-    def add(self, via: str, event: ev.WriteEnded | EndpointWrite) -> None:
+    def add(self, via: str, event: _Write) -> None:
         """Record a completed write that was sent to the node or endpoint ``via``."""
         late = event.outcome == "ok" and event.t - event.sent > _LATE
         write = Attempt(event.sent, event.t, "late" if late else event.outcome, event.reason)
         self._writes.setdefault(via, []).append(write)
 
-    def skipped(
-        self, via: str, event: ev.WriteSkipped | EndpointWritesSkipped, reason: str
-    ) -> None:
+    def skipped(self, via: str, event: SkippedWrites, reason: str) -> None:
         """Record scheduled writes that could not be sent to the node or endpoint ``via``."""
         write = Attempt(event.intended, event.until, "skipped", reason, event.count)
         self._writes.setdefault(via, []).append(write)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from raftfleet.inventory.marked import mark_of, plain
-from raftfleet.journal.messaging_events import RetentionLimit
+from raftfleet.journal.values import RetentionLimit
 from raftfleet.playbook.templating import Scope
 from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.systems.drivers import MESSAGING_DRIVERS

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.cluster.host_clocks import HostClocks
-from raftfleet.cluster.node_process import NodeProcess
-from raftfleet.cluster.ports import look
-from raftfleet.cluster.stop import Ending
+from raftfleet.cluster.hosts.host_clocks import HostClocks
+from raftfleet.cluster.process.node_process import NodeProcess
+from raftfleet.cluster.process.ports import look
+from raftfleet.cluster.process.stop import Ending
 from raftfleet.cluster.supervisors import MANAGER, SUPERVISORS
 from raftfleet.cluster.watch.cpu_time import CpuTimeSampler
 from raftfleet.journal.events import NodeBusy, NodeExited, NodeStarted

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.cluster.discovery import find_setup
-from raftfleet.cluster.host_clocks import HostClocks
-from raftfleet.cluster.node_process import NodeProcess
-from raftfleet.cluster.stop import Ending
+from raftfleet.cluster.hosts.host_clocks import HostClocks
+from raftfleet.cluster.inspection.discovery import find_setup
+from raftfleet.cluster.process.node_process import NodeProcess
+from raftfleet.cluster.process.stop import Ending
 from raftfleet.cluster.supervisors import supervisor_of
 from raftfleet.errors import NodeError, TaskError, UsageError
 from raftfleet.journal.events import NodeExited, NodeSignalled

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.cluster.discovery import find_setup
-from raftfleet.cluster.host_clocks import HostClocks
-from raftfleet.cluster.node_process import NodeProcess
-from raftfleet.cluster.stop import Ending
+from raftfleet.cluster.hosts.host_clocks import HostClocks
+from raftfleet.cluster.inspection.discovery import find_setup
+from raftfleet.cluster.process.node_process import NodeProcess
+from raftfleet.cluster.process.stop import Ending
 from raftfleet.errors import TaskError, UsageError
 from raftfleet.journal.events import NodeExited, NodeSignalled
 from raftfleet.testing.system import FakeSystem

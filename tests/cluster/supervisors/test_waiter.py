@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.cluster.host_shell import host_script
-from raftfleet.cluster.processes import latest_process
+from raftfleet.cluster.hosts.host_shell import host_script
+from raftfleet.cluster.process.processes import latest_process
 from raftfleet.cluster.supervisors.waiter import Waiter
 from raftfleet.errors import NodeError
 from raftfleet.transport import Command
@@ -21,8 +21,8 @@ from raftfleet.transport.shell import script
 from tests.cluster.bench import TIMEOUT, Bench, LineSystem, until
 
 if TYPE_CHECKING:
-    from raftfleet.cluster.node_process import NodeProcess
-    from raftfleet.cluster.processes import Process
+    from raftfleet.cluster.process.node_process import NodeProcess
+    from raftfleet.cluster.process.processes import Process
 
 REPOSITORY = Path(__file__).parents[2]
 PYTHON = "/usr/bin/python3"

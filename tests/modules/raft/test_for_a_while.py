@@ -15,7 +15,6 @@ from raftfleet.playbook.module import Status
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
     from raftfleet.faults import Fault
     from raftfleet.playbook.module import ModuleContext, Result
 
@@ -66,7 +65,7 @@ class Scene:
     def run(self, seconds: float | None = None, *, check: bool = False) -> Result:
         context = SimpleNamespace(check_mode=check, progress=lambda _: None)
         return inject_temporarily(
-            cast("Control", self),
+            self,
             ["n1"],
             cast("Fault", self),
             seconds,

@@ -11,17 +11,17 @@ import pytest
 from msgspec.structs import replace
 
 from raftfleet.cluster import Ending, RaftView, Stopped
-from raftfleet.cluster.other_clusters import OtherClusters
-from raftfleet.cluster.topology import Topology
+from raftfleet.cluster.related.other_clusters import OtherClusters
+from raftfleet.cluster.related.topology import Topology
 from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.journal.values import GroupStatus
 from raftfleet.modules.raft import raft_modules
 from raftfleet.playbook.module import Status
+from raftfleet.workload.participants import Participants
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import Control
     from raftfleet.playbook.module import ModuleContext, Result
     from raftfleet.systems import Node
 
@@ -45,6 +45,7 @@ class Scene:
         self.guarded = self.undoes_faults = False
         self.cluster = SimpleNamespace(start=self.restart, stop=self.stop, launch=self.launch)
         self.waits = self.writes = self.members = self
+        self.participants = Participants()
         self.nodes: tuple[Node, ...] = ()
         self.stopped: tuple[str, ...] = ("n2",)
         self.removed: tuple[str, ...] = ()
@@ -59,9 +60,10 @@ class Scene:
         self.missing = missing
         writes = SimpleNamespace(kinds=("register", "create"))
         self.system = SimpleNamespace(writes=writes, membership=None, stop_needs_quorum=False)
-        self.traffic: object = SimpleNamespace(budget=SimpleNamespace(room=100))
+        self.remaining_budget: int | None = 100
+        self.live = self
         self.acknowledged = 7
-        self.other_clusters = OtherClusters(cast("Control", self), topology=lambda: Topology(()))
+        self.other_clusters = OtherClusters(self, topology=lambda: Topology(()))
         self.host_faults = SimpleNamespace(
             nodes_with=lambda _: (), undo=lambda *_: None, check_watchdogs=lambda *_: None
         )
@@ -93,7 +95,7 @@ class Scene:
     def acquire_lock(self) -> None:
         """Succeed, as if the cluster lock were free."""
 
-    def stop(self, name: str, signal: str, grace: float, *, undo_later: bool) -> Stopped:
+    def stop(self, name: str, signal: str, grace: float, *, undo_later: bool, **_: bool) -> Stopped:
         assert undo_later is self.undoes_faults
         self.did.append((name, signal, grace))
         return Stopped(name, Ending.ALIVE if name == "n3" else Ending.EXITED)
@@ -152,7 +154,7 @@ def run(
     background: float | None = None,
     **arguments: Any,
 ) -> Result:
-    module = raft_modules(lambda: cast("Control", control))[name]
+    module = raft_modules(lambda: control)[name]
     given = {key: spec.default for key, spec in module.arguments.items()} | arguments
     context = SimpleNamespace(
         check_mode=check, progress=lambda *_: None, become=become, leave_after=background
@@ -457,7 +459,7 @@ class Electing(Scene):
         self.elections = list(elections)
         self.inconclusive_reason = ""
 
-    def stop(self, name: str, signal: str, grace: float, *, undo_later: bool) -> Stopped:
+    def stop(self, name: str, signal: str, grace: float, *, undo_later: bool, **_: bool) -> Stopped:
         super().stop(name, signal, grace, undo_later=undo_later)
         winner = self.elections.pop(0)
         leaders = {g: winner if n == name else n for g, n in self.view.leaders.items()}
@@ -503,7 +505,7 @@ def test_gather_gives_up_when_no_node_leads_all_groups() -> None:
 
 
 @pytest.mark.parametrize("check", [False, True])
-@pytest.mark.parametrize("name", sorted(raft_modules(lambda: cast("Control", Scene()))))
+@pytest.mark.parametrize("name", sorted(raft_modules(Scene)))
 def test_become_with_another_user_than_that_of_the_nodes_is_refused(name: str, check: bool) -> None:
     scene = Electing("n3", "n1")
     with pytest.raises(

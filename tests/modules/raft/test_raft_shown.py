@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import io
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 import pytest
 from msgspec.structs import replace
@@ -18,7 +18,6 @@ from tests.playbook.conftest import Stage
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from raftfleet.cluster import Control
 
 HOSTS = "raft: {hosts: {n1: {}, n2: {}, n3: {}}}\n"
 
@@ -27,7 +26,7 @@ def shown(folder: Path, control: Scene, task: str) -> str:
     """Run a task and return its console output, including the recap."""
     stage = Stage(folder)
     stage.write("hosts.yml", HOSTS)
-    for module in raft_modules(lambda: cast("Control", control)).values():
+    for module in raft_modules(lambda: control).values():
         stage.add(module)
     ran = stage.run(f"- hosts: raft\n  gather_facts: false\n  tasks:\n    - {task}\n")
     assert ran.exit_code == 0
@@ -86,7 +85,7 @@ def test_up_and_down_fail_if_their_wait_times_out(
 ) -> None:
     stage, control = Stage(tmp_path), Scene(missing=missing)  # its nodes never exit
     stage.write("hosts.yml", HOSTS)
-    for module in raft_modules(lambda: cast("Control", control)).values():
+    for module in raft_modules(lambda: control).values():
         stage.add(module)
     stage.add(ansible_modules()["debug"])
     assert stage.run(shipped("playbooks", playbook).read_text()).exit_code == code
@@ -107,7 +106,7 @@ def test_up_does_not_wait_for_a_leader_that_its_limit_rules_out(
 ) -> None:
     stage, control = Stage(tmp_path), Scene(missing="no leader")
     stage.write("hosts.yml", HOSTS)
-    for module in raft_modules(lambda: cast("Control", control)).values():
+    for module in raft_modules(lambda: control).values():
         stage.add(module)
     stage.add(ansible_modules()["debug"])
     after_start = replace(control.view, down=down, quorum=quorum)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.checks import judge
-from raftfleet.journal.probe_events import ProbeEnded, ProbeStarted
+from raftfleet.features.probes.events import ProbeEnded, ProbeStarted
 from raftfleet.report.page import run_page
 from tests.analysis.latency_stories import Workload
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from raftfleet.cluster.program_names import matching_program
+from raftfleet.cluster.inspection.program_names import matching_program
 from raftfleet.errors import AuthenticationError
 from raftfleet.journal.values import Role
 from raftfleet.systems import AccessError, system_named

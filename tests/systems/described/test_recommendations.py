@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from msgspec import structs
 
-from raftfleet.cluster.tunable_settings import tunable_settings
+from raftfleet.cluster.inspection.tunable_settings import tunable_settings
 from raftfleet.errors import SourceError
 from raftfleet.inventory import load_yaml
 from raftfleet.systems import system_named

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, cast
 
 import pytest
 
-from raftfleet.cluster.maintenance_guard import why_unsafe
+from raftfleet.cluster.membership.maintenance_guard import why_unsafe
 from raftfleet.systems import AccessError, Ack, Refused, system_named
 from raftfleet.systems.protocol import Answer
 from raftfleet.testing.recorded_access import RecordedAccess

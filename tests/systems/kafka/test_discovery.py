@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.cluster.program_names import matching_program
+from raftfleet.cluster.inspection.program_names import matching_program
 from raftfleet.errors import UsageError
 from raftfleet.systems.kafka.discovery import Discovery
 from raftfleet.systems.protocol import RunningProcess

@@ -9,9 +9,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from raftfleet.checks import judge, judgement_json
+from raftfleet.checks import judge
 from raftfleet.clock import FakeClock
 from raftfleet.journal import Recorder
+from raftfleet.report.summary_json import judgement_json
 from raftfleet.systems import read_recording
 
 if TYPE_CHECKING:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from raftfleet import redaction
+from raftfleet.features.messaging.settings import Route, Selection, select_workloads
 from raftfleet.systems.robustmq.adapter import RobustMQ
-from raftfleet.workload.messaging.settings import Route, Selection, select_workloads
 
 if TYPE_CHECKING:
     import pytest

@@ -1,0 +1,89 @@
+"""`raftfleet.drill()`: run one drill from Python, for example in a test suite."""
+
+from __future__ import annotations
+
+import io
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from raftfleet.drills.time_limits import limit
+from raftfleet.report.verdict_summary import DrillSummary, VerdictSummary, summarize_verdict
+from raftfleet.session import RunOptions, Session
+from raftfleet.session.ansible_cfg import ansible_settings
+from raftfleet.session.passwords import read_passwords
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+__all__ = ["Drilled", "drill"]
+
+
+class Drilled(DrillSummary, frozen=True):
+    """The result of `raftfleet.drill()`. ``folder`` is the directory in which the run is stored.
+
+    `str()` returns the summary that `raftfleet drill` prints at the end, for use as the message of
+    an `assert`.
+    """
+
+    folder: Path
+    glance: VerdictSummary
+
+    def __str__(self) -> str:
+        """Return the summary that `raftfleet drill` prints at the end, without colours."""
+        from raftfleet.report.terminal import Terminal  # noqa: PLC0415 - as below
+        from raftfleet.report.verdict_screen import show_verdict_screen  # noqa: PLC0415 - only for who reads
+
+        screen = io.StringIO()
+        show_verdict_screen(Terminal(screen, colour=False), self.glance, self.folder)
+        return screen.getvalue()
+
+
+def drill(
+    name: str | Path,
+    *,
+    inventory: str | Path | Sequence[str | Path] = (),
+    cluster: str | None = None,
+    runs: str | Path = "runs",
+    max_failover: float | str | None = None,
+    max_outage: float | str | None = None,
+    max_latency: float | str | None = None,
+    vault_password_file: str | Path | None = None,
+    **variables: Any,
+) -> Drilled:
+    """Run a drill against a running cluster, as `raftfleet drill NAME -i INVENTORY` does.
+
+    ``name`` is the name of a built-in drill or the path of a playbook. Additional keyword arguments
+    are extra variables as with `-e`, such as ``victim="leader"``. The drill fails if a failover
+    takes longer than ``max_failover``, an outage lasts longer than ``max_outage``, or the p99
+    latency of writes during or after a fault exceeds ``max_latency``. Limits are seconds or strings
+    such as "40s". ``cluster`` selects one of the inventory's clusters by name.
+
+    ``vault_password_file`` is a file or script that provides the ansible-vault password.
+
+    Raises `RaftfleetError` if the drill cannot start. Failures during the drill are reported in the
+    result.
+    """
+    named = [inventory] if isinstance(inventory, str | Path) else inventory
+    limits = {"max_failover": max_failover, "max_outage": max_outage, "max_latency": max_latency}
+    vault_files = [str(vault_password_file)] if vault_password_file else []
+    options = RunOptions(
+        name=Path(name).stem,
+        inventories=[Path(path) for path in named],
+        cluster=cluster,
+        runs=Path(runs),
+        extra_vars=variables,
+        limits={
+            key: limit(value, f"{key}={value}")
+            for key, value in limits.items()
+            if value is not None
+        },
+        passwords=read_passwords(ansible_settings(), vault_password_files=vault_files),
+        keep=True,
+    )
+    with Session(options) as session:
+        result = session.drill(str(name))
+    assert result.judgement is not None  # noqa: S101 - a kept run is judged
+    assert result.folder is not None  # noqa: S101 - it is kept
+    glance = summarize_verdict(result.judgement, result.journal)
+    answers = {field: getattr(glance.whole, field) for field in DrillSummary.__struct_fields__}
+    return Drilled(**answers, folder=result.folder, glance=glance)

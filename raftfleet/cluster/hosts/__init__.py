@@ -1,0 +1,1 @@
+"""Runs scripts and faults on hosts, and reads their clocks."""

@@ -1,0 +1,374 @@
+"""Injects and undoes the faults that are implemented as shell scripts on the hosts.
+
+Before a fault is injected anywhere, every target host stores an undo script and starts a dead man's
+switch. The switch runs that script if this run stops renewing the cluster lock (see
+`on_host/deadman.sh`).
+"""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from secrets import token_hex
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any, Final
+
+from msgspec import field
+
+from raftfleet.cluster.inspection.node_network import NodeNetwork, read_network
+from raftfleet.cluster.inspection.privileges import missing_privileges
+from raftfleet.cluster.inspection.sudoers import PRINT_ALL
+from raftfleet.cluster.inspection.watchdogs import Watchdogs, refuse_host_reset
+from raftfleet.cluster.process.host_resets import await_boots
+from raftfleet.errors import NodeError, RaftfleetError, try_all
+from raftfleet.journal import events as ev
+from raftfleet.journal import phrases
+from raftfleet.journal.values import Interval
+from raftfleet.record import Record
+
+from .host_clocks import SHELL_TICK
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Mapping, Sequence
+
+    from raftfleet.cluster.cluster import Cluster
+    from raftfleet.cluster.inspection.privileges import MissingPrivilege
+    from raftfleet.cluster.inspection.watchdogs import Watchdog
+
+    from .host_shell import Reply
+
+__all__ = ["FaultPlan", "HostFaults"]
+
+_TIMEOUT: Final = 20.0
+_PREPARE: Final = 2.0
+"""A fault that hosts inject simultaneously is scheduled at least this many seconds ahead."""
+_SLOWER: Final = 4
+"""For busy hosts, it is scheduled further ahead: this many times the duration of its setup."""
+_APART: Final = 0.01
+"""Maximum seconds between the first and the last host for a fault to count as simultaneous."""
+_NO_MOMENTS: Final[Mapping[str, float]] = MappingProxyType({})
+
+
+class FaultPlan(Record, frozen=True):
+    """Describes how to inject and undo one fault with shell scripts on the target hosts.
+
+    Attributes:
+        kind: The kind of fault, and the prefix of its ID.
+        shown: The name of the fault in the journal.
+        targets: The target nodes.
+        functions: A shell script that defines ``fault_check`` (prints ``missing`` and each missing
+            prerequisite), ``fault_inject``, ``fault_holds`` (tests whether the fault is in effect)
+            and ``fault_undo`` (must be idempotent).
+        variables: The shell variables for these functions, by target node.
+        peers: The nodes from which the targets are partitioned.
+        in_effect: A callback that checks from outside the hosts that the fault took effect.
+        does: The text that `--plan` prints for each target instead of ``shown``.
+        clock_ahead: The seconds by which the fault advances the targets' clocks.
+        settings: The fault's intensity parameters, for the journal.
+        unseen: A callback that returns why raftfleet would be unable to verify the fault's effect,
+            or "" if it can. It is called after the hosts' prerequisites are checked.
+        rights: The root commands that are needed on externally managed hosts, as keys of
+            `ExternalSupervisor.root_commands` and `ExternalSupervisor.fault_commands`.
+        concurrently: Whether all hosts inject the fault at the same instant, as in a power failure.
+            The script receives the planned boot-clock time in ``moment``, and prints the actual
+            time as ``cut_at``. Because such a fault kills the nodes, the script also receives the
+            variables of `NodeProcess.start_again`, and the logs are collected beforehand.
+        reboots: Whether the fault forcibly reboots the hosts.
+    """
+
+    kind: str
+    shown: str
+    targets: tuple[str, ...]
+    functions: str
+    variables: Mapping[str, Mapping[str, str]]
+    peers: tuple[str, ...] = ()
+    in_effect: Callable[[], bool] = lambda: True
+    does: Mapping[str, str] = field(default_factory=dict)
+    clock_ahead: int = 0
+    settings: Mapping[str, float] = field(default_factory=dict)
+    unseen: Callable[[], str] = lambda: ""
+    rights: tuple[str, ...] = ()
+    concurrently: bool = False
+    reboots: bool = False
+
+
+class HostFaults:
+    """Injects and undoes one run's script-based faults, such as partitions and pauses."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._recorder = cluster.recorder
+        self._missing_by_node: dict[str, tuple[MissingPrivilege, ...]] = {}
+        self._forgetting: set[str] = set()
+        self._watchdogs = Watchdogs()
+
+    def watchdog(self, node: str) -> Watchdog | None:
+        """Return the kernel watchdog device that a node has open or would open as leader, if any."""
+        return self._watchdogs.of(self._cluster.system, self._cluster.process(node).shell)
+
+    def check_watchdogs(self, fault: str, nodes: Sequence[str]) -> None:
+        """Raise `TaskError` if killing or pausing these nodes would make a watchdog reboot a host.
+
+        Nodes that set `allow_host_reset` are exempt.
+        """
+        refuse_host_reset(fault, map(self.watchdog, nodes))
+
+    @property
+    def arbitrators(self) -> int:
+        """The number of arbitrators: voting members that are not in the inventory."""
+        return self._recorder.cluster_state.votes.arbitrators or 0
+
+    def network_of(self, node: str) -> NodeNetwork:
+        """Read a node's IP addresses and listening sockets from its host."""
+        shell = self._cluster.process(node).shell
+        return read_network(shell, [port.number for port in self._cluster.system.ports(shell.node)])
+
+    def missing_prerequisites(self, plan: FaultPlan) -> str:
+        """Return why a fault cannot be injected on its target hosts, or "" if it can.
+
+        For example, a host is missing a tool or a sudo privilege.
+        """
+        problems = []
+        for node, reply in self._on_each(plan, "check").items():
+            missing = reply.all("missing")
+            if refused := [
+                privilege
+                for privilege in self._missing_privileges(node)
+                if privilege.use in plan.rights
+            ]:
+                missing = [f"the sudo privilege for a {plan.kind}: {_how_to_allow(refused)}"]
+            problems += [f"{node}: its host lacks {prerequisite}" for prerequisite in missing]
+        return "; ".join(problems) or plan.unseen()
+
+    def _missing_privileges(self, node: str) -> tuple[MissingPrivilege, ...]:
+        if node not in self._missing_by_node:
+            shell = self._cluster.process(node).shell
+            running = self._cluster.settings.as_running(node)
+            self._missing_by_node[node] = missing_privileges(
+                self._cluster.system, self._cluster.name, running, shell.transport
+            )
+        return self._missing_by_node[node]
+
+    def inject(self, plan: FaultPlan) -> bool:
+        """Store an undo script on every target host, then inject the fault.
+
+        Returns whether the fault took effect. If it did not, it is undone immediately.
+        """
+        self._cluster.remember_led(plan.targets)
+        fault = f"{plan.kind}-{token_hex(4)}"
+        self._recorder.record(
+            ev.FaultIntent(
+                fault=fault,
+                kind=plan.shown,
+                targets=plan.targets,
+                peers=plan.peers,
+                clock_ahead=plan.clock_ahead,
+                settings=dict(plan.settings),
+            )
+        )
+        injected_at: dict[str, Interval] = {}
+        replies: dict[str, Reply] = {}
+        failed = ""
+        try:
+            took = self._cluster.clock.monotonic()
+            self._on_each(plan, "arm", fault)
+            took = self._cluster.clock.monotonic() - took
+            moments = {}
+            if plan.concurrently:
+                self._cluster.collect_logs(plan.targets)
+                if not plan.reboots:
+                    self._forgetting.add(fault)
+                moments = self._moments(plan, max(_PREPARE, _SLOWER * took))
+            if plan.reboots:
+                injected_at = self._reboot(plan, fault, moments)
+            else:
+                replies = self._on_each(plan, "inject", fault, moments)
+                holds = self._on_each(plan, "holds", fault)
+                held = all("holds" in reply for reply in holds.values())
+                failed = "" if held and plan.in_effect() else phrases.EFFECT_NOT_SEEN
+                if plan.concurrently and not failed:
+                    injected_at = {
+                        node: self._injected_at(node, reply) for node, reply in replies.items()
+                    }
+            failed = failed or _too_far_apart(injected_at)
+        except RaftfleetError as error:
+            failed = error.message
+        if failed:
+            self.undo_on(fault, plan.targets)
+            self._recorder.record(ev.FaultFailed(fault=fault, reason=failed))
+            return False
+        at = _hull(injected_at.values()) if injected_at else _span(replies.values())
+        self._recorder.record(
+            ev.FaultConfirmed(
+                fault=fault, at=at, struck=injected_at, host_times=_host_times(replies)
+            )
+        )
+        if plan.reboots:
+            back = Interval(at.hi, self._cluster.clock.monotonic())
+            self._recorder.record(ev.FaultUndone(fault=fault, at=back))
+        return True
+
+    def _moments(self, plan: FaultPlan, seconds: float) -> dict[str, float]:
+        """Schedule a simultaneous fault ``seconds`` from now. Return that instant by target node.
+
+        Each value is in seconds since the node's host booted.
+        """
+        shells = {node: self._cluster.process(node).shell for node in plan.targets}
+        for shell in shells.values():
+            self._cluster.clocks.fresh(shell)
+        moment = self._cluster.clock.monotonic() + seconds
+        return {
+            node: self._cluster.clocks.to_host_time(shell, moment) for node, shell in shells.items()
+        }
+
+    def _reboot(
+        self, plan: FaultPlan, fault: str, moments: Mapping[str, float]
+    ) -> dict[str, Interval]:
+        """Reboot the target hosts forcibly, wait for them, and return when each went down."""
+        processes = [self._cluster.process(node) for node in plan.targets]
+        scheduled = {
+            node: self._cluster.clocks.to_controller_time(
+                process.shell, Interval(moment, moment)
+            ).lo
+            for process, (node, moment) in zip(processes, moments.items(), strict=True)
+        }
+        for process in processes:
+            process.host_resets = True
+        try:
+            replies = self._on_each(plan, "inject", fault, moments)
+            if not_set := [node for node, reply in replies.items() if "set" not in reply]:
+                missing = " and ".join(replies[not_set[0]].all("missing"))
+                reason = f"it now lacks {missing}" if missing else "it did not confirm the request"
+                raise NodeError(
+                    f"cannot force a reboot of the host of {not_set[0]}: {reason}",
+                    hint="a forced reboot needs root privileges, a writable /proc/sysrq-trigger, and a systemd unit that starts the node at boot",
+                )
+            return await_boots(self._cluster, scheduled)
+        finally:
+            for process in processes:
+                process.host_resets = False
+
+    def _injected_at(self, node: str, reply: Reply) -> Interval:
+        """Return when a host injected the fault, on the controller's clock."""
+        shell = self._cluster.process(node).shell
+        return self._cluster.clocks.to_controller_time(shell, Interval(*reply.pair("cut_at")))
+
+    def _on_each(
+        self, plan: FaultPlan, act: str, fault: str = "", moments: Mapping[str, float] = _NO_MOMENTS
+    ) -> dict[str, Reply]:
+        """Run `fault.sh` on all target hosts in parallel, and return its output by node.
+
+        ``act`` selects the script's action, such as ``check`` (test the prerequisites) or ``arm``
+        (store a script with which the host undoes the fault by itself). ``fault`` is the fault's ID.
+        ``moments`` maps nodes to a time of injection, so that all hosts act simultaneously.
+        """
+        lock = self._cluster.lock
+        by = lock.holder.lines() if lock else ""
+
+        def step(node: str) -> Reply:
+            shell = self._cluster.process(node).shell
+            variables: dict[str, Any] = {**plan.variables[node], "fault": fault}
+            if node in moments:
+                variables |= {"moment": f"{moments[node]:.6f}"}
+                variables |= self._cluster.process(node).start_again(by)
+            if act == "arm":
+                variables |= shell.dead_man_scripts(
+                    f"{plan.functions}\nfault_undo", by, **variables
+                )
+            ask = shell.ask if act in {"check", "holds"} else shell.change
+            return ask("fault.sh", timeout=_TIMEOUT, act=act, functions=plan.functions, **variables)
+
+        return _in_parallel(plan.targets, step)
+
+    def nodes_with(self, kind: str) -> tuple[str, ...]:
+        """Return the nodes that have an active fault of this kind."""
+        return tuple(node for intent in self._active(kind) for node in intent.targets)
+
+    def undo(self, kind: str, nodes: Sequence[str]) -> None:
+        """Undo every fault of this kind that affects any of these nodes, on all its target hosts."""
+
+        def undo(intent: ev.FaultIntent) -> None:
+            at, by = self.undo_on(intent.fault, intent.targets)
+            self._recorder.record(ev.FaultUndone(fault=intent.fault, at=at, by=by))
+            if intent.fault in self._forgetting:
+                self._cluster.remember_logs(intent.targets)
+
+        active = [
+            intent for intent in self._active(kind) if set(intent.targets).intersection(nodes)
+        ]
+        try_all(partial(undo, intent) for intent in active)
+
+    def _active(self, kind: str) -> list[ev.FaultIntent]:
+        faults = self._recorder.cluster_state.faults.values()
+        return [intent for intent in faults if intent.fault.startswith(f"{kind}-")]
+
+    def undo_on(self, fault: str, nodes: Sequence[str]) -> tuple[Interval, str]:
+        """Undo the fault with this ID on these nodes' hosts, even if another run injected it.
+
+        Returns (when it was undone, who undid it). The second value is "us" for this call, or
+        "deadman" if a host's dead man's switch was first. Raises `NodeError` if the undo fails.
+        """
+
+        def step(node: str) -> Reply:
+            shell = self._cluster.process(node).shell
+            return shell.change("fault.sh", timeout=_TIMEOUT, act="undo", fault=fault, functions="")
+
+        replies = _in_parallel(nodes, step)
+        if left := [
+            n for n, reply in replies.items() if not ("undone" in reply or "before" in reply)
+        ]:
+            raise NodeError(
+                f"the fault {fault} could not be undone on {', '.join(left)}",
+                hint="the fault may still be active. Each affected host keeps retrying by itself. To retry now, run `raftfleet heal`",
+            )
+        by_host = any("before" in reply for reply in replies.values())
+        return _span(replies.values()), "deadman" if by_host else "us"
+
+
+def _how_to_allow(refused: Sequence[MissingPrivilege]) -> str:
+    """Return advice on adding the missing sudo privileges to the sudoers file.
+
+    Sudoers lines that would grant broad access are not quoted. The advice describes their risk and
+    names the raftfleet command that prints them.
+    """
+    if not refused[0].message.startswith("sudo does not allow"):
+        return refused[0].hint
+    if grants := next(filter(None, (privilege.grants for privilege in refused)), ""):
+        return f"`{PRINT_ALL}` prints the sudoers lines. They grant {grants}"
+    return (
+        f"in /etc/sudoers.d/raftfleet: {' and '.join(privilege.sudoers for privilege in refused)}"
+    )
+
+
+def _in_parallel(nodes: Sequence[str], step: Callable[[str], Reply]) -> dict[str, Reply]:
+    with ThreadPoolExecutor(len(nodes), "fault") as pool:
+        steps = {node: pool.submit(step, node) for node in nodes}
+    return {node: future.result() for node, future in steps.items()}
+
+
+def _too_far_apart(injected_at: Mapping[str, Interval]) -> str:
+    """Return a message if a fault meant to be simultaneous hit the hosts too far apart, else ""."""
+    if not injected_at:
+        return ""
+    apart = max(at.lo for at in injected_at.values()) - min(at.hi for at in injected_at.values())
+    return f"its hosts were {apart * 1000:.0f} ms apart" if apart > _APART else ""
+
+
+def _host_times(replies: Mapping[str, Reply]) -> dict[str, Interval]:
+    """Return, by target node, when its host injected a fault, in seconds since that host booted."""
+    times = {}
+    for node, reply in replies.items():
+        if "cut_at" in reply:
+            times[node] = Interval(*reply.pair("cut_at"))
+        elif "injecting" in reply:
+            since, until = reply.pair("injecting")
+            times[node] = Interval(since, until + SHELL_TICK)
+    return times
+
+
+def _hull(spans: Collection[Interval]) -> Interval:
+    return Interval(min(span.lo for span in spans), max(span.hi for span in spans))
+
+
+def _span(replies: Collection[Reply]) -> Interval:
+    return Interval(min(reply.sent for reply in replies), max(reply.received for reply in replies))

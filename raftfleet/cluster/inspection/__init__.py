@@ -1,0 +1,1 @@
+"""Reads the settings, supervisors and privileges of nodes from their hosts."""

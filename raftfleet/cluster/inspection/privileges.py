@@ -1,0 +1,238 @@
+"""Finds the sudo privileges that drills need on externally managed nodes but that are missing.
+
+A drill that is permitted to stop a node but not to start it would leave the node down. Privileges
+are therefore checked before anything is changed.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from fnmatch import fnmatchcase
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.cluster.api.helper_session import INSTALL_PYTHON, NO_PYTHON
+from raftfleet.cluster.hosts.host_shell import HostShell, plain
+from raftfleet.cluster.node_logs.logs import parse_unreadable_log
+from raftfleet.cluster.supervisors import ExternalUnit, external_supervisor
+from raftfleet.record import Record
+from raftfleet.systems.protocol import OUTPUT
+from raftfleet.transport.passwords import SUDO_PASSWORD_VARIABLES, password_from
+from raftfleet.transport.sudo import SUDO_PASSWORD_HINT
+
+from .supervision import read_supervision
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.cluster.hosts.host_shell import Reply
+    from raftfleet.systems.protocol import Node, System
+    from raftfleet.transport.protocol import Transport
+
+__all__ = ["MissingPrivilege", "missing_privileges"]
+
+_TIMEOUT: Final = 20.0
+_COSTS: Final = {
+    "start": "start {} again",
+    "begin": "bootstrap the cluster with {} when no node runs",
+    "stop": "stop or kill {}",
+    "kill": "kill {}",
+    "pause": "pause {}",
+    "resume": "let {} continue after a pause",
+    "network": "cut or slow down the links of {}",
+    "process": "kill a single process of {}",
+    "load": "keep the host of {} busy",
+    "trace": "make the disk of {} hang or fail",
+    "hold": "fill the disk of {}",
+    "fill": "fill the disk of {}",
+    "free": "free the space on the disk of {} again",
+}
+_FILL_DISK: Final = (
+    "writing to one file in the data directory as root, which can fill its disk. With write access to that "
+    "directory, a symbolic link makes it EQUIVALENT TO ROOT"
+)
+_GRANTS: Final = {
+    "network": "full control of the host's firewall, routes and network interfaces",
+    "load": "control of the scheduling priority of every process, which can stall the host",
+    "trace": "control of every process, including those of root: EQUIVALENT TO ROOT",
+    "process": "sending any signal to every process, which can shut down the host",
+    "hold": _FILL_DISK,
+    "fill": _FILL_DISK,
+    "free": _FILL_DISK,
+}
+_ANY_ARGUMENTS: Final = (
+    "running this command as root with any arguments: treat it as EQUIVALENT TO ROOT"
+)
+_PAGE: Final = "docs/guides/privileges.md"
+_TAG: Final = re.compile(r"(?<=[A-Z]): *")
+_SPECIAL: Final = re.compile(r"[,:=\\]")
+_FILE_FIRST: Final = re.compile(r"fallocate (.*) -l \\\*")
+_COMMA: Final = re.compile(r"(?<!\\), *")
+
+
+class MissingPrivilege(Record, frozen=True):
+    """A sudo privilege or tool that a drill needs but that is missing on a host.
+
+    ``use`` is what it is needed for, such as ``start``, ``stop``, ``kill``, ``ask`` (querying the
+    node) or ``read`` (reading its log). ``sudoers`` is the sudoers line that would allow the
+    command. ``grants`` describes any broader access that this line would give.
+    """
+
+    node: str
+    use: str
+    message: str
+    hint: str
+    sudoers: str = ""
+    grants: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.node}: {self.message}"
+
+
+def missing_privileges(
+    system: System, cluster: str, node: Node, transport: Transport
+) -> tuple[MissingPrivilege, ...]:
+    """Return the sudo privileges and tools that drills need on a node's host but that are missing.
+
+    Only externally managed nodes are checked. Raises `UnreachableError` if the host does not
+    respond.
+    """
+    supervisor = external_supervisor(system, node, cluster)
+    if supervisor is None:
+        return ()
+    shell = HostShell(node, cluster, transport, supervisor=supervisor)
+    commands = {**supervisor.root_commands, **supervisor.fault_commands}
+    python = "yes" if system.asked_by_host else ""
+    # Existing sudoers files have the size before the file name. `fill_disk.sh` supports both orders.
+    size_first = _FILE_FIRST.sub(r"fallocate -l \\* \1", commands.get("fill", ""))
+    lines = [*commands.values(), *filter(None, [size_first])]
+    reply = shell.ask("rights.sh", *lines, timeout=_TIMEOUT, python=python)
+    missing = []
+    if "pythonless" in reply:
+        missing.append(MissingPrivilege(node.name, "ask", f"there is {NO_PYTHON}", INSTALL_PYTHON))
+    printed = system.logs is not None and OUTPUT in system.logs.files(node)
+    if printed and "blind" in reply and not supervisor.output_file:
+        message = (
+            f"the output of {supervisor} cannot be read: the drill would be unable to judge its log"
+        )
+        missing.append(MissingPrivilege(node.name, "read", message, supervisor.no_output))
+    missing += _closed_logs(system, node, shell)
+    if "root" in reply or not ("sudo" in reply or supervisor.only_root):
+        return tuple(missing)
+    reason, hint = _why(reply, node)
+    expanded = [reply.last(f"command.{number}") for number in range(len(commands))]
+    for number, (key, command) in enumerate(commands.items()):
+        use, further, _ = key.partition(".")
+        if further and expanded[number] in expanded[:number]:
+            continue
+        if _refused(reply, number) and (key != "fill" or _refused(reply, len(commands))):
+            words = plain(reply.last(f"command.{number}")) or " ".join(shlex.split(command))
+            message = (
+                f"{reason} `{words}`: the drill would be unable to {_COSTS[use].format(node.name)}"
+            )
+            line = _sudoers_line(reply, number, words)
+            grants = _broad_grant(use, words)
+            missing.append(MissingPrivilege(node.name, use, message, hint, line, grants))
+    if isinstance(supervisor, ExternalUnit):
+        missing += _for_dependents(system, shell, supervisor)
+    return tuple(missing)
+
+
+def _for_dependents(
+    system: System, shell: HostShell, unit: ExternalUnit
+) -> Iterator[MissingPrivilege]:
+    """Yield the missing sudo privileges for systemd units that depend on the node's unit."""
+    dependents = read_supervision(shell, system).dependents
+    if not dependents:
+        return
+    node = shell.node.name
+    needs = [
+        (
+            "stop",
+            f"systemctl start --no-block {shlex.quote(name)}",
+            f"restart {name}, which depends on {unit.name}",
+        )
+        for name in dependents
+    ]
+    needs.append(
+        ("kill", unit.hold_command, f"kill {node} without stopping {', '.join(dependents)}")
+    )
+    reply = shell.ask("rights.sh", *(command for _, command, _ in needs), timeout=_TIMEOUT)
+    reason, hint = _why(reply, shell.node)
+    for number, (use, command, cost) in enumerate(needs):
+        if _refused(reply, number):
+            words = plain(reply.last(f"command.{number}")) or command
+            line = _sudoers_line(reply, number, words)
+            message = (
+                f"{reason} `{words}`: the drill would be unable to {cost}. Add to sudoers: {line}"
+            )
+            yield MissingPrivilege(node, use, message, hint, line)
+
+
+def _closed_logs(system: System, node: Node, shell: HostShell) -> Iterator[MissingPrivilege]:
+    """Yield a missing privilege for each log file that the login user cannot read."""
+    files = [file for file in system.logs.files(node) if file != OUTPUT] if system.logs else []
+    reply = shell.ask("logs.sh", *files, timeout=_TIMEOUT, home=str(node.home)) if files else None
+    for line in dict.fromkeys(reply.all("closed")) if reply else ():
+        path, why, hint = parse_unreadable_log(plain(line))
+        text = f"its log {path} cannot be read, as {why}: the drill would be unable to judge it"
+        yield MissingPrivilege(node.name, "read", text, hint)
+
+
+def _broad_grant(use: str, command: str) -> str:
+    """Describe the risk of allowing this command in sudoers, for example that it grants root.
+
+    Returns "" if the sudoers line would allow nothing but one fixed command.
+    """
+    has_wildcard = any(character in command for character in "*?[")
+    return _GRANTS.get(use, _ANY_ARGUMENTS if has_wildcard else "")
+
+
+def _why(reply: Reply, node: Node) -> tuple[str, str]:
+    match reply.last("sudo"):
+        case "asked":
+            password = password_from(node.name, node.variables, SUDO_PASSWORD_VARIABLES)
+            alternative = (
+                "A sudo password is used only with a rule for all commands: `USER ALL=(ALL) ALL`"
+                if password
+                else password.unavailable or f"If sudo needs a password, {SUDO_PASSWORD_HINT}"
+            )
+            hint = f"{_PAGE} lists what sudo must allow without a password. {alternative}"
+            return "sudo does not allow", hint
+        case "missing":
+            return "there is no sudo for", "install sudo there, or log in as root"
+    hint = f"set ansible_become: true in the inventory; {_PAGE} lists what sudo must allow"
+    return f"{plain(reply.last('login'))} may not run", hint
+
+
+def _sudoers_line(reply: Reply, number: int, words: str) -> str:
+    program, _, arguments = words.partition(" ")  # as sudo compares them
+    path = reply.last(f"path.{number}") or f"/usr/bin/{program}"
+    login, escaped = reply.last("login"), _SPECIAL.sub(r"\\\g<0>", arguments)
+    return plain(f"{login} ALL=(root) NOPASSWD: {path} {escaped}")
+
+
+def _refused(reply: Reply, number: int) -> bool:
+    """Return whether sudo denies a command or requires a password for it."""
+    allowed = reply.last(f"allowed.{number}")
+    return not allowed or _wants_password(reply.all("rule"), allowed)
+
+
+def _wants_password(rules: Sequence[str], command: str) -> bool:
+    """Return whether the last sudoers rule that matches a command is missing NOPASSWD.
+
+    `sudo -n -l COMMAND` does not reveal this: it succeeds if any rule has NOPASSWD.
+    """
+    program, _, arguments = command.partition(" ")
+    name, wants = program.rpartition("/")[2], False
+    for rule in rules:
+        free = False
+        for part in _COMMA.split(rule.partition(") ")[2]):
+            *tags, line = _TAG.split(part)
+            for tag in tags:
+                free = {"NOPASSWD": True, "PASSWD": False}.get(tag, free)
+            path, _, given = line.replace("\\", "").partition(" ")
+            fits = path.rpartition("/")[2] == name and (not given or fnmatchcase(arguments, given))
+            if line == "ALL" or fits:
+                wants = not free
+    return wants

@@ -1,0 +1,119 @@
+"""Reads how systemd or the kubelet would react if a node stopped, crashed or hung.
+
+That covers dependent units, the start rate limit, `WatchdogSec=`, liveness probes and logind's
+`KillUserProcesses=`.
+"""
+
+from __future__ import annotations
+
+import math
+from base64 import b64decode
+from signal import SIGKILL
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.cluster.hosts.host_shell import number, plain
+from raftfleet.cluster.process.stop import signal_number
+from raftfleet.cluster.supervisors import ExternalCommands, unit_of
+from raftfleet.errors import TaskError
+from raftfleet.record import Record
+
+from .pod_setup import PodSetup
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from raftfleet.cluster.hosts.host_shell import HostShell
+    from raftfleet.cluster.supervisors import Supervisor
+    from raftfleet.systems.protocol import System
+
+__all__ = ["Supervision", "is_supervised", "logout_warning", "read_supervision"]
+
+_TIMEOUT: Final = 20.0
+
+
+class Supervision(Record, frozen=True):
+    """The systemd or kubelet settings that add side effects to a fault on a node.
+
+    Examples are dependent units that also stop, and a watchdog that kills a paused node.
+    """
+
+    machine: str = ""
+    """Identifies the systemd instance that runs the node. Nodes on one machine share it."""
+    unit: str = ""
+    stopped_by_stop: tuple[str, ...] = ()
+    """The active units that stop when raftfleet stops the node gracefully."""
+    stopped_by_kill: tuple[str, ...] = ()
+    """The active units that stop when the node crashes."""
+    dependents: tuple[str, ...] = ()
+    """All active units that depend on the node's unit."""
+    start_burst: int = 0
+    start_interval: float = 0.0
+    """systemd allows `start_burst` starts within this many seconds. 0 means no limit."""
+    killer: str = ""
+    kills_after: float = 0.0
+    """The seconds that a node can hang before its systemd watchdog or liveness probe kills it."""
+    killed_at_logout: bool = False
+    """Whether logind kills the process that would undo a fault when the SSH session ends."""
+    refusal: str = ""
+    """Why the node must not be stopped; empty if it can be."""
+    hint: str = ""
+
+    def stopped_by(self, signal: str) -> tuple[str, ...]:
+        """Return the systemd units that would also stop if the node were ended with this signal."""
+        return self.stopped_by_kill if signal_number(signal) == SIGKILL else self.stopped_by_stop
+
+    def check_stop(self, node: str) -> None:
+        """Raise `TaskError` if the node or a dependent unit could not restart after a stop."""
+        if self.refusal:
+            raise TaskError(f"{node} must not be stopped: {self.refusal}", hint=self.hint or None)
+
+
+def is_supervised(supervisor: Supervisor) -> bool:
+    """Return whether systemd, a container engine or a kubelet runs the node."""
+    known_to_us = supervisor.externally_managed and not isinstance(supervisor, ExternalCommands)
+    return known_to_us or bool(unit_of(supervisor))
+
+
+def logout_warning(nodes: Mapping[str, Supervision]) -> str:
+    """Return a warning if logind keeps hosts from undoing faults by themselves, or "" if not."""
+    names = [name for name, supervision in nodes.items() if supervision.killed_at_logout]
+    if not names:
+        return ""
+    return (
+        f"if raftfleet is killed or loses contact, a fault on {', '.join(names)} stays until you run "
+        "`raftfleet heal`, because systemd-logind kills the login user's processes at logout. "
+        "Add that user to `KillExcludeUsers=` in logind.conf, or log in as root"
+    )
+
+
+def read_supervision(shell: HostShell, system: System) -> Supervision:
+    """Read from a node's host how systemd or the kubelet would react if the node stopped or hung.
+
+    Raises `UnreachableError` if the host does not respond.
+    """
+    if shell.supervisor is None or not is_supervised(shell.supervisor):
+        return Supervision()
+    reply = shell.ask("supervision.sh", timeout=_TIMEOUT)
+    dependents, bound = (tuple(map(plain, reply.all(key))) for key in ("dependent", "bound"))
+    killer, kills_after = "", number(reply.last("watchdog"))
+    if 0 < kills_after < math.inf:
+        killer = f"systemd (WatchdogSec={kills_after:g})"
+        kills_after /= 2  # services send their keep-alive at half of the timeout
+    elif manifest := b64decode(reply.last("manifest")).decode("utf-8", "replace"):
+        programs = system.discovery.programs if system.discovery else ()
+        killer, kills_after = PodSetup.of(manifest, programs, shell.node.name).liveness_probe
+    return Supervision(
+        machine=reply.last("machine"),
+        unit=plain(reply.last("unit")),
+        # raftfleet signals the process of its own unit, which systemd treats like a crash.
+        stopped_by_stop=dependents if shell.supervisor.externally_managed else bound,
+        stopped_by_kill=bound,
+        dependents=dependents,
+        start_burst=int(number(reply.last("burst"))),
+        start_interval=number(reply.last("interval")),
+        killer=killer,
+        kills_after=kills_after if killer else 0.0,
+        killed_at_logout="killed_at_logout" in reply,
+        refusal=plain(reply.last("refused")),
+        hint=plain(reply.last("hint")),
+    )

@@ -1,0 +1,432 @@
+"""The cluster lock, which lets only one controller (raftfleet process) change a cluster at a time.
+
+The lock is a lease that a majority of the hosts must grant. It expires ``ttl`` seconds after its
+last renewal. Each host stores the holder's token and two deadlines on its own boot clock,
+in the fields ``holds`` and ``acts``:
+
+* Until the deadline ``holds``, the host grants the lock to no other controller.
+* Until the deadline ``acts``, the host accepts commands from the holder.
+
+The controller moves ``acts`` only after a majority has granted a renewal. It sets ``acts`` to
+``ttl`` after a clock reading taken *before* that renewal. A majority therefore holds the lock until
+``acts``, and a host can accept commands without contacting the other hosts. Every host rejects a
+controller that was suspended until its lock expired.
+
+The hosts' clocks can differ, but must run at about the same rate. Each new holder gets a higher
+epoch number, which lets a host reject delayed requests from an earlier holder.
+"""
+
+from __future__ import annotations
+
+import logging
+import random
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from raftfleet.clock import Deadline
+from raftfleet.cluster.hosts.host_shell import number
+from raftfleet.errors import LockHeldError, RaftfleetError, TaskError, UnreachableError
+from raftfleet.journal import events as ev
+from raftfleet.journal import phrases
+from raftfleet.journal.values import majority
+
+from .lock_holder import Holder, LockStatus
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from raftfleet.clock import Clock
+    from raftfleet.cluster.hosts.host_shell import HostShell, Reply
+    from raftfleet.journal import Recorder
+
+    from .fence import Fence
+
+__all__ = ["TTL", "ClusterLock", "LockHosts", "lock_held_error"]
+
+_log = logging.getLogger(__name__)
+
+
+TTL = 30.0
+"""Seconds until an unrenewed lock expires. It tolerates several failed renewals on a busy host."""
+
+_RENEWALS = 6
+"""The number of renewals per ``ttl``."""
+
+_DRIFT = 1 / 30
+"""The fraction of the ``ttl`` that is reserved for clock drift and rounding."""
+
+_ACQUIRE_TIMEOUT = 5.0
+_JITTER = (0.02, 0.3)
+_RELEASE_TIMEOUT = 2.0
+_RELEASE_POLL = (0.01, 0.06)
+
+
+class ClusterLock:
+    """Acquires, renews and releases the lock that admits only one run at a time to a cluster.
+
+    ``shells`` runs commands on each node's host. ``ttl`` is the lock's lifetime in seconds.
+    Acquiring and releasing are not thread-safe.
+    """
+
+    def __init__(
+        self,
+        shells: Sequence[HostShell],
+        fence: Fence,
+        holder: Holder,
+        recorder: Recorder,
+        clock: Clock,
+        *,
+        ttl: float = TTL,
+    ) -> None:
+        self._hosts = LockHosts(shells, fence)
+        self._fence = fence
+        self._holder = holder
+        self._recorder = recorder
+        self._clock = clock
+        self._ttl = ttl
+        self._read: dict[str, int] = {}  # each host's clock as last read
+        self._proven: dict[str, int] = {}  # its reading before the last successful round
+        self._not_ready: set[str] = set()  # hosts that respond but still reject commands
+        self._granted = 0.0
+        self._epoch = 0
+        self._previous_lock = ""
+        self._wakeup = threading.Condition()
+        self._ending = False
+        self._renewer: threading.Thread | None = None
+
+    @property
+    def holder(self) -> Holder:
+        """The identity under which this controller holds the cluster lock."""
+        return self._holder
+
+    @property
+    def ttl(self) -> float:
+        """Seconds until the lock expires without renewal."""
+        return self._ttl
+
+    @property
+    def held(self) -> bool:
+        """Whether this run has acquired the cluster lock and not yet released it.
+
+        The value stays true if the lock expires in between.
+        """
+        return self._renewer is not None
+
+    def look(self) -> dict[str, LockStatus | RaftfleetError]:
+        """Return the state of the cluster lock on each host, or the error from querying that host."""
+        return self._hosts.look()
+
+    # --- taking ------------------------------------------------------------------------------
+
+    def acquire(
+        self, *, timeout: float = _ACQUIRE_TIMEOUT, stop: threading.Event | None = None
+    ) -> str:
+        """Acquire the cluster lock, and keep renewing it in the background.
+
+        Nothing happens if this run already holds the lock. Another run's lock is taken over if it
+        has expired, or if that run was on this machine and has died. Returns a description of that
+        run's lock, or "" if there was none.
+
+        Raises `LockHeldError` if no majority of the hosts grants the lock within ``timeout``
+        seconds, and `UnreachableError` if too few hosts respond.
+        """
+        if self.held:
+            return ""
+        deadline = Deadline.after(timeout, self._clock)
+        while (refusal := self._try_to_acquire()) is not None:
+            if deadline.passed or (stop is not None and stop.is_set()):
+                raise refusal
+            wakeup = threading.Condition()
+            with wakeup:  # jitter keeps two controllers from colliding again
+                self._clock.wait(wakeup, min(random.uniform(*_JITTER), deadline.left))  # noqa: S311
+        self._fence.open()
+        self._ending = False
+        self._renewer = threading.Thread(
+            target=self._renew_until_released, name="lock", daemon=True
+        )
+        self._renewer.start()
+        return self._previous_lock
+
+    def _try_to_acquire(self) -> RaftfleetError | None:
+        """Try once to acquire the lock. On failure, release it everywhere and return the error."""
+        seen = self._hosts.look()
+        statuses = {host: status for host, status in seen.items() if isinstance(status, LockStatus)}
+        if len(statuses) < self._hosts.majority:
+            return self._hosts.silent(seen)
+        dead = {s.token for s in statuses.values() if s.held and s.holder.is_dead(self._holder)}
+        replaceable = {*dead, self._fence.token}  # our token remains if a release was lost
+        others = [s for s in statuses.values() if s.held and s.token not in replaceable]
+        if len(self._hosts) - len(others) < self._hosts.majority:
+            return lock_held_error(others)
+        self._read = {host: status.now for host, status in statuses.items()}
+        self._epoch = 1 + max(status.epoch for status in statuses.values())
+        refusal = self._take(statuses, dead)
+        if refusal is None and self._renew() < self._hosts.majority:
+            refusal = LockHeldError(
+                f"cannot acquire the cluster lock: it needs {self._hosts.majority} of the {len(self._hosts)} hosts, "
+                "but too many hosts stopped responding or lost the lock while it was being acquired",
+                hint="check with `raftfleet ping` that the hosts are reachable, then try again",
+            )
+        if refusal is not None:
+            self._release_hosts()
+            return refusal
+        self._wait_for_all_hosts()
+        before = next(
+            (s for s in statuses.values() if s.is_left_from(self._fence.token, dead)), None
+        )
+        self._previous_lock = before.describe(dead=before.token in dead) if before else ""
+        self._recorder.record(
+            ev.LockAcquired(
+                epoch=self._epoch,
+                hosts=tuple(self._read),
+                life=self._ttl,
+                after=self._previous_lock,
+            )
+        )
+        return None
+
+    def _wait_for_all_hosts(self) -> None:
+        """Wait briefly until every responsive host has granted the lock, not only a majority.
+
+        A controller that lost the race for the lock may still have to release it on some hosts.
+        """
+        deadline, wakeup = Deadline.after(_RELEASE_TIMEOUT, self._clock), threading.Condition()
+        while self._not_ready and not deadline.passed:
+            with wakeup:
+                self._clock.wait(wakeup, min(random.uniform(*_RELEASE_POLL), deadline.left))  # noqa: S311
+            self._renew()
+
+    def _take(self, statuses: Mapping[str, LockStatus], dead: set[str]) -> RaftfleetError | None:
+        began = self._clock.boottime()
+        replies = self._hosts.ask(lambda host: self._take_variables(statuses.get(host), dead))
+        if self._grant(began, replies) >= self._hosts.majority:
+            return None
+        seen = [LockStatus.of(r) for r in replies.values() if not isinstance(r, RaftfleetError)]
+        if held := [s for s in seen if s.held and s.token != self._fence.token]:
+            return lock_held_error(held)
+        if busy := [
+            host
+            for host, r in replies.items()
+            if not isinstance(r, RaftfleetError) and LockStatus.of(r).refusal == "acting"
+        ]:
+            return LockHeldError(
+                f"cannot acquire the cluster lock: a command of the previous run is still running on {', '.join(busy)}",
+                hint="the lock becomes free when that command ends, such as the start or stop of a node. Try again in a moment",
+            )
+        if any(s.refusal == "rebooted" for s in seen):
+            return LockHeldError(
+                f"cannot acquire the cluster lock yet: hosts were rebooted less than {self._ttl:g} s ago",
+                hint="a lock that another run took before the reboot may not have expired yet; try again in a moment",
+            )
+        return LockHeldError(
+            "another controller is taking the cluster lock right now",
+            hint="only one raftfleet run at a time can change a cluster. Try again when that run has ended",
+        )
+
+    def _take_variables(self, seen: LockStatus | None, dead: set[str]) -> Mapping[str, str | float]:
+        over = seen.token if seen and seen.token in dead else ""
+        return {
+            "act": "take",
+            "epoch": self._epoch,
+            "ttl": _ticks(self._ttl),
+            "holder": self._holder.lines(),
+            "over": over,
+        }
+
+    # --- renewing ----------------------------------------------------------------------------
+
+    def _renew(self) -> int:
+        start = self._clock.boottime()
+        limit = _ticks(self._ttl * (1 - _DRIFT))
+        acts = {host: read + limit for host, read in self._proven.items()}
+
+        def variables_for(host: str) -> Mapping[str, str | float]:
+            if host not in self._read:
+                return self._take_variables(None, set())
+            given = {"epoch": self._epoch, "ttl": _ticks(self._ttl)}
+            return {"act": "renew", "acts": acts.get(host, 0), **given}
+
+        replies = self._hosts.ask(variables_for)
+        held = self._grant(start, replies)
+        self._not_ready = {
+            host
+            for host, reply in replies.items()
+            if not isinstance(reply, RaftfleetError) and not ("renewed" in reply and host in acts)
+        }
+        return held
+
+    def _grant(self, start: float, replies: Mapping[str, Reply | RaftfleetError]) -> int:
+        """Update the lock's state from the hosts' replies, and return how many hosts granted it.
+
+        The requests to acquire or renew the lock were sent at the time ``start``.
+        """
+        granted = {
+            host: int(reply.last("now"))
+            for host, reply in replies.items()
+            if not isinstance(reply, RaftfleetError) and ("taken" in reply or "renewed" in reply)
+        }
+        for host, reply in replies.items():
+            if isinstance(reply, RaftfleetError):
+                continue
+            self._fence.roots[host] = reply.last("root")
+            # A competing controller may have left a higher epoch on a host.
+            self._epoch = max(self._epoch, int(number(reply.last("epoch", "0"))))
+            if reply.last("refused", "busy").partition(" ")[0] != "busy":
+                self._read.pop(host, None)  # acquire it again if it is free
+                self._proven.pop(host, None)
+        if len(granted) >= self._hosts.majority:
+            self._proven = dict(self._read)
+            self._granted = start
+        self._read |= granted
+        return len(granted)
+
+    def _renew_until_released(self) -> None:
+        while True:
+            with self._wakeup:
+                if not self._ending:
+                    self._clock.wait(self._wakeup, self._ttl / _RENEWALS)
+                if self._ending:
+                    return
+            before = self._granted
+            held = self._renew()
+            late = self._clock.boottime() - before
+            if held < self._hosts.majority and (late > self._ttl or self._cannot_renew()):
+                self._record_loss(held, late)
+                return
+            if held >= self._hosts.majority and late > self._ttl / 2:
+                self._record(ev.LockRenewedLate(seconds=late))
+
+    def _cannot_renew(self) -> bool:
+        """Return whether this run no longer holds the cluster lock on a majority of the hosts."""
+        return len(self._read) < self._hosts.majority
+
+    def _record_loss(self, held: int, late: float) -> None:
+        reason = (
+            f"{phrases.LOCK_LOST}: {held} of {len(self._hosts)} hosts still hold it for this run, "
+            f"{late:.1f} s after the last renewal"
+        )
+        self._fence.close(reason)
+        self._record(ev.LockLost(reason=reason))
+
+    def regain(self, *, timeout: float) -> None:
+        """Restore the cluster lock on rebooted hosts, and wait until they accept commands again.
+
+        If the lock was lost because a majority of the hosts rebooted, it is acquired again.
+        """
+        deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
+        began = self._clock.boottime()
+        while self._renewer is not None and not deadline.passed:
+            if not self._renewer.is_alive():
+                self.release()
+                self.acquire(timeout=deadline.left)
+                return
+            if self._granted > began and not self._not_ready:
+                return
+            with wakeup:
+                self._clock.wait(wakeup, min(_JITTER[1], deadline.left))
+
+    # --- releasing ---------------------------------------------------------------------------
+
+    def release(self) -> None:
+        """Release the cluster lock if it is held. On unreachable hosts, it is left to expire."""
+        if self._renewer is None:
+            return
+        with self._wakeup:
+            self._ending = True
+            self._wakeup.notify_all()
+        self._renewer.join()
+        self._renewer = None
+        self._fence.close("the cluster lock has been released")
+        self._release_hosts()
+        self._record(ev.LockReleased(epoch=self._epoch))
+
+    def _record(self, event: ev.Event) -> None:
+        """Write an event to the journal. Ignore a full disk, so that the lock is still released."""
+        with suppress(RaftfleetError):
+            self._recorder.record(event)
+
+    def _release_hosts(self) -> None:
+        self._hosts.ask(lambda _: {"act": "release"})
+        self._read, self._proven = {}, {}
+
+
+def _ticks(seconds: float) -> int:
+    return round(seconds * 100)
+
+
+_TIMEOUT = 5.0
+
+
+class LockHosts:
+    """The hosts that store the cluster lock.
+
+    Nodes that run on the same machine as the same user count as one host.
+    """
+
+    def __init__(self, shells: Sequence[HostShell], fence: Fence) -> None:
+        once = {(shell.node.identity.machine, shell.become): shell for shell in reversed(shells)}
+        self._shells: dict[str, HostShell] = {p.host: p for p in reversed(list(once.values()))}
+        self._fence = fence
+
+    def __len__(self) -> int:
+        return len(self._shells)
+
+    @property
+    def majority(self) -> int:
+        """The number of hosts that have to grant the lock."""
+        return majority(len(self))
+
+    def look(self) -> dict[str, LockStatus | RaftfleetError]:
+        """Return the state of the cluster lock on each host, or the error from querying that host."""
+        return {
+            host: reply if isinstance(reply, RaftfleetError) else LockStatus.of(reply)
+            for host, reply in self.ask(lambda _: {"act": "look"}).items()
+        }
+
+    def ask(
+        self, variables_for: Callable[[str], Mapping[str, str | float]]
+    ) -> dict[str, Reply | RaftfleetError]:
+        """Send a cluster lock request to all hosts, and return each host's reply or error.
+
+        ``variables_for`` takes a host's name and returns the shell variables for that host.
+        """
+
+        def run_on(host: str) -> Reply | RaftfleetError:
+            variables = {"token": self._fence.token, **variables_for(host)}
+            try:
+                return self._shells[host].ask("lock.sh", timeout=_TIMEOUT, stdin=b"", **variables)
+            except RaftfleetError as error:
+                _log.debug("a request for the cluster lock failed: %s", error.message)
+                return error
+
+        with ThreadPoolExecutor(len(self), "lock") as pool:
+            return dict(zip(self._shells, pool.map(run_on, self._shells), strict=True))
+
+    def silent(self, seen: Mapping[str, LockStatus | RaftfleetError]) -> RaftfleetError:
+        """Build the error to raise when too few hosts respond to acquire the cluster lock.
+
+        ``seen`` maps each host to its lock status, or to the error from querying it.
+        """
+        errors = [result for result in seen.values() if isinstance(result, RaftfleetError)]
+        kind = UnreachableError if isinstance(errors[0], UnreachableError) else TaskError
+        return kind(
+            f"cannot acquire the cluster lock, which needs a majority of the hosts: {len(errors)} of {len(self)} hosts did not answer: "
+            f"{errors[0].message}",
+            hint=errors[0].hint,
+        )
+
+
+def lock_held_error(others: Sequence[LockStatus]) -> LockHeldError:
+    """Return the error that names the other controller that holds the cluster lock.
+
+    If the hosts disagree, the most frequently reported holder is named.
+    """
+    tokens = [other.token for other in others]
+    status = max(others, key=lambda other: tokens.count(other.token))
+    return LockHeldError(
+        f"another controller holds the cluster lock: {status.describe()}",
+        hint=f"wait until that raftfleet run has finished. If it has crashed, its lock expires within {status.left:.0f} s. "
+        "In that case, undo its faults with: raftfleet heal -i INVENTORY",
+    )

@@ -1,0 +1,123 @@
+"""Value classes that describe which run holds the cluster lock, as stored on each host."""
+
+from __future__ import annotations
+
+import getpass
+import os
+import socket
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Self
+
+from raftfleet.cluster.hosts.host_shell import number, plain
+from raftfleet.portability import pid_namespace, process_start
+from raftfleet.record import Record
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from raftfleet.cluster.hosts.host_shell import Reply
+
+__all__ = ["Holder", "LockStatus"]
+
+
+class Holder(Record, frozen=True):
+    """Identifies a controller process and its run, as the holder of the cluster lock.
+
+    ``system`` identifies the machine's boot and PID namespace, without which a PID is not unique.
+    ``start`` distinguishes the process from a later one with the same PID. ``since`` is a Unix
+    time, for display only.
+    """
+
+    user: str = "somebody"
+    machine: str = "somewhere"
+    system: str = ""
+    pid: str = ""
+    start: str = ""
+    run: str = ""
+    since: str = ""
+
+    @classmethod
+    def ourselves(cls, run: str, wall: float) -> Self:
+        """Return the identity under which the current controller process holds the cluster lock."""
+        try:
+            user = getpass.getuser()
+        except (KeyError, OSError):
+            user = str(os.getuid())
+        return cls(
+            user=user,
+            machine=socket.gethostname(),
+            system=pid_namespace(),
+            pid=str(os.getpid()),
+            start=process_start(os.getpid()),
+            run=run,
+            since=f"{wall:.0f}",
+        )
+
+    def lines(self) -> str:
+        """Serialize the lock holder's identity as `KEY VALUE` lines, to be stored on a host."""
+        fields = ((f, " ".join(str(getattr(self, f)).split())) for f in self.__struct_fields__)
+        return "\n".join(f"{name} {text or '-'}" for name, text in fields)
+
+    def is_dead(self, us: Holder) -> bool:
+        """Return whether the lock holder's process has certainly ended.
+
+        ``us`` is the current controller. Only processes on its machine can be checked, so a holder
+        on another machine counts as alive.
+        """
+        if not self.system or self.system != us.system or not self.pid.isdecimal():
+            return False
+        return process_start(int(self.pid)) != self.start
+
+    def __str__(self) -> str:
+        return f"{self.user}@{self.machine} (pid {self.pid}), {self.run}"
+
+
+class LockStatus(Record, frozen=True):
+    """The state of the cluster lock on one host.
+
+    ``token`` identifies the holder, and is empty if the lock is free. ``left`` is the seconds until
+    the lock expires. ``now`` is the host's uptime in hundredths of a second. ``epoch`` is a counter
+    that increases with each new holder.
+    """
+
+    holder: Holder
+    token: str
+    held: bool
+    left: float
+    epoch: int
+    now: int
+    refusal: str = ""
+
+    @classmethod
+    def of(cls, reply: Reply) -> Self:
+        """Parse a host's reply about the lock. Terminal control codes in it are removed."""
+        fields = {f: plain(reply.last(f"lock.{f}")) for f in Holder.__struct_fields__}
+        return cls(
+            holder=Holder(**fields),
+            token=reply.last("lock.token"),
+            held=reply.last("lock.state") == "held",
+            left=max(0.0, number(reply.last("lock.left", "0")) / 100),
+            epoch=int(number(reply.last("epoch", "0"))),
+            now=int(number(reply.last("now", "0"))),
+            refusal=reply.last("refused").partition(" ")[0],
+        )
+
+    def is_left_from(self, us: str, dead: Collection[str]) -> bool:
+        """Whether this host's lock belongs to another run that has died or let it expire.
+
+        ``us`` is this run's lock token. ``dead`` holds the tokens of runs known to have died.
+        """
+        return self.token not in {"", us} and (not self.held or self.token in dead)
+
+    def describe(self, *, dead: bool = False) -> str:
+        """Describe which run holds the cluster lock, since when, and when the lock expires."""
+        when = f"expires in {self.left:.0f} s unless renewed" if self.held else "expired"
+        when = "whose process is dead" if dead else when
+        since = _clock_time(self.holder.since)
+        return f"{self.holder}{since}, {when}"
+
+
+def _clock_time(since: str) -> str:
+    if not since.isdecimal():
+        return ""
+    return f", since {datetime.fromtimestamp(int(since), UTC):%Y-%m-%d %H:%M:%S} UTC"

@@ -1,0 +1,1 @@
+"""Changes who votes and who is leader, and guards the quorum."""

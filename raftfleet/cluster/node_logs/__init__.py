@@ -1,0 +1,1 @@
+"""Collects the logs of nodes."""

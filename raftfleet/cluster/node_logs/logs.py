@@ -1,0 +1,551 @@
+"""Collects the lines that were added to the nodes' logs since the last collection.
+
+A file is identified by its inode, so a rotated log is read to its end under its new name. If a file
+cannot be read, or exceeds the limits on size and time, the journal records that lines are missing.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import nullcontext
+from datetime import UTC, timedelta, timezone
+from functools import lru_cache
+from pathlib import PurePosixPath
+from typing import TYPE_CHECKING, TypeAlias
+
+from raftfleet.clock import Deadline, SystemClock
+from raftfleet.cluster.process.node_process import CONSOLE
+from raftfleet.cluster.supervisors.external import ExternalSupervisor
+from raftfleet.errors import RaftfleetError, TaskError
+from raftfleet.journal import events as ev
+from raftfleet.journal.values import Interval
+from raftfleet.record import Record
+from raftfleet.redaction import mask_concealed
+from raftfleet.systems.log_tally import Line, tally
+from raftfleet.systems.protocol import OUTPUT
+from raftfleet.workload.verification import format_size
+
+from .log_download import Excerpt, download_file, download_output, parse_within, shares, time_limit
+from .log_settings import log_rules, max_log_size
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.cluster.hosts.host_clocks import HostClocks
+    from raftfleet.cluster.hosts.host_shell import HostShell, Reply
+    from raftfleet.cluster.supervisors.external import OutputLine
+    from raftfleet.journal import Recorder
+    from raftfleet.journal.values import NodeIdentity
+    from raftfleet.systems.protocol import System
+    from raftfleet.transport.protocol import Stream
+
+    LogLine: TypeAlias = tuple[float, str, str, str]
+
+__all__ = ["NodeLogs", "parse_unreadable_log"]
+
+_TIMEOUT = 10.0
+_LARGE = 1_000_000
+"""The bytes of new log lines above which the terminal shows that they are being collected."""
+_CONTROL = re.compile(rb"\x1b\[[0-9;:]*[A-Za-z]")
+_LONGEST_MESSAGE = 2000
+_HEAD = 256
+_LATEST = 65536
+_LATEST_OUTPUT = 1_000_000  # a supervisor adds metadata to each line
+_LATEST_SECONDS = 86400
+
+
+class _File(Record, frozen=True):
+    """A log file on the host. ``path`` is absolute or relative to the node's home directory.
+
+    ``head`` is a checksum of its first 256 bytes, or "-" if unknown.
+    """
+
+    inode: int
+    size: int
+    head: str
+    path: str
+
+    def begins_as(self, before: _File) -> bool:
+        """Whether this log file starts with the same bytes as in the earlier listing ``before``.
+
+        Different bytes mean that the file was truncated and rewritten. The result is True if the
+        checksums cannot be compared.
+        """
+        return "-" in {self.head, before.head} or before.size < _HEAD or self.head == before.head
+
+
+class _Listing(Record, frozen=True):
+    files: tuple[_File, ...]
+    beside: dict[int, _File]
+    unreadable: tuple[str, ...]
+    closed: tuple[str, ...]
+    unmatched: tuple[str, ...]
+    disk_full: bool
+    zone: timezone
+
+    @classmethod
+    def of(cls, reply: Reply) -> _Listing:
+        files = {file.inode: file for file in map(_file, reply.all("file"))}
+        beside = {file.inode: file for file in map(_file, reply.all("beside"))}
+        unmatched = tuple(reply.all("no")) + tuple(reply.all("no_home"))
+        return cls(
+            tuple(files.values()),
+            beside,
+            tuple(reply.all("unreadable")),
+            tuple(dict.fromkeys(reply.all("closed"))),
+            unmatched,
+            "full" in reply,
+            _zone(reply.last("zone", "")),
+        )
+
+    def not_read(self) -> Iterator[tuple[str, str]]:
+        """Yield each log path that cannot be read on the host, with the reason."""
+        yield from ((pattern, "no such file on the host") for pattern in self.unmatched)
+        yield from ((path, "not a readable file") for path in self.unreadable)
+        for line in self.closed:
+            path, why, hint = parse_unreadable_log(line)
+            yield path, f"{why}: {hint}"
+
+
+def _file(line: str) -> _File:
+    inode, size, head, path = line.split(" ", 3)
+    return _File(int(inode), int(size), head, path)
+
+
+def _zone(offset: str) -> timezone:
+    """Parse a UTC offset from `date +%z`, such as +0530. Return UTC if it is invalid."""
+    match = re.fullmatch(r"([+-])(\d\d)(\d\d)", offset)
+    if not match:
+        return UTC
+    ahead = timedelta(hours=int(match[2]), minutes=int(match[3]))
+    return timezone(-ahead if match[1] == "-" else ahead)
+
+
+class NodeLogs:
+    """Collects the lines that one node has added to its logs since the last collection."""
+
+    def __init__(
+        self,
+        shell: HostShell,
+        system: System,
+        recorder: Recorder,
+        clocks: HostClocks,
+        nodes: Sequence[NodeIdentity] = (),
+    ) -> None:
+        self._shell = shell
+        self.node = shell.node
+        self._system = system
+        self._recorder = recorder
+        self._clocks = clocks
+        self._nodes = tuple(nodes)
+        self._lines: list[Line] = []
+        self._read: dict[int, _File] = {}
+        self._since = ""
+        self._collected = float("-inf")
+        self._logs = system.logs
+        self._rules = log_rules(system, [shell.node])
+        self._max_size = max_log_size(shell.node)
+        markers = self._logs.markers if self._logs else {}
+        self._markers = {meaning: text.encode() for meaning, text in markers.items()}
+
+    @property
+    def _node(self) -> str:
+        return self._shell.node.name
+
+    @property
+    def _patterns(self) -> tuple[str, ...]:
+        output = self._external.output_file if self._external else ""
+        files = [output if path == OUTPUT else path for path in self._configured_files]
+        files = [path for path in files if path]
+        return (*files, CONSOLE) if self._system.deploy and not self._external else tuple(files)
+
+    @property
+    def _external(self) -> ExternalSupervisor | None:
+        supervisor = self._shell.supervisor
+        return supervisor if isinstance(supervisor, ExternalSupervisor) else None
+
+    @property
+    def _output_supervisor(self) -> ExternalSupervisor | None:
+        """The unit, container or pod whose captured stdout is the node's log, if there is one."""
+        external = self._external
+        return (
+            external
+            if external and OUTPUT in self._configured_files and not external.output_file
+            else None
+        )
+
+    @property
+    def _configured_files(self) -> Sequence[str]:
+        return self._logs.files(self.node) if self._logs else ()
+
+    def remember(self) -> bool:
+        """Save the current size of each log file, so that only later lines are collected.
+
+        Returns False if the node's disk is full, as a warning that its log will be incomplete.
+        """
+        try:
+            if self._output_supervisor:
+                reply = self._shell.ask("output.sh", timeout=_TIMEOUT, since="")
+                self._since = reply.last("now") if "readable" in reply else ""
+            self._collected = self._recorder.cluster_state.t
+            listing = self._list()
+            self._read = {file.inode: file for file in listing.files}
+        except RaftfleetError as error:
+            for pattern in self._patterns:
+                self._missing(pattern, f"its size before the drill is unknown: {error.message}")
+            return True
+        return not listing.disk_full
+
+    def follow(self) -> Stream:
+        """Start streaming the node's new log lines from its host, like `tail -f`.
+
+        The stream begins with the line ``following``, which signals that tailing has started.
+        Raises `TaskError` if the output of an externally managed node cannot be read.
+        """
+        if self._output_supervisor and not self._since:
+            raise _unreadable(self._output_supervisor)
+        patterns = () if self._output_supervisor else self._patterns
+        home = str(self._shell.node.home)
+        return self._shell.follow("follow_log.sh", *patterns, timeout=_TIMEOUT, home=home)
+
+    def latest(self) -> bytes:
+        """Return the end of the node's log, which can be empty. Raises `RaftfleetError` on failure."""
+        deadline = self._deadline()
+        if self._output_supervisor:
+            if not self._output_supervisor.keeps_output:
+                raise _unreadable(self._output_supervisor)
+            now = self._shell.ask("output.sh", timeout=_TIMEOUT, since="").last("now", "0")
+            since = str(max(0, int(now) - _LATEST_SECONDS))
+            printed = download_output(self._shell, since, _LATEST_OUTPUT, deadline)
+            lines = [line.text for line in _output_lines(self._output_supervisor, printed.text)]
+            return "\n".join(lines).encode()[-_LATEST:]
+        files = self._list().files
+        home = self._shell.node.home
+        parts = []
+        for file in files:
+            path, start = home / file.path, max(0, file.size - _LATEST)
+            parts.append(download_file(self._shell, path, start, file.size, _LATEST, deadline).text)
+        return self._system.redact(b"\n".join(parts))
+
+    def messages_in(self, line: bytes) -> Iterator[tuple[float, Interval | None, str]]:
+        """Parse a log line, and yield a tuple of three values for each message in it.
+
+        The values are the logged Unix timestamp, the corresponding interval on the controller's
+        clock (None if unknown), and the message text.
+        """
+        if self._output_supervisor:
+            printed = _output_lines(self._output_supervisor, line)
+            records: Sequence[LogLine] = [self._record_of(entry) for entry in printed]
+        else:
+            records = self._parse(line)
+        for stamp, _, _, message in records:
+            yield stamp, self._written(stamp), message
+
+    def _list(self) -> _Listing:
+        home = str(self._shell.node.home)
+        reply = self._shell.ask("logs.sh", *self._patterns, timeout=_TIMEOUT, home=home)
+        listing = _Listing.of(reply)
+        if self._external:  # nodes that raftfleet deployed run in UTC
+            self._logs = self._system.logs_in(listing.zone)
+        return listing
+
+    def collect(self) -> None:
+        """Fetch the node's new log lines and store them in the run directory.
+
+        The journal records the lines that report events such as a snapshot, and how often each of
+        the product's known error messages occurred. A log that cannot be fetched is recorded as
+        missing and raises no error.
+        """
+        if self._logs is None:
+            reason = f"the adapter of {self._system.name} does not implement `logs`"
+            self._recorder.record(ev.LogMissing(node=self._node, path="(unknown)", reason=reason))
+        try:
+            self._clocks.read(self._shell)
+            listing = self._list()
+        except RaftfleetError as error:
+            for pattern in self._patterns:
+                self._missing(pattern, error.message)
+            return
+        if listing.disk_full:
+            reason = f"the disk of {self._node} is full, so no more lines are logged"
+            self._missing(str(self._shell.node.home), reason)
+        for path, reason in listing.not_read():
+            self._missing(path, reason)
+        due = list(self._due(listing))
+        size, deadline = sum(file.size - start for file, start in due), self._deadline()
+        what = f"the logs of {self._node} ({format_size(size)}) to be collected"
+        with self._recorder.waiting(what, deadline.seconds) if size > _LARGE else nullcontext():
+            sizes = {file.inode: file.size - start for file, start in due if self._is_log(file)}
+            limits = shares(sizes, self._max_size)
+            for file, start in due:
+                self._fetch(file, start, limits.get(file.inode, self._max_size), deadline)
+            if self._output_supervisor:
+                self._fetch_output(self._output_supervisor, deadline)
+            counts = tally(self._node, self._lines, self._rules, self._nodes, redact=self._redact)
+            for counted in counts:
+                self._recorder.record(counted)
+        self._lines = []
+        self._collected = self._recorder.cluster_state.t
+
+    def _deadline(self) -> Deadline:
+        return Deadline.after(time_limit(self._max_size), SystemClock())
+
+    def _is_log(self, file: _File) -> bool:
+        # For most systems the console only repeats the log, apart from early start-up output.
+        return file.path != CONSOLE or OUTPUT in self._configured_files
+
+    def _due(self, listing: _Listing) -> Iterator[tuple[_File, int]]:
+        """Yield each log file with the offset at which its new lines begin.
+
+        If a file was deleted or truncated, the journal records that lines were lost.
+        """
+        here = {file.inode: file for file in listing.files}
+        for inode, before in self._read.items():
+            now = here.get(inode) or listing.beside.get(inode)
+            if now is None:
+                self._missing(
+                    before.path,
+                    f"it was removed: its first {before.size} bytes were read, later lines are lost",
+                )
+            elif now.size < before.size or not now.begins_as(before):
+                self._missing(
+                    now.path,
+                    f"it was {before.size} bytes long and was emptied, it is {now.size} bytes long "
+                    "now: the lines in between are lost",
+                )
+                yield now, 0
+            else:
+                yield now, before.size
+        for inode, now in here.items():
+            if inode not in self._read:
+                yield now, 0
+
+    def _missing(self, path: str, reason: str, *, is_file: bool = True) -> None:
+        full = str(self._shell.node.home / path) if is_file else path
+        self._recorder.record(ev.LogMissing(node=self._node, path=full, reason=reason))
+
+    def _record_truncation(self, path: str, excerpt: Excerpt, unparsed: int) -> None:
+        reasons = []
+        if excerpt.skipped:
+            size, skipped = format_size(excerpt.size), format_size(excerpt.skipped)
+            reasons.append(f"it grew by {size}, and the {skipped} in the middle were not copied")
+        if unparsed:
+            seconds = time_limit(self._max_size)
+            reasons.append(f"{unparsed} lines could not be analysed within {seconds:g} s")
+        if reason := "; ".join(reasons):
+            event = ev.LogMissing(node=self._node, path=path, reason=reason, truncated=True)
+            self._recorder.record(event)
+
+    def _fetch(self, file: _File, start: int, limit: int, deadline: Deadline) -> None:
+        source = self._shell.node.home / file.path
+        kept = _below(file.path)
+        if kept is None:
+            self._missing(
+                file.path,
+                "it was not copied, because its path would lead outside the run directory",
+            )
+            return
+        try:
+            excerpt = download_file(self._shell, source, start, file.size, limit, deadline)
+            content = excerpt.head + excerpt.tail
+            copy = self._keep(kept, excerpt.text)
+        except RaftfleetError as error:
+            self._missing(file.path, error.message)
+            return
+        except OSError as error:
+            self._missing(file.path, f"the controller could not store it: {error.strerror}")
+            return
+        console, is_log = file.path == CONSOLE, self._is_log(file)
+        raw_lines = content.splitlines(keepends=True) if is_log else []
+        lines, unparsed = parse_within(raw_lines, self._parse_file_lines, deadline)
+        self._lines += lines
+        newest = next((line.t for line in reversed(lines) if line.t is not None), None)
+        self._recorder.record(
+            ev.LogCollected(
+                node=self._node,
+                path=str(source),
+                start=start,
+                end=file.size,
+                lines=content.count(b"\n"),
+                kept=copy,
+                # A log that ends early is a gap, unless the system is silent when idle.
+                newest=newest if self._system.logs_when_idle and not console else None,
+            )
+        )
+        self._read[file.inode] = file
+        if is_log:
+            self._record_truncation(str(source), excerpt, unparsed)
+            self._record_markers(excerpt.head, start)
+            self._record_markers(excerpt.tail, file.size - len(excerpt.tail))
+
+    def _fetch_output(self, supervisor: ExternalSupervisor, deadline: Deadline) -> None:
+        """Collect the node's stdout and stderr from journald, its container engine or the kubelet."""
+        path = f"output of {supervisor}"
+        if not self._since:
+            self._missing(path, f"it cannot be read: {supervisor.no_output}", is_file=False)
+            return
+        try:
+            printed = download_output(self._shell, self._since, self._max_size, deadline)
+            head, tail = (_output_lines(supervisor, part) for part in (printed.head, printed.tail))
+            excerpt = Excerpt(_text_of(head), printed.skipped, _text_of(tail))
+            copy = self._keep(PurePosixPath("output.log"), excerpt.text)
+        except RaftfleetError as error:
+            self._missing(path, error.message, is_file=False)
+            return
+        except OSError as error:
+            self._missing(
+                path, f"the controller could not store it: {error.strerror}", is_file=False
+            )
+            return
+        lines = head + tail
+        records, unparsed = parse_within(
+            lines, lambda batch: [self._record_of(line) for line in batch], deadline
+        )
+        self._record_truncation(path, printed, unparsed)
+        self._lines += self._on_controller_clock(records)
+        for record in records:
+            self._record_markers_in(record, 0)
+        size = len(excerpt.text)
+        collected = ev.LogCollected(
+            node=self._node, path=path, start=0, end=size, lines=len(lines), kept=copy
+        )
+        self._recorder.record(collected)
+
+    def _record_of(self, line: OutputLine) -> tuple[float, str, str, str]:
+        """Parse a line of captured output into its time, level, component and message.
+
+        The time comes from journald or the container engine. The timestamp in the line itself can
+        be in local time or missing.
+        """
+        parsed = self._parse(line.text.encode())
+        level, target, message = parsed[0][1:] if parsed else (line.level, line.target, line.text)
+        return line.time, level, target, message
+
+    def _keep(self, kept: PurePosixPath, content: bytes) -> str:
+        """Append log content, with secrets masked, to the log's copy in the run directory.
+
+        Returns the copy's relative path, or "" if this run stores no files.
+        """
+        folder = self._recorder.folder
+        if folder is None:
+            return ""
+        path = PurePosixPath("logs", self._node) / kept
+        target = folder / path
+        # With `parents=True`, only the last directory would get the mode.
+        for parent in reversed(path.parents[:-1]):
+            (folder / parent).mkdir(mode=0o700, exist_ok=True)
+        flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_NOFOLLOW | os.O_CLOEXEC
+        with os.fdopen(os.open(target, flags, 0o600), "ab") as out:
+            text = self._system.redact(content).decode(errors="surrogateescape")
+            out.write(mask_concealed(text).encode(errors="surrogateescape"))
+        return str(path)
+
+    def _redact(self, message: str) -> str:
+        masked = self._system.redact(message.encode(errors="replace")).decode(errors="replace")
+        return mask_concealed(masked)
+
+    def _parse_file_lines(self, lines: Sequence[bytes]) -> list[Line]:
+        return self._on_controller_clock(self._parse(b"".join(lines)))
+
+    def _on_controller_clock(self, records: Sequence[LogLine]) -> list[Line]:
+        written = lru_cache(maxsize=1)(self._written)  # a flood of lines repeats timestamps
+        return [
+            Line(at.middle if (at := written(stamp)) else None, level, target, message)
+            for stamp, level, target, message in records
+        ]
+
+    def _written(self, stamp: float) -> Interval | None:
+        """Convert a log timestamp to an interval on the controller's clock.
+
+        If a clock-skew fault may have been active when the line was written, the interval covers
+        both the skewed and the true time.
+        """
+        at = self._clocks.of_wall(self._shell.host, stamp)
+        cluster_state = self._recorder.cluster_state
+        candidates = []
+        for jump in cluster_state.clock_jumps:
+            if at and jump.node == self._node:
+                jumped = Interval(at.lo - jump.ahead, at.hi - jump.ahead)
+                candidates += [jumped] if jumped.overlaps(Interval(jump.lo, jump.hi)) else []
+        if not (at and candidates):
+            return at
+        if at.overlaps(Interval(self._collected, cluster_state.t)):
+            candidates.append(at)
+        return Interval(
+            min(candidate.lo for candidate in candidates),
+            max(candidate.hi for candidate in candidates),
+        )
+
+    def _parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
+        return self._logs.parse(text) if self._logs else ()
+
+    def _record_markers(self, content: bytes, start: int) -> None:
+        offset, plain = start, _CONTROL.sub(b"", content)
+        markers = [text for text in self._markers.values() if text in plain]
+        if not markers:
+            return
+        for line in content.splitlines(keepends=True):
+            text_only = _CONTROL.sub(b"", line) if b"\x1b" in line else line
+            if any(text in text_only for text in markers):
+                self._record_line(line, offset)
+            offset += len(line)
+
+    def _record_line(self, line: bytes, offset: int) -> None:
+        for record in self._parse(line):
+            self._record_markers_in(record, offset)
+
+    def _record_markers_in(self, record: tuple[float, str, str, str], offset: int) -> None:
+        stamp, level, target, message = record
+        for meaning, text in self._markers.items():
+            if text.decode() in message:
+                at = self._written(stamp)
+                self._recorder.record(
+                    ev.LogLine(
+                        node=self._node,
+                        marker=meaning,
+                        level=level,
+                        target=target,
+                        message=self._redact(message)[:_LONGEST_MESSAGE],
+                        at=at or Interval(0.0, float("inf")),
+                        offset=offset,
+                    )
+                )
+
+
+def parse_unreadable_log(line: str) -> tuple[str, str, str]:
+    """Parse a host's report of an unreadable log into its path, the reason and a hint."""
+    group, _, path = line.partition(" ")
+    if group == "root":
+        return (
+            path,
+            "only root may read it",
+            "log in as root, or make it readable for a group of the login user",
+        )
+    return path, f"only its group {group} may read it", f"usermod -aG {group} LOGIN, on each host"
+
+
+def _output_lines(supervisor: ExternalSupervisor, printed: bytes) -> list[OutputLine]:
+    return list(supervisor.output_lines(printed.decode("utf-8", "replace")))
+
+
+def _text_of(lines: Sequence[OutputLine]) -> bytes:
+    return "".join(f"{line.text}\n" for line in lines).encode()
+
+
+def _unreadable(supervisor: ExternalSupervisor) -> TaskError:
+    return TaskError(
+        f"the output of {supervisor} cannot be read, so the node's log is not available",
+        hint=supervisor.no_output,
+    )
+
+
+def _below(path: str) -> PurePosixPath | None:
+    """Convert a path on a host to a relative path for its copy in the run directory.
+
+    Returns None if the path is empty, or contains `..` or unprintable characters.
+    """
+    parts = PurePosixPath(path.lstrip("/")).parts
+    if not parts or ".." in parts or any(not part.isprintable() for part in parts):
+        return None
+    return PurePosixPath(*parts)

@@ -1,0 +1,1 @@
+"""Starts, stops and upgrades the processes of nodes."""

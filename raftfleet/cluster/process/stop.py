@@ -1,0 +1,291 @@
+"""Stops a node's process and measures how long it takes to exit.
+
+A single command on the host does both, so SSH latency does not affect the measurement. If the host
+has Python or Perl, a pidfd reports the exit immediately. Otherwise a shell polls for it, with a
+resolution of 10 ms.
+"""
+
+from __future__ import annotations
+
+import enum
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from msgspec import field
+from msgspec.structs import replace
+
+from raftfleet.cluster.hosts.host_clocks import METHODS, meet
+from raftfleet.cluster.hosts.host_shell import ConnectionBrokenError, host_script, plain
+from raftfleet.errors import TaskError, UnreachableError, UsageError, nearest
+from raftfleet.journal import events as ev
+from raftfleet.journal.values import Interval
+from raftfleet.portability import LinuxSignal
+from raftfleet.record import Record
+from raftfleet.transport.old_python import for_old_python
+
+from .processes import exit_in, find
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from raftfleet.cluster.hosts.host_clocks import HostClocks
+    from raftfleet.cluster.hosts.host_shell import HostShell, Reply
+    from raftfleet.journal import Recorder
+    from raftfleet.journal.values import Incarnation
+
+__all__ = ["Ending", "Stopped", "dead_man_scripts", "signal_number", "stop"]
+
+_MARGIN = 15.0
+"""Seconds beyond the grace period for connecting, starting interpreters and reading the result."""
+
+_RIGHTS = "docs/guides/privileges.md lists what sudo must allow"
+_ASKED = 0.001
+"""The maximum seconds between systemd's timestamp of a stop and the signal that it sends."""
+_SHELL_TICK = 0.01
+_SHELL_LAG = 0.05
+
+
+class Ending(enum.StrEnum):
+    """The outcome of an attempt to stop a node."""
+
+    EXITED = "exited"
+    ALIVE = "alive"
+    NOT_RUNNING = "not running"
+    UNKNOWN = "unknown"
+
+
+class Stopped(Record, frozen=True):
+    """The result of stopping a node, with its measurements.
+
+    ``latency`` is the seconds from signal to exit, and ``status`` is the exit status. ``led`` maps
+    the Raft groups that the node led to their terms. ``dependents`` are the active systemd units
+    that depend on the node's unit.
+    """
+
+    node: str
+    ending: Ending
+    latency: Interval | None = None
+    status: int | None = None
+    led: Mapping[str, int] = field(default_factory=dict)
+    sigign: str = ""
+    method: str = ""
+    dependents: tuple[str, ...] = ()
+
+
+def signal_number(name: str) -> int:
+    """Return the number of a signal such as TERM or SIGTERM. Raise `UsageError` if it is unknown."""
+    word = name.upper().removeprefix("SIG")
+    try:
+        return int(LinuxSignal[f"SIG{word}"])
+    except KeyError:
+        known = [member.name.removeprefix("SIG") for member in LinuxSignal]
+        close = nearest(word, known)
+        hint = f"did you mean {close}?" if close else "for example INT, TERM, QUIT, HUP or KILL"
+        raise UsageError(f"{name!r} is not a signal", hint=hint) from None
+
+
+def _signal_name(word: str) -> str:
+    """Return a signal's name without SIG, given its name or number, or "" if it is unknown."""
+    with suppress(ValueError, UsageError):
+        number = int(word) if word.isdecimal() else signal_number(word)
+        return LinuxSignal(number).name.removeprefix("SIG")
+    return ""
+
+
+def stop(
+    shell: HostShell,
+    incarnation: Incarnation,
+    signal: str,
+    grace: float,
+    recorder: Recorder,
+    clocks: HostClocks,
+    methods: tuple[str, ...] = METHODS,
+    *,
+    undo: str = "",
+    how_to_start: Mapping[str, str] | None = None,
+    with_all: bool = False,
+) -> Stopped:
+    """Send a signal to a node's process, wait for its exit and record the result.
+
+    ``incarnation`` holds the PID and start time of the process. If ``with_all`` is true, the other
+    Kubernetes control plane components on the host are killed too.
+
+    To have the host restart the node if raftfleet crashes, pass this run's identity as ``undo``
+    and the shell variables for the start script as ``how_to_start``.
+    """
+    name = signal.upper().removeprefix("SIG")
+    led = recorder.cluster_state.leads(shell.node.name)
+    intent = ev.NodeStopIntent(
+        node=shell.node.name, signal=name, grace=grace, leads=tuple(sorted(led))
+    )
+    recorder.record(intent)
+    try:
+        reply = shell.change(
+            "stop.sh",
+            timeout=grace + _MARGIN,
+            pid=incarnation.pid,
+            start=incarnation.start_time,
+            counter=incarnation.counter,
+            signal=signal_number(name),
+            grace=grace,
+            methods=" ".join(methods),
+            undo=undo,
+            with_all="yes" if with_all else "",
+            **dead_man_scripts(shell, incarnation, undo, how_to_start or {}),
+            python=for_old_python(host_script("end_process.py")),
+            perl=host_script("end_process.pl"),
+        )
+    except ConnectionBrokenError as error:
+        recorder.record(ev.HostLost(host=shell.host, reason=error.message))
+        _record_running(shell, recorder)
+        return Stopped(shell.node.name, Ending.UNKNOWN, led=led)
+    except UnreachableError as error:
+        recorder.record(ev.HostLost(host=shell.host, reason=error.message))
+        raise
+    clocks.learn(shell, reply)
+    if "refused" in reply:
+        raise TaskError(
+            f"{shell.node.name} was not stopped: {plain(reply.last('refused'))}",
+            hint=plain(reply.last("hint", _RIGHTS)),
+        )
+    dependents = tuple(reply.all("dependent"))
+    if "signalled" not in reply:
+        return Stopped(shell.node.name, Ending.NOT_RUNNING, led=led, dependents=dependents)
+    if units := tuple(map(plain, reply.all("stopping"))):
+        recorder.record(ev.DependentsStopped(node=shell.node.name, units=units))
+    if "sends" in reply:  # an external supervisor chooses the signal
+        name = _signal_name(reply.last("sends")) or name
+    stopped = _StopRecord(shell, incarnation, name, recorder, clocks, reply).write(led)
+    if "again" in reply:
+        raise TaskError(
+            f"{shell.node.name} did not stay down: something on its host has started it again "
+            f"(pid {reply.last('again')})",
+            hint="docs/guides/attach.md explains how to keep externally managed nodes from being restarted",
+        )
+    return replace(stopped, dependents=dependents)
+
+
+def dead_man_scripts(
+    shell: HostShell, incarnation: Incarnation, undo: str, how_to_start: Mapping[str, str]
+) -> dict[str, Any]:
+    """Return the scripts with which the host restarts a stopped node if raftfleet crashes.
+
+    ``undo`` identifies this run. If it is empty, the scripts are empty and the node stays down.
+    """
+    if not undo:
+        return {"undo_script": "", "deadman": ""}
+    return shell.dead_man_scripts(
+        host_script("start_again.sh"),
+        undo,
+        stopped=str(incarnation.counter),
+        start_script=host_script("start.sh"),
+        **how_to_start,
+    )
+
+
+def _record_running(shell: HostShell, recorder: Recorder) -> None:
+    """After a broken connection, reconnect and record whether the node is still running."""
+    try:
+        running = find(shell)
+    except UnreachableError:
+        return
+    recorder.record(ev.NodeFound(node=shell.node.name, incarnation=running))
+
+
+class _StopRecord(Record, frozen=True):
+    """Converts the output of `stop.sh`, which signals a node on its host, into journal events."""
+
+    shell: HostShell
+    incarnation: Incarnation
+    signal: str
+    recorder: Recorder
+    clocks: HostClocks
+    reply: Reply
+
+    @property
+    def node(self) -> str:
+        return self.shell.node.name
+
+    @property
+    def _by_shell(self) -> bool:
+        return self.reply.last("method") == "shell"
+
+    @property
+    def _signalled(self) -> Interval:
+        asked = "asked" in self.reply
+        lo, hi = self.reply.pair("asked" if asked else "signalled")
+        if asked:
+            hi += _ASKED
+        elif "sends" in self.reply and "gone" in self.reply:
+            # The service manager may act after our command returned.
+            hi = self.reply.pair("gone")[1]
+        return Interval(lo, hi + (_SHELL_TICK if self._by_shell else 0.0))
+
+    @property
+    def _gone(self) -> Interval:
+        """The interval in which the stopped node's process exited, on the host's clock."""
+        lo, hi = self.reply.pair("gone")
+        if self._by_shell:
+            lo, hi = max(lo - _SHELL_LAG, self._signalled.lo), hi + _SHELL_TICK
+        ended = exit_in(self.reply)
+        return meet(Interval(lo, hi), ended.at) if ended else Interval(lo, hi)
+
+    def write(self, led: Mapping[str, int]) -> Stopped:
+        """Write a node's stop signal and exit to the journal, and return the outcome of the stop.
+
+        ``led`` maps the Raft groups that the node led before the signal to their terms.
+        """
+        sigign = self.reply.last("sigign")
+        self.recorder.record(
+            ev.NodeSignalled(
+                node=self.node,
+                signal=self.signal,
+                incarnation=self.incarnation,
+                at=self._ours(self._signalled),
+                sigign=sigign,
+            )
+        )
+        stopped = Stopped(
+            self.node, Ending.ALIVE, led=led, sigign=sigign, method=self.reply.last("method")
+        )
+        if "gone" not in self.reply:
+            self._write_alive(sigign)
+            return stopped
+        latency = self._gone.minus(self._signalled)
+        ended = exit_in(self.reply)
+        status = ended.status if ended else None
+        self._write_gone(latency, status)
+        return replace(stopped, ending=Ending.EXITED, latency=latency, status=status)
+
+    def _ours(self, host_time: Interval) -> Interval:
+        """Convert an interval from the host's clock to the controller's clock.
+
+        The result is narrowed to the time during which the stop script ran.
+        """
+        while_asking = Interval(self.reply.sent, self.reply.received)
+        return meet(self.clocks.to_controller_time(self.shell, host_time), while_asking)
+
+    def _write_alive(self, sigign: str) -> None:
+        ended = float(self.reply.last("ended"))
+        self.recorder.record(
+            ev.NodeNotExited(
+                node=self.node,
+                incarnation=self.incarnation,
+                signal=self.signal,
+                waited=max(0.0, ended - self._signalled.hi),
+                sigign=sigign,
+            )
+        )
+
+    def _write_gone(self, latency: Interval, status: int | None) -> None:
+        self.recorder.record(
+            ev.NodeExited(
+                node=self.node,
+                incarnation=self.incarnation,
+                at=self._ours(self._gone),
+                status=status,
+                latency=latency,
+                signal=self.signal,
+                host_time=self._gone,
+            )
+        )

@@ -1,0 +1,177 @@
+"""The steps of a drill on a real cluster, which are recorded in the journal."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from functools import partial
+from typing import TYPE_CHECKING
+
+from raftfleet.cluster import check_access
+from raftfleet.cluster.inspection.supervision import logout_warning
+from raftfleet.errors import RaftfleetError, try_all
+from raftfleet.faults import injected, undo, undo_first
+from raftfleet.journal import phrases
+from raftfleet.journal.events import DrillEnded, DrillStarted, UndoIncomplete
+from raftfleet.workload.participants import Participants
+
+from .convergence import record_disagreement
+from .setup import set_up
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterator
+    from contextlib import AbstractContextManager
+
+    from raftfleet.cluster import Control, RaftView
+
+    from .declaration import Declaration
+
+__all__ = ["LiveSteps"]
+
+
+class LiveSteps:
+    """Carries out the `DrillSteps` of one drill.
+
+    ``precheck`` is called with the cluster state before the tasks run, and can raise an error to
+    prevent the drill. ``join`` returns the parts that features take in the drill.
+    """
+
+    def __init__(
+        self,
+        drill: Declaration,
+        control: Control,
+        precheck: Callable[[RaftView], None] | None = None,
+        join: Callable[[], Participants] = Participants,
+    ) -> None:
+        self.drill = drill
+        self._control = control
+        self._precheck = precheck
+        self._join = join
+        self._kept_faults: Collection[tuple[str, str]] = ()
+
+    @contextmanager
+    def prepared(self) -> Iterator[str]:
+        """Lock and observe the cluster, and record the start of the drill once it is healthy."""
+        control, drill = self._control, self.drill
+        control.system.check(control.nodes)
+        if reason := control.unobservable:
+            control.unobservable = ""
+            control.cluster.describe()
+            control.recorder.record(self._started())
+            yield f"{phrases.NO_STEADY_STATE}: {reason}"
+            return
+        check_access(control, writes=drill.writes)
+        control.cluster.settings.compare()
+        control.acquire_lock()
+        control.cluster.describe()
+        undo_first(control)
+        if warning := logout_warning(control.cluster.supervision(fresh=True)):
+            control.recorder.record(UndoIncomplete(text=warning))
+        with set_up(control, keep=drill.keep_data), control.cluster.observing():
+            control.inconclusive_reason = ""
+            unsteady = control.await_steady(self._precheck)
+            if not unsteady and control.cluster.settings.unknown:
+                control.cluster.settings.compare_running()  # the nodes may have been starting before
+                control.cluster.describe()
+            control.cluster.sample()  # observation coverage is measured from this sample
+            control.recorder.record(self._started())
+            self._kept_faults = injected(control)  # they were active before the drill
+            yield (
+                f"{phrases.NO_STEADY_STATE}: {unsteady}"
+                if unsteady
+                else control.inconclusive_reason or control.cluster.settings.unknown
+            )
+
+    def _started(self) -> DrillStarted:
+        control, drill = self._control, self.drill
+        evidence = dict(drill.evidence)
+        if control.system.forwards_reads and evidence.get("nodes_read"):
+            evidence["nodes_read"] = 1  # only the leader's data can be read
+        if control.system.messaging and control.system.writes is None:
+            evidence.pop("nodes_read", None)  # a replica's messages cannot be read back like keys
+        return DrillStarted(
+            drill=drill.id,
+            expects=drill.expects,
+            forbids=drill.forbids,
+            evidence=evidence,
+            budget=dict(drill.budget),
+            watch=drill.watch_seconds(control.reaction),
+            leaves=drill.leaves,
+            allow_quorum_loss=drill.allow_quorum_loss,
+            keep_data=drill.keep_data,
+            stated=dict(drill.stated),
+        )
+
+    def join(self) -> Participants:
+        """Return the parts that features take in the drill, and make them available to its tasks."""
+        participants = self._control.writes.participants = self._join()
+        return participants
+
+    def sampling(self) -> AbstractContextManager[None]:
+        """Return a context in which the completeness of the observation is recorded."""
+        return self._control.cluster.sampling()
+
+    def remember_logs(self) -> str:
+        """Mark the ends of the logs. Return a message if the disk of a node is full."""
+        full = self._control.cluster.remember_logs()
+        return f"the disk of {', '.join(full)} is full" if full else ""
+
+    def start_writes(self) -> str | None:
+        """Start the direct writes, and wait until every node has acknowledged some."""
+        if not (self.drill.writes and self._control.system.writes):
+            return None
+        return self._control.writes.begin(self.drill.rates, self.drill.verification)
+
+    def run_tasks(self, tasks: Callable[[], None]) -> str:
+        """Run the tasks. Return why they made the drill inconclusive, such as a missing tool."""
+        control, drill = self._control, self.drill
+        with control.drill_safety(
+            guarded=not drill.allow_quorum_loss, undoes_faults=drill.leaves != "down"
+        ):
+            try:
+                tasks()
+            finally:
+                control.triggers.cancel()  # a pending fault must not fire after the guard is off
+        return control.inconclusive_reason
+
+    def heal(self) -> str:
+        """Undo the faults that this drill injected. Return an error message, or "" on success."""
+        control = self._control
+        control.triggers.cancel()
+        try:
+            undo_faults = partial(undo, control, keep=self._kept_faults)
+            try_all([control.upgrades.abandon, undo_faults, control.cluster.restore_dependents])
+        except RaftfleetError as error:
+            return f"healing failed: {error.message}"
+        return ""
+
+    def observe(self) -> None:
+        """Keep the workload running for the drill's observation period."""
+        self._control.writes.observe_for(self.drill.watch_seconds(self._control.reaction))
+
+    def stop_writes(self) -> None:
+        """Stop the direct writes, and wait for those in flight."""
+        self._control.writes.end()
+
+    def read_back(self) -> None:
+        """Read the acknowledged writes back from every node."""
+        writes = self._control.writes
+        if writes.traffic is not None or writes.only_messages:
+            writes.read_back(None)
+
+    def collect_logs(self) -> None:
+        """Collect the lines that the nodes logged during the drill."""
+        self._control.cluster.collect_logs()
+
+    def end(self, aborted: str) -> None:
+        """Record the end of the drill."""
+        self._control.cluster.sample()  # a final sample, even if the drill took less than a second
+        self._control.recorder.record(DrillEnded(drill=self.drill.id, aborted=aborted))
+
+    def forget(self) -> None:
+        """Discard the workload, and delete its keys unless the drill sets `keep_data`."""
+        self._control.writes.participants = Participants()
+        self._control.writes.forget(keep_data=self.drill.keep_data)
+
+    def compare_replicas(self) -> None:
+        """Record a warning if the nodes disagree after the clean-up."""
+        record_disagreement(self._control)

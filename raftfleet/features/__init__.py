@@ -1,0 +1,82 @@
+"""The optional features of a drill, such as messaging, and how the core finds their parts.
+
+A feature is one directory. The core never imports it by name: it calls `provided`, which imports
+one file of each listed feature when that part is first needed. Every file is optional, and lists
+what it provides in ``__all__``:
+
+    __init__.py   a `Feature`: inventory variables, tasks and the features that it imports
+    events.py     subclasses of `raftfleet.journal.events.Event`
+    run.py        a subclass of `raftfleet.session.feature_run.FeatureRun`
+    result.py     a subclass of `raftfleet.analysis.feature_results.FeatureResult`
+    checks.py     instances of `raftfleet.checks.finding.Check`
+    report.py     a subclass of `raftfleet.report.feature_report.FeatureReport`
+    metrics.py    a `raftfleet.metrics.definition.FeatureMetrics`
+
+`run.py` acts on the cluster and records events. The files after it only read the journal.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from importlib import import_module
+from importlib.util import find_spec
+from typing import TYPE_CHECKING, Final, TypeVar
+
+from raftfleet.record import Record
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+__all__ = ["FEATURES", "Feature", "declarations", "provided", "provided_classes"]
+
+FEATURES: Final = (
+    "upgrades",
+    "dcs",
+    "endpoints",
+    "messaging",
+    "latency",
+    "kubernetes",
+    "probes",
+    "contention",
+    "watches",
+)
+"""The directories of the features, in the order in which they start and are reported."""
+
+T = TypeVar("T")
+
+
+class Feature(Record, frozen=True, kw_only=True):
+    """What a feature adds to inventories and playbooks.
+
+    Attributes:
+        variables: The default and the description of each inventory variable, by name. They are
+            read before any play starts, so playbooks are not allowed to set them.
+        tasks: The class of each task module as ``package.file:Class``, by the task's name.
+        requires: The features whose code this feature imports.
+    """
+
+    variables: Mapping[str, tuple[str, str]] = {}
+    tasks: Mapping[str, str] = {}
+    requires: tuple[str, ...] = ()
+
+
+def declarations() -> list[Feature]:
+    """Return the declarations of the features that have one."""
+    return provided("", Feature)
+
+
+def provided(file: str, kind: type[T]) -> list[T]:
+    """Return the instances of ``kind`` that the features export from their file of this name."""
+    return [item for item in _exports(file) if isinstance(item, kind)]
+
+
+def provided_classes(file: str, base: type[T]) -> list[type[T]]:
+    """Return the subclasses of ``base`` that the features export from their file of this name."""
+    return [item for item in _exports(file) if isinstance(item, type) and issubclass(item, base)]
+
+
+@cache
+def _exports(file: str) -> tuple[object, ...]:
+    names = (f"{__name__}.{feature}.{file}".removesuffix(".") for feature in FEATURES)
+    modules = [import_module(name) for name in names if find_spec(name)]
+    return tuple(getattr(m, name) for m in modules for name in (m.__all__ if file else vars(m)))

@@ -1,0 +1,117 @@
+"""Concurrent clients that contend for a shared key, a lock and a lease.
+
+There is one client per node. All clients act at the same moments to provoke conflicts. Their
+responses are recorded, so that linearizability and mutual exclusion can be checked afterwards.
+"""
+
+from __future__ import annotations
+
+import logging
+import threading
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.journal.cluster_state import ProcessState
+from raftfleet.workload.shared_key import SharedKey
+
+from .locks import LastingLease, Lock, LockRequests
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from raftfleet.clock import Clock
+    from raftfleet.journal import Recorder
+    from raftfleet.systems.protocol import Access, System
+    from raftfleet.workload.client import WriteClient
+
+__all__ = ["Clients"]
+
+_log = logging.getLogger(__name__)
+_MAX_PERIOD: Final = 5.0
+"""Maximum seconds between two operations of a client, so that leases are renewed in time.
+
+Below this limit, the interval equals the number of nodes, which keeps the total load low.
+"""
+
+
+class Clients:
+    """Runs one client per node, all competing for the same key, lock and lease.
+
+    The key is skipped if the system has no compare-and-swap. The lock and the lease are skipped if
+    it has no locks.
+    """
+
+    def __init__(
+        self,
+        system: System,
+        client: WriteClient,
+        accesses: Mapping[str, Access],
+        recorder: Recorder,
+        clock: Clock,
+        prefix: str,
+    ) -> None:
+        self._accesses = accesses
+        self._recorder = recorder
+        self._clock = clock
+        self._jobs: list[SharedKey | Lock | LastingLease] = []
+        if system.swaps:
+            replaces, reads = system.swaps.replaces, system.reads
+            shared = SharedKey(client, reads, recorder, clock, prefix, replaces=replaces)
+            self._jobs.append(shared)
+        if system.locks:
+            requests = LockRequests(system.locks, accesses, recorder, clock)
+            # These names are outside the key prefix, because an unreleased lock could expire while
+            # the replicas' data is being compared.
+            name = prefix.rstrip("-")
+            self._jobs += [Lock(requests, f"{name}.lock"), LastingLease(requests, f"{name}.lease")]
+        self._period = min(float(len(accesses)), _MAX_PERIOD)
+        self._wakeup = threading.Condition()
+        self._ending = False
+        self._threads: list[threading.Thread] = []
+        self._error: Exception | None = None
+
+    @property
+    def keys(self) -> list[str]:
+        """All keys that these clients may have created."""
+        return [key for job in self._jobs for key in job.keys]
+
+    def begin(self) -> None:
+        """Start the clients. They run until `end` is called."""
+        if self._threads or not self._jobs:
+            return
+        self._ending = False
+        for via in self._accesses:
+            client = threading.Thread(
+                target=self._work, args=(via,), name=f"client: {via}", daemon=True
+            )
+            self._threads.append(client)
+            client.start()
+
+    def end(self) -> None:
+        """Stop the clients and release their locks. Re-raise any client thread's exception."""
+        with self._wakeup:
+            self._ending = True
+            self._wakeup.notify_all()
+        if not self._threads:
+            return
+        while self._threads:
+            self._threads.pop().join()
+        for job in self._jobs:
+            job.end()
+        if self._error is not None:
+            raise self._error
+
+    def _work(self, via: str) -> None:
+        try:
+            while not self._ending:
+                now = self._clock.monotonic()
+                turn = int(now // self._period) + 1
+                with self._wakeup:
+                    if not self._ending:
+                        self._clock.wait(self._wakeup, turn * self._period - now)
+                down = self._recorder.cluster_state.node(via).process is ProcessState.DOWN
+                if not (down or self._ending):
+                    job = self._jobs[turn % len(self._jobs)]
+                    job.act(via, self._accesses[via], turn // len(self._jobs))
+        except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
+            _log.exception("a client failed")
+            self._error = self._error or error

@@ -1,0 +1,45 @@
+"""Runs contending clients beside a drill's direct writes, if the product supports that."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.session.feature_run import FeatureRun
+from raftfleet.workload.participants import Participant
+
+from .clients import Clients
+
+if TYPE_CHECKING:
+    from raftfleet.cluster import Control
+    from raftfleet.drills.declaration import Declaration
+    from raftfleet.session.feature_run import RunContext
+    from raftfleet.workload.traffic import Traffic
+
+__all__ = ["ContentionRun"]
+
+
+class ContentionRun(FeatureRun):
+    """Adds clients of a shared key, a lock and a lease to every drill that writes."""
+
+    def join(self, control: Control, drill: Declaration) -> Participant:
+        """Return the drill's contending clients."""
+        del control, drill
+        return _DrillContention(self.run)
+
+
+class _DrillContention(Participant):
+    def __init__(self, run: RunContext) -> None:
+        self._run = run
+
+    def prepare(self, traffic: Traffic) -> None:
+        run = self._run
+        traffic.companions.append(
+            Clients(
+                traffic.system,
+                traffic.client,
+                traffic.serving,
+                run.recorder,
+                run.clock,
+                traffic.prefix,
+            )
+        )

@@ -1,0 +1,429 @@
+"""Measure the outage, the recovery and the lost writes of each client endpoint in a drill."""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_left
+from itertools import pairwise
+from typing import TYPE_CHECKING, Final, TypeVar
+
+from raftfleet.analysis.fault_periods import fault_periods
+from raftfleet.analysis.spans import TimeSpan, joined, longest_of, total, within, without
+from raftfleet.journal.events import ClusterGeneration, FaultAcrossClusters
+from raftfleet.journal.values import Interval
+from raftfleet.record import Record
+
+from . import events as ev
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+
+    from raftfleet.analysis.allowed_losses import AllowedLosses
+    from raftfleet.analysis.observation_gaps import ObservationGaps
+    from raftfleet.analysis.takeovers import Takeover
+    from raftfleet.analysis.window import Window
+    from raftfleet.journal.events import Event
+
+__all__ = [
+    "IN_A_ROW",
+    "EndpointOutage",
+    "EndpointResult",
+    "FailedRecovery",
+    "endpoint_results",
+    "via_host_down",
+    "works_since",
+]
+
+E = TypeVar("E", bound="Event")
+
+IN_A_ROW: Final = 10
+"""An endpoint works once this many consecutive operations of each of its writers have succeeded.
+
+A single success proves little, because a load balancer may still use a bad server for some requests.
+"""
+_STILL_FAILING: Final = 50
+"""This many failed writes in a row show that an endpoint is down, despite earlier observation gaps."""
+_SHORTEST: Final = 0.3
+"""A shorter gap between acknowledged writes counts as an outage only if a write failed in it."""
+_LATE: Final = 0.1
+"""A write that begins this many seconds behind schedule shows that the controller was stalled."""
+_HOST_FAULTS: Final = ("power-off", "partition")
+"""The prefixes of the fault kinds that take a host down. A reset is recorded as a power-off."""
+
+
+class EndpointOutage(Record, frozen=True):
+    """A period in which one writer had no write acknowledged through a client endpoint.
+
+    Attributes:
+        connection: The writer: "pooled" (long-lived connections) or "new" (one per operation).
+        start: The time of the last acknowledgement before the outage.
+        end: The time of the next acknowledgement, or of the writer's stop if ``ended`` is false.
+        bounds: The range in which the outage's duration lies.
+        counted: The same range, without the time in which the drill's faults left no quorum.
+        error: The last error during the outage, or "" if the writes were only slow.
+    """
+
+    connection: str
+    start: float
+    end: float
+    ended: bool
+    bounds: Interval
+    counted: Interval
+    error: str
+
+
+class FailedRecovery(Record, frozen=True):
+    """A record that a client endpoint did not recover within ``timeout`` seconds after a fault.
+
+    Attributes:
+        without: The node that was unavailable during the wait, or "" if every fault was undone.
+        connections: The test clients that kept failing: "pooled" (long-lived connections),
+            "new" (one connection per operation) or both.
+        failed: The number of their writes and reads that failed during the wait.
+        sent: The number of writes that they sent during the wait.
+        observed: False if, for much of the wait, the controller was stalled or disconnected, or
+            the drill had taken down the host from which the clients connect (`via`). It is true
+            regardless if the endpoint was seen to keep failing at the end of the wait.
+    """
+
+    t: float
+    timeout: float
+    without: str
+    connections: tuple[str, ...]
+    failed: int
+    sent: int
+    error: str
+    observed: bool
+
+
+class EndpointResult(Record, frozen=True):
+    """What the clients of one endpoint experienced during a drill.
+
+    Attributes:
+        longest: For each writer, the bounds of its longest time without an acknowledged write.
+        counted: The longest such time of any writer, without the time in which the drill's faults
+            left no quorum. It is compared with the user's outage limit.
+        recovered: Whether the endpoint worked again after every fault, or None if that is unknown.
+        lost: The number of acknowledged writes that are missing although the configuration does
+            not allow it, or None if the keys were not read back.
+        lost_as_configured: The number of missing writes whose loss the configuration allows.
+        lost_seconds: The longest period whose acknowledged writes were lost as configured.
+        read_back_error: Why the keys could not be read back, or "".
+        bug: A description of a bug in the client class, which invalidates all measurements.
+        via_down: Whether the drill reset, powered off or partitioned the endpoint's `via` host.
+    """
+
+    name: str
+    address: str
+    via: str = ""
+    acknowledged: int = 0
+    failed_writes: int = 0
+    failed_reads: int = 0
+    stale_reads: int = 0
+    last_error: str = ""
+    outages: tuple[EndpointOutage, ...] = ()
+    longest: Mapping[str, Interval] = {}
+    counted: Interval | None = None
+    recovered: bool | None = None
+    failed_recoveries: tuple[FailedRecovery, ...] = ()
+    lost: int | None = None
+    lost_as_configured: int = 0
+    lost_seconds: float = 0.0
+    read_back_error: str = ""
+    bug: str = ""
+    via_down: bool = False
+
+    @property
+    def outage(self) -> Interval | None:
+        """The longest time in which no write through this endpoint was acknowledged.
+
+        The value is a range of seconds, or None if nothing was measured. Pooled and new connections
+        are measured separately, and the longer outage counts.
+        """
+        return longest_of(self.longest.values())
+
+    @property
+    def label(self) -> str:
+        """The endpoint's name in findings and JUnit reports."""
+        return f"endpoint {self.name}"
+
+    @property
+    def total_lost(self) -> int:
+        """The number of lost writes, including those whose loss the configuration allows."""
+        return (self.lost or 0) + self.lost_as_configured
+
+    @property
+    def data_loss(self) -> Interval | None:
+        """The longest period whose acknowledged writes were lost, or None if none were verified."""
+        if self.lost is None and not self.read_back_error:
+            return None
+        return Interval(self.lost_seconds, self.lost_seconds if self.lost == 0 else math.inf)
+
+
+def works_since(reads: Iterable[ev.EndpointRead], since: float) -> bool:
+    """Return whether a test client succeeded 10 times in a row after the time ``since``.
+
+    The client writes a numbered key and reads it back once the write is acknowledged. ``reads`` are
+    those reads, so consecutive key numbers show that no write failed in between.
+    """
+    numbers = sorted(
+        int(read.key.rpartition("-")[2])
+        for read in reads
+        if read.sent >= since and read.outcome != "failed"
+    )
+    return any(
+        last - first == IN_A_ROW - 1
+        for first, last in zip(numbers, numbers[IN_A_ROW - 1 :], strict=False)
+    )
+
+
+def via_host_down(window: Window, endpoint: str) -> list[TimeSpan]:
+    """Return the periods in which a drill had taken down the `via` host of a client endpoint.
+
+    The endpoint's clients connect from that host, so their failures in these periods are no
+    evidence about the endpoint.
+    """
+    hosts = {e.via for e in window.of(ev.EndpointDescribed) if e.endpoint == endpoint and e.via}
+    if not hosts:
+        return []
+    nodes = window.cluster.nodes if window.cluster else ()
+    machines = {node.machine for node in nodes if node.name in hosts and node.machine}
+    hosts |= {node.name for node in nodes if node.machine in machines}
+    periods = [
+        (fault.intended, min(fault.hi, window.end))
+        for fault in window.faults
+        if fault.kind.startswith(_HOST_FAULTS) and not fault.failed and hosts & {*fault.targets}
+    ]
+    for loss in window.of(FaultAcrossClusters):
+        if any(hosts.intersection(names) for names in loss.nodes.values()):
+            ends = (period.end for period in fault_periods(window) if period.end > loss.t)
+            periods.append((loss.t, next(ends, window.end)))
+    return joined(periods)
+
+
+def endpoint_results(
+    window: Window,
+    gaps: ObservationGaps,
+    allowed: AllowedLosses,
+    excluded: Callable[[float, float], Interval],
+) -> Iterator[EndpointResult]:
+    """Yield the measurements of each client endpoint that a drill used.
+
+    ``excluded`` returns how many seconds between two times do not count against the user's limits.
+    """
+    for described in window.of(ev.EndpointDescribed):
+        yield _Endpoint(window, described, gaps.unsent(), excluded).result(allowed)
+
+
+class _Endpoint:
+    """The journal events of one client endpoint in one drill."""
+
+    def __init__(
+        self,
+        window: Window,
+        described: ev.EndpointDescribed,
+        unsent: Iterable[TimeSpan],
+        excluded: Callable[[float, float], Interval],
+    ) -> None:
+        self._excluded = excluded
+        self._window = window
+        self._described = described
+        self._writes = self._of(ev.EndpointWrite)
+        self._reads = self._of(ev.EndpointRead)
+        self._connections = tuple(
+            dict.fromkeys(event.connection for event in self._of(ev.EndpointWriterStarted))
+        )
+        self._failures: list[ev.EndpointWrite | ev.EndpointRead] = sorted(
+            [
+                *(write for write in self._writes if write.outcome != "ok"),
+                *(read for read in self._reads if read.outcome == "failed"),
+            ],
+            key=lambda event: event.t,
+        )
+        late = [(w.intended, w.sent) for w in self._writes if w.sent - w.intended > _LATE]
+        no_tunnel = [
+            (event.since - _SHORTEST, event.t + _SHORTEST)  # covers the time between operations
+            for event in self._of(ev.EndpointTunnelFailed)
+        ]
+        self._via_down = via_host_down(window, described.endpoint)
+        self._unobserved = joined([*late, *no_tunnel, *unsent, *self._via_down])
+
+    def _of(self, kind: type[E], connection: str = "") -> list[E]:
+        return [
+            event
+            for event in self._window.of(kind)
+            if getattr(event, "endpoint", "") == self._described.endpoint
+            and connection in {"", getattr(event, "connection", "")}
+        ]
+
+    def result(self, allowed: AllowedLosses) -> EndpointResult:
+        described = self._described
+        if bugs := self._of(ev.EndpointClientFailed):
+            return EndpointResult(
+                described.endpoint, described.address, described.via, bug=bugs[0].message
+            )
+        gaps = {connection: list(self._gaps(connection)) for connection in self._connections}
+        every_gap = [gap for connection in gaps.values() for gap in connection]
+        waits = self._of(ev.EndpointAwaited)
+        failed = tuple(filter(None, map(self._failed_recovery, waits)))
+        recovered = True if any(not wait.without for wait in waits) else None
+        if failed:
+            recovered = False if any(failure.observed for failure in failed) else None
+        read_back = next(reversed(self._of(ev.EndpointReadBack)), None)
+        lost, excused, seconds = self._losses(read_back.missing if read_back else (), allowed)
+        acknowledged = sum(write.outcome == "ok" for write in self._writes)
+        return EndpointResult(
+            name=described.endpoint,
+            address=described.address,
+            via=described.via,
+            acknowledged=acknowledged,
+            failed_writes=len(self._writes) - acknowledged,
+            failed_reads=sum(read.outcome == "failed" for read in self._reads),
+            stale_reads=sum(read.outcome == "stale" for read in self._reads),
+            last_error=self._failures[-1].reason if self._failures else "",
+            outages=tuple(gap for gap in every_gap if gap.error or gap.bounds.lo > _SHORTEST),
+            longest={
+                connection: bounds
+                for connection in gaps
+                if (bounds := longest_of(gap.bounds for gap in gaps[connection]))
+            },
+            counted=longest_of(gap.counted for gap in every_gap),
+            recovered=recovered,
+            failed_recoveries=failed,
+            lost=lost if read_back and not read_back.reason else None,
+            lost_as_configured=excused,
+            lost_seconds=seconds,
+            read_back_error=read_back.reason if read_back else "",
+            via_down=bool(self._via_down),
+        )
+
+    def _gaps(self, connection: str) -> Iterator[EndpointOutage]:
+        """Yield each interval between two acknowledged writes through the endpoint, even if short.
+
+        ``connection`` selects the test client: "pooled" or "new". If writes followed the last
+        acknowledgement, they form a final interval that did not end.
+        """
+        writes = sorted(self._of(ev.EndpointWrite, connection), key=lambda write: write.sent)
+        acknowledged = sorted(write.t for write in writes if write.outcome == "ok")
+        if not acknowledged:
+            return
+        starts = [event.t for event in self._of(ev.EndpointWriterStarted, connection)]
+        stops = [event.t for event in self._of(ev.EndpointWriterStopped, connection)]
+        pauses = list(zip(stops, starts[1:], strict=False))
+        sent = [write.sent for write in writes]
+
+        def sent_between(start: float, end: float) -> list[ev.EndpointWrite]:
+            return writes[bisect_left(sent, start) : bisect_left(sent, end)]
+
+        for start, end in pairwise(acknowledged):
+            yield self._gap(connection, (start, end), sent_between(start, end), pauses, ended=True)
+        if last := sent_between(acknowledged[-1], math.inf):
+            span = acknowledged[-1], max(write.t for write in last)
+            yield self._gap(connection, span, last, pauses, ended=False)
+
+    def _gap(
+        self,
+        connection: str,
+        span: TimeSpan,
+        writes: Sequence[ev.EndpointWrite],
+        pauses: Sequence[TimeSpan],
+        *,
+        ended: bool,
+    ) -> EndpointOutage:
+        """Measure the outage in ``span``, a period in which an endpoint acknowledged no write.
+
+        ``writes`` were sent during that period. ``pauses`` are the periods in which the test client
+        was stopped. ``ended`` is false if no write was ever acknowledged again.
+        """
+        start, end = span
+        failed = [write for write in writes if write.outcome != "ok" and write.t <= end]
+        # The outage is certain only while writes were failing or waiting, and were sent on time.
+        tried = [(writes[0].sent, min(end, max(write.t for write in writes)))] if writes else []
+        certain = without(tried, within([*self._unobserved, *pauses], start, end))
+        possible = [span] if failed else without([span], pauses)
+        # A few failures just before the writer stopped do not show a lasting outage.
+        endless = not ended and len(writes) >= IN_A_ROW
+        # Observation gaps can hide a short recovery, so only the longest observed part counts. If
+        # the endpoint never worked again, all observed parts belong to the same outage.
+        combine = sum if endless else max
+        bounds = counted = Interval(
+            combine([0.0, *(hi - lo for lo, hi in certain)]),
+            math.inf if endless else total(possible),
+        )
+        if bounds.hi > _SHORTEST:
+            excluded = self._excluded
+            no_quorum = endless and excluded(end - _LATE, end).lo > 0
+            at_most = total(possible) if no_quorum else bounds.hi
+            counted = Interval(
+                combine([0.0, *(max(0.0, hi - lo - excluded(lo, hi).hi) for lo, hi in certain)]),
+                max(0.0, at_most - sum(excluded(*part).lo for part in possible)),
+            )
+        error = failed[-1].reason if failed else ""
+        return EndpointOutage(connection, start, end, ended, bounds, counted, error)
+
+    def _failed_recovery(self, wait: ev.EndpointAwaited) -> FailedRecovery | None:
+        failing = tuple(
+            connection
+            for connection in self._connections
+            if not works_since(
+                (
+                    read
+                    for read in self._reads
+                    if read.connection == connection and read.t <= wait.t
+                ),
+                wait.since,
+            )
+        )
+        if not failing:
+            return None
+
+        def is_counted(event: ev.EndpointWrite | ev.EndpointRead) -> bool:
+            return event.connection in failing and wait.since <= event.sent <= wait.t
+
+        failures = list(filter(is_counted, self._failures))
+        unobserved = total(within(self._unobserved, wait.since, wait.t))
+        still_failing = any(self._still_failing(connection, wait) for connection in failing)
+        return FailedRecovery(
+            t=wait.t,
+            timeout=wait.timeout,
+            without=wait.without,
+            connections=failing,
+            failed=len(failures),
+            sent=sum(map(is_counted, self._writes)),
+            error=failures[-1].reason if failures else "",
+            observed=(unobserved < wait.timeout / 2 or still_failing) and not self._window.holes,
+        )
+
+    def _still_failing(self, connection: str, wait: ev.EndpointAwaited) -> bool:
+        """Return whether a writer's last observed writes in the second half of a wait all failed."""
+        outcomes = [
+            write.outcome
+            for write in self._of(ev.EndpointWrite, connection)
+            if (wait.since + wait.t) / 2 <= write.sent <= wait.t
+            and (write.outcome == "ok" or not within(self._unobserved, write.sent, write.t))
+        ][-_STILL_FAILING:]
+        return len(outcomes) == _STILL_FAILING and "ok" not in outcomes
+
+    def _losses(self, missing: Iterable[str], allowed: AllowedLosses) -> tuple[int, int, float]:
+        """Split an endpoint's ``missing`` keys into forbidden losses and allowed losses.
+
+        Returns the number of forbidden losses, the number that the product's configuration allows,
+        and the most seconds of writes that one failover or power failure lost in an allowed way.
+        """
+        keys = set(missing)
+        wiped = max((event.t for event in self._window.of(ClusterGeneration)), default=-math.inf)
+        lost = 0
+        excused: list[tuple[Takeover, float]] = []
+        for write in self._writes:
+            if write.key not in keys or write.sent < wiped:
+                continue
+            takeover = allowed.lost_at(write.t)
+            if takeover is None or (takeover.new and takeover.lost.lo - write.t > allowed.limit):
+                lost += 1
+            else:
+                excused.append((takeover, write.t))
+        seconds = 0.0
+        for takeover in {takeover for takeover, _ in excused}:
+            times = [t for cause, t in excused if cause is takeover]
+            seconds = max(seconds, max(takeover.lost.lo, *times) - min(times))
+        return lost, len(excused), seconds

@@ -1,0 +1,202 @@
+"""`endpoints`: every client endpoint must recover from each fault, and must not lose writes.
+
+An endpoint's outage and its lost writes also count against the user's limits. The check applies to
+every drill that uses an endpoint, even if the drill does not list it under `expects:`.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.analysis.outages import longest_bounds
+from raftfleet.checks.finding import Check, Finding, Prerequisite, Severity, Topic
+
+from .events import EndpointKeysRemoved
+from .result import Endpoints
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.analysis.drill import DrillFacts
+
+    from .analysis import EndpointResult, FailedRecovery
+
+__all__ = ["CONNECTION_WORDS", "ENDPOINTS"]
+
+CONNECTION_WORDS: Final = {"pooled": "long-lived connections", "new": "new connections"}
+"""The words with which reports refer to the two writers of an endpoint."""
+
+_NAME: Final = "endpoints"
+_HINT_PROXY: Final = (
+    "check that the proxy's health check or the driver's address list follows the leader"
+)
+_HINT_POOL: Final = (
+    "make the proxy or the pool close its connections to a node that is no longer leader"
+)
+_HINT_AGAIN: Final = (
+    "check the controller's load and its connection to the hosts, and run the drill again"
+)
+_CLEAR_OUTAGE: Final = 1.0
+"""An outage on the nodes that lasts this many seconds must also be visible through an endpoint."""
+
+
+def _judge(window: DrillFacts) -> Iterator[Finding]:
+    for endpoint in window.result(Endpoints).clients:
+        if endpoint.bug:
+            hint = "fix the client class, and run the drill again"
+            yield _finding(
+                endpoint,
+                Severity.GAP,
+                f"was not measured, because its client class has a bug: {endpoint.bug}",
+                hint,
+            )
+            continue
+        yield from _recovery(window, endpoint)
+        yield from _outage(window, endpoint)
+        yield from _losses(window, endpoint)
+        yield from _residue(window, endpoint)
+        if endpoint.stale_reads:
+            text = (
+                f"returned {endpoint.stale_reads} stale reads, which missed the client's last write"
+            )
+            yield _finding(endpoint, Severity.NOTE, text)
+
+
+def _finding(
+    endpoint: EndpointResult, severity: Severity, text: str, hint: str = "", *, stated: bool = True
+) -> Finding:
+    message = f"endpoint {endpoint.name} {text}"
+    return Finding(_NAME, severity, message, stated=stated, hint=hint, client=endpoint.label)
+
+
+def _recovery(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
+    for failure in endpoint.failed_recoveries:
+        if not failure.observed:
+            text = f"{_not_recovered(failure)}, but much of that time was not observed"
+            yield _finding(endpoint, Severity.GAP, text, _hint_via(endpoint) or _HINT_AGAIN)
+        elif not failure.failed:
+            text = f"{_not_recovered(failure)}: no request failed, but too few completed to confirm a recovery"
+            yield _finding(endpoint, Severity.GAP, text, "raise the endpoint's `recovery_timeout`")
+        else:
+            first, *others = failure.connections
+            which = "" if others else f" on {CONNECTION_WORDS[first]}"
+            text = (
+                f"{_not_recovered(failure)}; last error: {failure.error} "
+                f"({failure.failed} of {failure.sent} operations{which} failed)"
+            )
+            hint = _HINT_POOL if failure.connections == ("pooled",) else _HINT_PROXY
+            yield _finding(endpoint, Severity.VIOLATION, text, hint)
+    if endpoint.recovered is None and not (endpoint.failed_recoveries or _is_cut_off(window)):
+        text = "was not tested after the faults, because the cluster did not accept writes"
+        yield _finding(endpoint, Severity.GAP, text, "run `raftfleet status` to check the cluster")
+
+
+def _hint_via(endpoint: EndpointResult) -> str:
+    """Return advice if the drill took down the host from which an endpoint's clients connect.
+
+    The advice is to choose another host with the endpoint's `via` setting. Otherwise returns "".
+    """
+    if not endpoint.via_down:
+        return ""
+    return (
+        f"the clients connect through {endpoint.via}, which the drill took down: "
+        "set the endpoint's `via` to a host that the drill does not target"
+    )
+
+
+def _is_cut_off(window: DrillFacts) -> bool:
+    """Return whether a drill was aborted, or is meant to end with the cluster stopped.
+
+    In both cases, client endpoints are not required to work at the end of the drill.
+    """
+    return window.cut or window.drill.leaves == "down"
+
+
+def _not_recovered(failure: FailedRecovery) -> str:
+    when = f"while {failure.without} was unavailable" if failure.without else "after the faults"
+    return f"did not recover within {failure.timeout:g} s {when}"
+
+
+def _outage(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
+    limit, counted = window.drill.budget.get("outage"), endpoint.counted
+    if counted is None or endpoint.outage is None:
+        return
+    if limit is not None and counted.hi > limit:
+        source = window.drill.stated.get("outage", f"budget {limit:g} s")
+        worst = max(endpoint.outages, key=lambda outage: outage.counted.lo, default=None)
+        if worst and counted.lo > limit and not window.holes:
+            text = (
+                f"acknowledged no write on {CONNECTION_WORDS[worst.connection]} for at least "
+                f"{counted.lo:.1f} s ({source})"
+            )
+            text += f"; last error: {worst.error}" if worst.error else ""
+            hint = "shorten the proxy's health check interval, or the driver's retry delay"
+            yield _finding(endpoint, Severity.VIOLATION, text, hint)
+        elif not window.cut:
+            text = (
+                f"acknowledged no write for {counted.lo:.2f} s or longer ({source}); "
+                "it is unknown whether the outage exceeded the limit"
+            )
+            hint = _hint_via(endpoint) or "run the drill again"
+            yield _finding(endpoint, Severity.GAP, text, hint)
+    direct = longest_bounds(outage for outage in window.outages if not outage.via)
+    if direct and direct.lo >= _CLEAR_OUTAGE and endpoint.outage.hi < direct.lo / 2:
+        text = f"kept acknowledging writes while the nodes acknowledged none for {direct.lo:.1f} s"
+        hint = "check that `address` leads to this cluster, and that the client waits for the reply"
+        yield _finding(endpoint, Severity.WARNING, text, hint)
+
+
+def _losses(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
+    drill, of = window.drill, f"of {endpoint.acknowledged} acknowledged writes"
+    limit = drill.budget.get("data_loss")
+    enforced = limit is not None or "writes-survive" in (*drill.expects, *drill.forbids)
+    if endpoint.lost is None and not _is_cut_off(window):
+        text = (
+            f"could not be checked for lost writes: {endpoint.read_back_error or 'not read back'}"
+        )
+        hint = "check that the endpoint serves reads after the faults, and run the drill again"
+        yield _finding(endpoint, Severity.GAP, text, hint, stated=enforced)
+    if endpoint.lost:
+        hint = (
+            "check whether the endpoint sent writes to a former leader or reads to a stale replica"
+        )
+        yield _finding(
+            endpoint, Severity.VIOLATION, f"lost {endpoint.lost} {of}", hint, stated=enforced
+        )
+    if endpoint.lost_as_configured:
+        text = f"lost {endpoint.lost_as_configured} {of}"
+        hint = "if this loss is not acceptable, configure the system to wait for its replicas"
+        if limit is not None and (limit == 0 or endpoint.lost_seconds > limit):
+            source = drill.stated.get("data_loss", f"budget {limit:g} s")
+            text += f": {endpoint.lost_seconds:.1f} s of data ({source})"
+            yield _finding(endpoint, Severity.VIOLATION, text, hint)
+        else:
+            severity = Severity.VIOLATION if "writes-survive" in drill.forbids else Severity.WARNING
+            yield _finding(endpoint, severity, f"{text}, as the configuration allows", hint)
+
+
+def _residue(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
+    for event in window.afterwards:
+        if (
+            isinstance(event, EndpointKeysRemoved)
+            and event.endpoint == endpoint.name
+            and event.reason
+        ):
+            text = (
+                f"could not delete the drill's keys with the prefix {event.prefix}: {event.reason}"
+            )
+            hint = "run `raftfleet heal` when the endpoint works again"
+            yield _finding(endpoint, Severity.WARNING, text, hint)
+
+
+ENDPOINTS = Check(
+    _NAME,
+    _judge,
+    hint=_HINT_PROXY,
+    topic=Topic.AVAILABILITY,
+    needs=Prerequisite(
+        lambda window: window.result(Endpoints).clients,
+        "the drill used no client endpoint",
+        "define `raft_endpoints` in the inventory (docs/guides/endpoints.md)",
+    ),
+)

@@ -1,0 +1,88 @@
+"""The results of client endpoints in the reports of a run."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.checks import Verdict
+from raftfleet.features.endpoints.events import EndpointDescribed
+from raftfleet.features.endpoints.result import Endpoints
+from raftfleet.report.feature_report import FeatureReport
+from raftfleet.report.json_values import Seconds, json_interval, json_number
+from raftfleet.report.junit_cases import NOT_PASSED, Case
+from raftfleet.report.rows import ResultRow, with_limit
+from raftfleet.report.text import duration_range
+
+from .lanes import EndpointLanes
+from .summary_json import EndpointKeys, endpoint_json
+from .text import endpoint_text
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.checks import DrillJudgement, Judgement
+    from raftfleet.journal import Journal
+    from raftfleet.report.marks import Lane
+    from raftfleet.report.rows import Rows
+    from raftfleet.report.verdict_summary import DrillSummary
+
+__all__ = [
+    "EndpointsReport",
+    "Seconds",
+    "duration_range",
+    "json_interval",
+    "json_number",
+    "with_limit",
+]
+
+
+class EndpointsReport(FeatureReport):
+    """Shows the outage and the lost writes of each client endpoint."""
+
+    json_type = EndpointKeys
+    legend = (("read failed", "reads failed"), ("read stale", "stale reads"))
+
+    def rows(self, drill: DrillSummary, rows: Rows) -> None:
+        """Add a line for each client endpoint, beginning with those that did not pass."""
+        limit = drill.outage_limit.seconds if drill.outage_limit else None
+        lines = [
+            ResultRow(
+                "endpoint", endpoint_text(each, limit), Verdict.of_client(each, drill.look_at)
+            )
+            for each in drill.features[Endpoints].clients
+        ]
+        lines.sort(key=lambda row: list(Verdict).index(row.verdict), reverse=True)
+        rows.add(lines, before=("replicas", "hashes", "exits"))
+
+    def details(self, drill: DrillJudgement) -> list[str]:
+        """Return a line for each client endpoint."""
+        return [f"endpoint {endpoint_text(each)}" for each in drill.features[Endpoints].clients]
+
+    def json(self, drill: DrillJudgement) -> EndpointKeys:
+        """Return the key `endpoints`."""
+        endpoints = drill.features[Endpoints].clients
+        return {"endpoints": [endpoint_json(endpoint, drill) for endpoint in endpoints]}
+
+    def cases(self, drill: DrillJudgement) -> Iterator[Case]:
+        """Yield a JUnit test case for each client endpoint of a drill."""
+        for endpoint in drill.features[Endpoints].clients:
+            name, where = endpoint.label, f"raftfleet.drill.{drill.drill}"
+            verdict, text = Verdict.of_client(endpoint, drill.findings), endpoint_text(endpoint)
+            if verdict not in NOT_PASSED:
+                yield Case(name, where, 0.0, text=text)
+                continue
+            kind, severity = NOT_PASSED[verdict]
+            messages = [f.message for f in drill.of(severity) if f.client == name]
+            if messages or not (drill.verdict is Verdict.PASS or drill.ended_by_probe):
+                lines = [*messages, text]
+                yield Case(name, where, 0.0, kind, lines[0], "\n".join(lines), str(verdict))
+            else:  # the drill ended early or leaves the cluster down, so the endpoint was not expected to recover
+                yield Case(name, where, 0.0, "skipped", text)
+
+    def lanes(self, judgement: Judgement, journal: Journal) -> Iterator[Lane]:
+        """Yield two lanes per client endpoint: long-lived connections and new connections."""
+        if journal.of(EndpointDescribed):  # otherwise, a pass over all events is wasted
+            lanes = EndpointLanes()
+            for event in journal.events:
+                lanes.add(event)
+            yield from lanes.lanes(judgement)

@@ -1,0 +1,57 @@
+"""The text that states the result of a client endpoint."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.features.endpoints.checks import CONNECTION_WORDS
+from raftfleet.report.text import duration_range, one_line
+
+if TYPE_CHECKING:
+    from raftfleet.features.endpoints.analysis import EndpointResult
+
+__all__ = ["endpoint_text"]
+
+_SIMILAR: Final = 0.5
+"""The outages of an endpoint's two writers are shown separately if they differ by more seconds."""
+
+
+def endpoint_text(endpoint: EndpointResult, limit: float | None = None) -> str:
+    """Describe a client endpoint's outage and lost writes. ``limit`` is the user's outage limit."""
+    if endpoint.bug or not endpoint.acknowledged:
+        why = "its client has a bug" if endpoint.bug else "no write was acknowledged"
+        return f"{endpoint.name}: not measured, because {why}"
+    parts = ["did NOT recover"] if endpoint.recovered is False else []
+    parts.append(_outage(endpoint))
+    if limit is not None and endpoint.counted:
+        how = "is met" if endpoint.counted.hi <= limit else "could not be checked"
+        parts.append(
+            f"your limit of {limit:g} s {'is EXCEEDED' if endpoint.counted.lo > limit else how}"
+        )
+    parts.append(_lost(endpoint))
+    if endpoint.recovered is False and endpoint.last_error:
+        parts.append(f"last error: {one_line(endpoint.last_error)}")
+    return f"{endpoint.name}: {'; '.join(parts)}"
+
+
+def _outage(endpoint: EndpointResult) -> str:
+    longest = endpoint.outage
+    if longest is None:
+        return "outage not known"
+    if not endpoint.outages:
+        return f"no outage longer than {longest.hi + 0.05:.1f} s"
+    if all(longest.lo - bounds.lo <= _SIMILAR for bounds in endpoint.longest.values()):
+        return f"outage {duration_range(longest)}"
+    return "outage " + ", ".join(
+        f"{duration_range(bounds)} on {CONNECTION_WORDS[connection]}"
+        for connection, bounds in endpoint.longest.items()
+    )
+
+
+def _lost(endpoint: EndpointResult) -> str:
+    of = f"of {endpoint.acknowledged} writes"
+    if endpoint.lost:
+        return f"LOST {endpoint.lost + endpoint.lost_as_configured} {of}"
+    if endpoint.lost_as_configured:
+        return f"lost {endpoint.lost_as_configured} {of} as configured"
+    return "lost writes not known" if endpoint.lost is None else f"lost none {of}"

@@ -1,0 +1,115 @@
+"""The result of a drill's client endpoints."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, Self
+
+from msgspec.structs import replace
+
+from raftfleet.analysis.feature_results import WorkloadResult
+from raftfleet.analysis.scope import Scope
+from raftfleet.analysis.spans import longest_of
+from raftfleet.analysis.write_paths import (
+    Sample,
+    WritePath,
+    partition_by_overlap,
+    skipped_samples,
+    unobserved_periods,
+)
+
+from . import events as ev
+from .analysis import EndpointResult, endpoint_results, via_host_down
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.spans import TimeSpan
+
+__all__ = ["Endpoints"]
+
+
+class Endpoints(WorkloadResult, frozen=True):
+    """The outage, the recovery and the lost writes of each client endpoint."""
+
+    endpoints: tuple[EndpointResult, ...] = ()
+
+    @classmethod
+    def of(cls, drill: DrillFacts) -> Self:
+        """Measure the endpoints of one drill."""
+        gaps, allowed = drill.observation_gaps, drill.allowed_losses
+        return cls(tuple(endpoint_results(drill, gaps, allowed, drill.excluded_from_limits)))
+
+    @classmethod
+    def combined(cls, results: Sequence[Self]) -> Self:
+        """Combine each endpoint's results from several drills: the longest outages and total counts."""
+        combined: dict[str, EndpointResult] = {}
+        for endpoint in (endpoint for result in results for endpoint in result.endpoints):
+            earlier = combined.get(endpoint.name)
+            combined[endpoint.name] = _combined(earlier, endpoint) if earlier else endpoint
+        return cls(tuple(combined.values()))
+
+    @property
+    def clients(self) -> tuple[EndpointResult, ...]:
+        """The measurements of each endpoint."""
+        return self.endpoints
+
+    @property
+    def scope(self) -> Scope:
+        """The names of the endpoints."""
+        return Scope(endpoints=tuple(endpoint.name for endpoint in self.endpoints))
+
+    def paths(self, drill: DrillFacts) -> Iterator[WritePath]:
+        """Yield the writes through each endpoint, for long-lived and for new connections."""
+        writers = defaultdict(list)
+        for write in drill.of(ev.EndpointWrite):
+            writers[write.endpoint, write.connection].append(write)
+        if not writers:
+            return
+        gaps, results = drill.observation_gaps, {each.name: each for each in self.endpoints}
+        blind = [*unobserved_periods(drill, gaps), *gaps.unsent()]
+        for name, connection in sorted(writers, key=lambda key: (key[0], key[1] != "pooled")):
+            writes = writers[name, connection]
+            samples = [Sample(write.intended, write.t, write.outcome) for write in writes]
+            spans = _writing(drill, name, connection)
+            sent = sorted([*(write.sent for write in writes), *(stop for _, stop in spans)])
+            for event in drill.of(ev.EndpointWritesSkipped):
+                if (event.endpoint, event.connection) == (name, connection):
+                    samples += skipped_samples(event, sent)
+            unobserved = [*blind, *via_host_down(drill, name)]
+            seen, unseen = partition_by_overlap(sorted(samples), unobserved)
+            endpoint = results.get(name) or EndpointResult(name, "")  # if the journal is damaged
+            outages = [(o.start, o.end) for o in endpoint.outages if o.connection == connection]
+            yield WritePath(name, connection, seen, (), unseen, spans, endpoint.label, outages)
+
+
+def _writing(window: DrillFacts, endpoint: str, connection: str) -> list[TimeSpan]:
+    starts, stops = (
+        [e.t for e in events if (e.endpoint, e.connection) == (endpoint, connection)]
+        for events in (
+            window.of(ev.EndpointWriterStarted),
+            window.of(ev.EndpointWriterStopped),
+        )
+    )
+    return list(zip(starts, [*stops, window.end], strict=False))
+
+
+def _combined(first: EndpointResult, second: EndpointResult) -> EndpointResult:
+    lost, recovered = (first.lost, second.lost), (first.recovered, second.recovered)
+    return replace(
+        second,
+        acknowledged=first.acknowledged + second.acknowledged,
+        outages=first.outages + second.outages,
+        longest={
+            name: bounds
+            for name in {**first.longest, **second.longest}
+            if (bounds := longest_of([first.longest.get(name), second.longest.get(name)]))
+        },
+        counted=longest_of([first.counted, second.counted]),
+        recovered=False if False in recovered else None if None in recovered else True,
+        lost=sum(filter(None, lost)) or (None if None in lost else 0),
+        lost_as_configured=first.lost_as_configured + second.lost_as_configured,
+        last_error=(first if first.recovered is False else second).last_error,
+        bug=first.bug or second.bug,
+    )

@@ -1,0 +1,113 @@
+"""Reads a cluster's client endpoints from the inventory, and adds them to each drill."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from raftfleet.errors import ExitCode, UsageError
+from raftfleet.session.cluster_variables import cluster_variable
+from raftfleet.session.feature_run import FeatureRun
+from raftfleet.session.messages import say
+
+from .plan import PlannedEndpoints
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator
+
+    from raftfleet.cluster import Control
+    from raftfleet.drills.declaration import Declaration
+    from raftfleet.plan.dry_run_cluster import DryRunCluster
+    from raftfleet.session.connections import Connections
+    from raftfleet.session.fleet import Fleet
+    from raftfleet.workload.participants import Participant
+
+    from .settings import Endpoint
+
+__all__ = ["EndpointsRun", "endpoints_of"]
+
+_VARIABLE = "raft_endpoints"
+
+
+class EndpointsRun(FeatureRun):
+    """The client endpoints of a run's cluster."""
+
+    @property
+    def _endpoints(self) -> tuple[Endpoint, ...]:
+        return endpoints_of(self.run.fleet, self.run.connections)
+
+    def check(self) -> None:
+        """Raise `UsageError` if `raft_endpoints` is invalid."""
+        endpoints_of(self.run.fleet, self.run.connections)
+
+    def describe(self, say: Callable[[str], None], *, rehearse: bool) -> Iterable[ExitCode]:
+        """Print each client endpoint that drills would write to."""
+        del rehearse
+        for endpoint in self._endpoints:
+            via = f" via {endpoint.via}" if endpoint.via else ""
+            where = f"{endpoint.shown_address}{via} ({endpoint.client.__name__})"
+            say(f"endpoint {endpoint.name}: writes and reads at {where}")
+        return ()
+
+    def join(self, control: Control, drill: Declaration) -> Participant | None:
+        """Return the writers of the endpoints, if there are any."""
+        if not (endpoints := self._endpoints):
+            return None
+        from .participant import DrillEndpoints  # noqa: PLC0415 - only for endpoints
+
+        return DrillEndpoints(endpoints, control, self.run.signals.stop, keep_data=drill.keep_data)
+
+    def plan(self, cluster: DryRunCluster, drill: Declaration) -> Participant | None:
+        """Return the planned steps of the endpoints, if the drill would write through any."""
+        names = [endpoint.name for endpoint in self._endpoints]
+        if not (names and drill.writes and cluster.system.writes):
+            return None
+        return PlannedEndpoints(cluster, names, keep_data=drill.keep_data)
+
+    def remove_residue(self, report: Callable[[str], None]) -> Iterator[ExitCode]:
+        """Delete the test keys that earlier runs wrote through client endpoints, such as a proxy.
+
+        Yields one exit code per attempted deletion, which shows whether it succeeded.
+        """
+        from .workload.residue import find_endpoint_residue  # noqa: PLC0415 - only for `heal`
+
+        try:
+            endpoints = self._endpoints
+        except (
+            UsageError
+        ) as error:  # an invalid endpoint must not keep the cluster from being healed
+            say(f"keys written through endpoints were not checked: {error.message}")
+            return
+        for residue in find_endpoint_residue(self.run.options.runs, endpoints):
+            keys = f"the keys that run {residue.run} had written through endpoint {residue.endpoint.name}"
+            if reason := self.run.recorder.record(residue.remove()).reason:
+                say(f"could not remove {keys}: {reason}")
+            else:
+                report(f"removed {keys}")
+            yield ExitCode.TASK_FAILED if reason else ExitCode.PASSED
+
+
+def endpoints_of(fleet: Fleet, connections: Connections) -> tuple[Endpoint, ...]:
+    """Return the client endpoints of the selected cluster, without connecting to them.
+
+    Raises `UsageError` if `raft_endpoints` is invalid, or differs between the nodes.
+    """
+    value, mark = cluster_variable(fleet, _VARIABLE)
+    if value is None:
+        return ()
+    from .settings import parse_endpoints  # noqa: PLC0415 - only for endpoints
+
+    endpoints = parse_endpoints(
+        value, fleet.system, fleet.inventory.hosts, fleet.system_folders[0], mark
+    )
+    return tuple(
+        _with_transport(endpoint, fleet, connections) if endpoint.via else endpoint
+        for endpoint in endpoints
+    )
+
+
+def _with_transport(endpoint: Endpoint, fleet: Fleet, connections: Connections) -> Endpoint:
+    """Return the endpoint with the SSH connection to its `via` host, without opening it."""
+    host = fleet.hosts.get(endpoint.via) or fleet.inventory.hosts[endpoint.via]
+    evaluated = replace(host, variables=fleet.variables(host))
+    return replace(endpoint, transport=connections.for_tunnels(evaluated))

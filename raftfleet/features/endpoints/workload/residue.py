@@ -1,0 +1,54 @@
+"""Finds and deletes the keys that interrupted runs wrote through client endpoints."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from raftfleet.features.endpoints import events as ev
+from raftfleet.record import Record
+from raftfleet.workload.connection import Connector
+from raftfleet.workload.unremoved import unremoved
+
+from .traffic import remove_keys
+from .writer import CONNECTIONS, possible_keys
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+    from pathlib import Path
+
+    from raftfleet.features.endpoints.settings import Endpoint
+
+__all__ = ["EndpointResidue", "find_endpoint_residue"]
+
+
+class EndpointResidue(Record, frozen=True):
+    """The keys that the earlier run ``run`` may have written through an endpoint and not deleted."""
+
+    run: str
+    endpoint: Endpoint
+    prefix: str
+    keys: Sequence[str]
+
+    def remove(self) -> ev.EndpointKeysRemoved:
+        """Delete the keys through the endpoint, and return the result as a journal event."""
+        endpoint = self.endpoint
+        connector = Connector(endpoint.client, lambda _: None, endpoint.transport)
+        return remove_keys(replace(endpoint.target, prefix=self.prefix), connector, self.keys)
+
+
+def find_endpoint_residue(runs: Path, endpoints: Sequence[Endpoint]) -> Iterator[EndpointResidue]:
+    """Yield the test keys that earlier runs wrote through these endpoints and did not delete.
+
+    The keys are found in the journals of the run directories under ``runs``. Keys that a run kept
+    on purpose, or that a later run deleted, are omitted.
+    """
+    known = {(endpoint.name, endpoint.shown_address): endpoint for endpoint in endpoints}
+    for run, journal, event in (
+        unremoved(runs, [ev.EndpointDescribed], ev.EndpointKeysRemoved) if endpoints else ()
+    ):
+        written = [write.key for write in journal.of(ev.EndpointWrite)]
+        endpoint = known.get((event.endpoint, event.address))
+        if endpoint and any(key.startswith(event.prefix) for key in written):
+            keys = [k for c in CONNECTIONS for k in possible_keys(event.prefix, c, written)]
+            yield EndpointResidue(run, endpoint, event.prefix, keys)

@@ -1,0 +1,82 @@
+"""The results of `kubectl apply` in the verdict and in `summary.json`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, TypedDict
+
+from raftfleet.checks import Verdict
+from raftfleet.report.feature_report import FeatureReport
+from raftfleet.report.json_values import json_interval, json_number
+from raftfleet.report.rows import ResultRow
+
+from .result import ApiServers
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.checks import DrillJudgement
+    from raftfleet.report.rows import Rows
+    from raftfleet.report.verdict_summary import DrillSummary
+
+    from .result import AppliedChanges
+
+__all__ = ["KubernetesReport"]
+
+
+class Kubectl(TypedDict):
+    """The results of `kubectl apply` through one node's API server or the cluster-wide address.
+
+    ``failed`` is the longest period in which every request failed. ``slowest`` is the latency of
+    the slowest successful request. ``recovered`` is false if that period lasted until the drill
+    ended.
+    """
+
+    server: str
+    failed: list[float | None] | None
+    recovered: bool
+    slowest: float | None
+
+
+class _Keys(TypedDict):
+    """``kubectl`` holds the results of changes applied through the Kubernetes API servers."""
+
+    kubectl: list[Kubectl]
+
+
+class KubernetesReport(FeatureReport):
+    """Shows for how long `kubectl apply` failed."""
+
+    json_type = _Keys
+
+    def rows(self, drill: DrillSummary, rows: Rows) -> None:
+        """Add the line `kubectl`."""
+        rows.add(_rows(drill.features[ApiServers].servers), before=("load", "lost"))
+
+    def json(self, drill: DrillJudgement) -> _Keys:
+        """Return the key `kubectl`."""
+        return {"kubectl": list(map(_json, drill.features[ApiServers].servers))}
+
+
+def _rows(servers: Sequence[AppliedChanges]) -> Iterator[ResultRow]:
+    """Yield a result line on how long `kubectl apply` failed on each Kubernetes API server."""
+    if not servers:
+        return
+    failed = [
+        f"{'' if server.recovered else '> '}{server.failed.lo:.1f}-{server.failed.hi:.1f} s through {server.server}"
+        for server in servers
+        if server.failed
+    ]
+    text = f"apply failed for {', '.join(failed)}" if failed else "apply never failed"
+    slowest = max((server.slowest for server in servers if server.slowest is not None), default=0.0)
+    text += f"; the slowest took {slowest:.1f} s" if slowest >= 1 else ""
+    verdict = Verdict.PASS if all(server.recovered for server in servers) else Verdict.INCONCLUSIVE
+    yield ResultRow("kubectl", text, verdict)
+
+
+def _json(changes: AppliedChanges) -> Kubectl:
+    return {
+        "server": changes.server,
+        "failed": json_interval(changes.failed),
+        "recovered": changes.recovered,
+        "slowest": None if changes.slowest is None else json_number(changes.slowest),
+    }

@@ -1,0 +1,1 @@
+"""Latency: the percentiles and the throughput of every client's writes around each fault."""

@@ -1,0 +1,88 @@
+"""`latency`: the 99th percentile of write latency must stay within the user's `max_latency` limit.
+
+The limit applies separately to the writes during each fault and to the writes after it, both for
+direct writes and for each client endpoint. It also applies to the end-to-end latency of messages.
+With fewer than 100 writes, it applies to the maximum.
+
+Writes that overlap an outage are exempt if the drill broke the quorum on purpose. They are also
+exempt if the user set `max_outage`, because that limit states how long writes are allowed to stall.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.analysis.write_paths import MESSAGES, path_name
+from raftfleet.checks.finding import Check, Finding, Prerequisite, Severity, Topic
+from raftfleet.checks.missing_evidence import HINT_GAP
+
+from .analysis import P99_NEEDS
+from .result import measurements_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.analysis.drill import DrillFacts
+
+__all__ = ["LATENCY"]
+
+_NAME = "latency"
+_HINT_WRITE = (
+    "check in the drill's output why its write workload did not run, or remove `max_latency`"
+)
+
+
+def _judge(window: DrillFacts) -> Iterator[Finding]:
+    limit = window.drill.budget.get("latency")
+    if limit is None:
+        return
+    source = window.drill.stated.get("latency", f"budget {limit:g} s")
+    measurements = sorted(window.derived(measurements_of), key=lambda measured: -measured.p99.lo)
+    began = window.fault_periods[0].start if window.fault_periods else window.start
+    wrote = any(s.ended > began for path in window.write_paths for s in path.samples)
+    if not measurements and not wrote:  # writes that are all exempt meet the limit
+        text = f"the latency limit cannot be checked ({source}), because no write was measured"
+        yield Finding(_NAME, Severity.GAP, text, stated=True, hint=_HINT_WRITE)
+    reported: set[str] = set()  # only the worst phase of each endpoint, and of direct writes
+    for path, phase, fault, start, writes, p99 in measurements:
+        if p99.hi <= limit or path.endpoint in reported:
+            continue
+        reported.add(path.endpoint)
+        which = f"writes through {path_name(path)}" if path.endpoint else "direct writes"
+        which = path_name(path) if path.connection == MESSAGES else which
+        if p99.lo > limit:
+            severity, hint = Severity.VIOLATION, ""
+            statistic = "p99" if writes >= P99_NEEDS else "maximum"
+            text = (
+                f"the {statistic} latency of {writes} {which} {phase} was {p99.lo * 1000:.1f} ms, "
+                f"over the limit ({source})"
+            )
+        else:
+            severity, hint = Severity.GAP, HINT_GAP
+            text = (
+                f"{which} {phase} exceeded the latency limit ({source}), but only while the "
+                "controller was stalled or could not reach the hosts"
+            )
+        yield Finding(
+            _NAME,
+            severity,
+            text,
+            t=start,
+            cause=fault,
+            stated=True,
+            hint=hint,
+            client=path.client,
+        )
+
+
+LATENCY = Check(
+    _NAME,
+    _judge,
+    hint="see the latency chart in report.html. To allow writes to stall during a failover, also set `max_outage`",
+    needs=Prerequisite(
+        lambda window: "latency" in window.drill.budget,
+        "no latency limit is set",
+        "set `max_latency`",
+    ),
+    topic=Topic.PERFORMANCE,
+)

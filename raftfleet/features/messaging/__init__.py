@@ -1,0 +1,23 @@
+"""Messaging: producers and consumers on a broker, and the checks of their messages."""
+
+from __future__ import annotations
+
+from raftfleet.features import Feature
+
+FEATURE = Feature(
+    variables={
+        "raft_messaging": (
+            "",
+            "The settings of messaging clients, by the client's name. See docs/guides/messaging.md.",
+        ),
+        "raft_messaging_clients": (
+            "depends on the product",
+            "The messaging clients that drills run: `true` for all, `false` for none, or a list of names.",
+        ),
+    },
+    tasks={
+        "raft_deliver": f"{__name__}.tasks:RaftDeliver",
+        "raft_replicas": f"{__name__}.tasks:RaftReplicas",
+    },
+    requires=("latency",),
+)

@@ -1,0 +1,306 @@
+"""Measure for how long producers had no message acknowledged, and consumers received none.
+
+A stall lasts at most from one success to the next in the same partition. It lasts at least as long
+as messages were failing or waiting while the controller was observing them.
+"""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_left
+from collections import defaultdict
+from itertools import pairwise
+from operator import attrgetter
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
+
+from msgspec.structs import replace
+
+from raftfleet.analysis.outages import Outage, outage_cause
+from raftfleet.analysis.spans import joined, longer, total, within, without
+from raftfleet.journal.values import Interval
+from raftfleet.record import Record
+
+from .history import id_of
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator, Sequence
+
+    from raftfleet.analysis.spans import TimeSpan
+    from raftfleet.features.messaging import events as ev
+
+    from .history import History
+
+__all__ = ["SHORTEST_STALL", "SIDES", "Side", "Stall", "as_outages", "measure_stalls"]
+
+Side = Literal["producer", "consumer"]
+SIDES: Final[tuple[Side, Side]] = ("producer", "consumer")
+
+SHORTEST_STALL: Final = 0.5
+"""A client counts as stalled if its messages fail or wait for more than this many seconds."""
+_LONG: Final = 1.0
+"""A service can recover and fail again, unnoticed, in an observation gap of this many seconds."""
+_SENT = attrgetter("sent")
+
+
+class Stall(Record, frozen=True):
+    """A period in which a producer had no message acknowledged, or a subscription received none.
+
+    Attributes:
+        client: The name of the producer or subscription, or of one consumer on a faulty node.
+        node: The node that the client connects to, or "" if it does not depend on one node.
+        start: The time of the last success in ``partition`` before the stall.
+        end: The time of the next success, or of the last attempt if ``ended`` is false.
+        bounds: The range in which the stall's duration lies.
+        counted: The same range, without the time in which the drill's faults left no quorum or
+            made ``node`` unavailable.
+        on_faulty_node: Whether ``node`` was down, paused or partitioned while another was not.
+        failed: The number of sends that failed during the stall.
+        error: The error of the last failed send, or "".
+        cause: The fault to which the stall is attributed, such as "kill of n1", or "".
+        unobserved: The parts of the stall in which the controller was stalled or disconnected.
+    """
+
+    side: Side
+    client: str
+    node: str
+    partition: str
+    start: float
+    end: float
+    ended: bool
+    bounds: Interval
+    counted: Interval
+    on_faulty_node: bool = False
+    failed: int = 0
+    error: str = ""
+    cause: str = ""
+    unobserved: tuple[TimeSpan, ...] = ()
+
+    @property
+    def is_notable(self) -> bool:
+        """Whether the stall is long enough to be listed in reports, or may have been."""
+        return self.bounds.lo > SHORTEST_STALL or total(self.unobserved) > _LONG
+
+
+class _Stream(NamedTuple):
+    """The messages that one producer sent to a partition, or one consumer received from it.
+
+    Attributes:
+        successes: For each acknowledged or delivered message, the time at which it was sent and
+            the time of its acknowledgement or delivery.
+        sends: The producer's own sends or, for a consumer, those that it should receive.
+        active: The periods in which the producers of those messages were running.
+    """
+
+    side: Side
+    client: str
+    node: str
+    partition: str
+    successes: Sequence[TimeSpan]
+    sends: Sequence[ev.MessageSent]
+    active: Sequence[TimeSpan]
+
+
+def measure_stalls(
+    history: History, excluded: Callable[[float, float], Interval]
+) -> Iterator[Stall]:
+    """Yield the stalls of a workload's producers and consumers.
+
+    The longest wait of each client in each partition is included, however short it is.
+    ``excluded`` returns how many seconds between two times do not count against the user's limits.
+    """
+    meter = _Meter(history, excluded)
+    supplied: dict[str, list[TimeSpan]] = defaultdict(list)
+    for stream in _producer_streams(history):
+        stalls = meter.stalls(stream)
+        yield from stalls
+        # Consumers are not stalled if all that they miss is a producer on a faulty node.
+        cut_off = [(stall.start, stall.end) for stall in stalls if stall.on_faulty_node]
+        supplied[stream.partition] += without(stream.active, cut_off)
+    for stream in _consumer_streams(history, supplied):
+        stalls = meter.stalls(stream)
+        if stream.client in history.described.subscriptions:
+            yield from stalls
+        else:
+            yield from (_while_absent(history, stall) for stall in stalls if stall.on_faulty_node)
+
+
+def _while_absent(history: History, stall: Stall) -> Stall:
+    """Cap a consumer's stall at the time for which its node was down, paused or partitioned.
+
+    This is for consumers that share a queue. At other times, such a consumer can be idle merely
+    because the other consumers receive all messages. Only the lower bound is capped.
+    """
+    absent = total(within(history.absent(stall.node), stall.start, stall.end))
+    bounds = Interval(min(absent, stall.bounds.lo), stall.bounds.hi)
+    return replace(stall, bounds=bounds, counted=Interval(0.0, 0.0))
+
+
+def _producer_streams(history: History) -> Iterator[_Stream]:
+    for producer in history.described.producers:
+        by_partition = defaultdict(list)
+        for send in history.by_producer[producer.name]:
+            by_partition[send.partition].append(send)
+        active = history.producing(producer.name)
+        for partition, sends in by_partition.items():
+            successes = [(send.sent, send.t) for send in sends if send.outcome == "ok"]
+            yield _Stream(
+                "producer", producer.name, producer.node, partition, successes, sends, active
+            )
+
+
+def _consumer_streams(history: History, supplied: dict[str, list[TimeSpan]]) -> Iterator[_Stream]:
+    sends = defaultdict(list)
+    for send in sorted(history.measured, key=_SENT):
+        sends[send.partition].append(send)
+    for subscription, receipts in history.first_receipts.items():
+        consumers = [c for c in history.described.consumers if c.subscription == subscription]
+        shared = len(consumers) != 1
+        successes = defaultdict(list)
+        for receipt in receipts.values():
+            origin = history.sent.get(id_of(receipt))
+            success = (min(origin.sent, receipt.t) if origin else receipt.t), receipt.t
+            node = history.consumer_nodes.get(receipt.consumer, "")
+            successes[subscription, "" if shared else node, receipt.partition].append(success)
+            if shared and history.absent(node):
+                successes[receipt.consumer, node, receipt.partition].append(success)
+        for (client, node, partition), times in successes.items():
+            times.sort(key=lambda success: success[1])
+            active = joined(supplied[partition])
+            yield _Stream("consumer", client, node, partition, times, sends[partition], active)
+
+
+class _Meter:
+    """Measures the time from each success of a client to its next."""
+
+    def __init__(self, history: History, excluded: Callable[[float, float], Interval]) -> None:
+        self._history = history
+        self._excluded = excluded
+
+    def stalls(self, stream: _Stream) -> list[Stall]:
+        """Return the periods in which one producer or consumer made no progress in a partition.
+
+        Long stalls are returned individually. The short ones are represented by a single entry that
+        has the duration of the longest of them.
+        """
+        stalls, waited, apart = [], 0.0, 0.0
+        for (_, start), (sent, end) in pairwise(stream.successes):
+            if sent >= self._history.drain_began:
+                # A drain reconnects the consumers, so the delay of its own messages is no stall.
+                if start < self._history.drain_began:
+                    stalls += self._until_last_send(stream, start, end, ended=True)
+            elif end - start > SHORTEST_STALL:
+                stalls.append(self._stall(stream, (start, end), sent))
+            else:
+                waited, apart = max(waited, end - max(start, sent)), max(apart, end - start)
+        if stream.successes:
+            last = stream.successes[-1][1]
+            stalls += self._until_last_send(stream, last, math.inf, ended=False)
+        notable = [stall for stall in stalls if stall.is_notable]
+        brief = [s.bounds for s in stalls if not (s.is_notable or s.on_faulty_node)]
+        bounds = Interval(
+            max([waited, *(each.lo for each in brief)]), max([apart, *(each.hi for each in brief)])
+        )
+        if bounds.hi:
+            notable.append(Stall(*stream[:4], 0.0, 0.0, ended=True, bounds=bounds, counted=bounds))
+        return notable
+
+    def _until_last_send(
+        self, stream: _Stream, start: float, limit: float, *, ended: bool
+    ) -> list[Stall]:
+        """Return a list with the stall that lasted from ``start`` until producers stopped sending.
+
+        ``start`` is when a client last had a message acknowledged or delivered. Only messages sent
+        before the time ``limit`` count. The list is empty if they were merely still in flight.
+        """
+        sends = _sent_between(stream, start, limit)
+        end = min(limit, max((send.t for send in sends), default=start))
+        if not sends or end - sends[0].sent <= _LONG:  # the last messages were still in flight
+            return []
+        return [self._stall(stream, (start, end), None, ended=ended)]
+
+    def _stall(
+        self, stream: _Stream, span: TimeSpan, sent: float | None, *, ended: bool = True
+    ) -> Stall:
+        """Return the `Stall` for ``span``, a period in which a client had no message get through.
+
+        ``sent`` is the send time of the message whose acknowledgement or delivery ended the stall,
+        or None if there is no such message.
+        """
+        history, (start, end) = self._history, span
+        sends = _sent_between(stream, start, end)
+        failed = [send for send in sends if send.outcome != "ok"]
+        waiting = [] if sent is None else [(max(start, sent), end)]
+        tried = [(send.sent, min(send.t, end)) for send in sends if send.sent != sent]
+        # A quick success after an idle time does not show when the service returned.
+        tried += longer(SHORTEST_STALL if tried else 0.0, waiting)
+        due = joined([*within(stream.active, start, end), *waiting])
+        certain = within(due, min(tried)[0], max(hi for _, hi in tried)) if tried else []
+        possible = [span] if failed and due else due
+        unobserved = within(history.unobserved, start, end)
+        certain = without(certain, longer(_LONG, unobserved))
+
+        def at_least(spans: Iterable[TimeSpan], *, counted: bool) -> float:
+            seconds = (
+                hi
+                - lo
+                - total(within(unobserved, lo, hi))
+                - (counted and self._excluded(lo, hi).hi)
+                for lo, hi in spans
+            )
+            # If the stall never ended, all its observed parts belong together.
+            return (max if ended else sum)([0.0, *(max(0.0, part) for part in seconds)])
+
+        bounds = Interval(at_least(certain, counted=False), total(possible) if ended else math.inf)
+        absent = history.absent(stream.node)
+        at_most = sum(hi - lo - self._excluded(lo, hi).lo for lo, hi in without(possible, absent))
+        left_down = self._excluded(end - SHORTEST_STALL, end).lo > 0 or within(absent, end, end)
+        counted = Interval(
+            at_least(without(certain, absent), counted=True),
+            max(0.0, at_most) if ended or left_down else math.inf,
+        )
+        return Stall(
+            *stream[:4],
+            start,
+            end,
+            ended=ended,
+            bounds=bounds,
+            counted=counted,
+            on_faulty_node=history.on_faulty_node(stream.node, start, end),
+            failed=len(failed),
+            error=failed[-1].reason if failed and stream.side == "producer" else "",
+            cause=outage_cause(history.window, start, end) if bounds.lo > SHORTEST_STALL else "",
+            unobserved=tuple(unobserved),
+        )
+
+
+def _sent_between(stream: _Stream, start: float, end: float) -> Sequence[ev.MessageSent]:
+    sends = stream.sends
+    return sends[bisect_left(sends, start, key=_SENT) : bisect_left(sends, end, key=_SENT)]
+
+
+def as_outages(stalls: Iterable[Stall]) -> list[Outage]:
+    """Convert the stalls of clients on healthy nodes to outages, for a product without test writes.
+
+    Overlapping stalls become one outage, which is the longest of them.
+    """
+    longest: list[Stall] = []
+    for stall in sorted(stalls, key=lambda stall: -stall.bounds.lo):
+        overlaps = any(stall.start < other.end and other.start < stall.end for other in longest)
+        if not (stall.on_faulty_node or overlaps):
+            longest.append(stall)
+    return [_outage(stall) for stall in sorted(longest, key=attrgetter("start"))]
+
+
+def _outage(stall: Stall) -> Outage:
+    gaps = tuple(longer(_LONG, stall.unobserved))
+    return Outage(
+        via="",
+        start=stall.start,
+        end=stall.end,
+        failed=stall.failed,
+        lasted=stall.bounds,
+        cause=stall.cause,
+        ended=stall.ended,
+        gaps=gaps,
+        fragments=((stall.start, stall.start + stall.bounds.lo),) if gaps else (),
+    )

@@ -1,0 +1,46 @@
+"""Helpers for the findings of the checks that examine a drill's producers and consumers."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.checks.finding import Finding, Prerequisite
+from raftfleet.features.messaging.result import Messaging
+
+if TYPE_CHECKING:
+    from raftfleet.checks.finding import Severity
+    from raftfleet.features.messaging.analysis.workloads import MessagingResult
+
+__all__ = ["HINT_BROKEN_BEFORE", "INTEGRITY_CHECKS", "SENT_MESSAGES", "messaging_finding"]
+
+HINT_BROKEN_BEFORE: Final = (
+    "check the client options in `raft_messaging`, the cluster's configuration, and the known "
+    "defects on the product's page in docs/products/"
+)
+"""The next step if messages were not delivered even before a drill's first fault."""
+INTEGRITY_CHECKS: Final = (
+    "message-offsets",
+    "no-phantom-messages",
+    "no-duplicate-messages",
+    "message-order",
+)
+"""The names of the checks that no message is overwritten, invented, stored twice or reordered."""
+SENT_MESSAGES: Final = Prerequisite(
+    lambda window: window.result(Messaging).clients,
+    "the drill sent no messages",
+    "run the drill with `--messaging` (docs/guides/messaging.md)",
+)
+
+
+def messaging_finding(
+    check: str,
+    result: MessagingResult,
+    severity: Severity,
+    text: str,
+    hint: str = "",
+    *,
+    t: float | None = None,
+) -> Finding:
+    """Return a finding about a messaging workload. It counts even if `expects:` omits the check."""
+    message = f"messaging client {result.name}: {text}"
+    return Finding(check, severity, message, t=t, stated=True, hint=hint, client=result.label)

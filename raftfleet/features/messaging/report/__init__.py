@@ -1,0 +1,150 @@
+"""The results of producers and consumers in the reports of a run."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.analysis.spans import longest_of
+from raftfleet.checks import Verdict
+from raftfleet.features.messaging.checks.broker_recovery import DELIVERY_SAMPLE
+from raftfleet.features.messaging.checks.findings import INTEGRITY_CHECKS
+from raftfleet.features.messaging.result import Messaging
+from raftfleet.report.feature_report import FeatureReport
+from raftfleet.report.json_values import Seconds, json_interval, json_number
+from raftfleet.report.junit_cases import NOT_PASSED, Case
+from raftfleet.report.rows import ResultRow, with_limit
+from raftfleet.report.text import duration_range
+
+from . import text
+from .lanes import messaging_lanes
+from .summary_json import MessagingKeys, messaging_json
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from raftfleet.checks import DrillJudgement, Judgement
+    from raftfleet.journal import Journal
+    from raftfleet.report.marks import Lane
+    from raftfleet.report.rows import Rows
+    from raftfleet.report.verdict_summary import DrillSummary
+
+__all__ = ["MessagingReport", "Seconds", "json_interval", "json_number"]
+
+
+class MessagingReport(FeatureReport):
+    """Shows the stalls, losses and anomalies of each messaging workload."""
+
+    json_type = MessagingKeys
+    section_before = "failovers"
+
+    def rows(self, drill: DrillSummary, rows: Rows) -> None:
+        """Add the lines `messages`. Without key-value writes, also replace `outage` and `lost`."""
+        messaging = drill.features[Messaging]
+        rows.add(_rows(drill, messaging), before=("replicas", "hashes", "exits"))
+        if messaging.only_messages:
+            rows.replace("outage", *_outage(drill, messaging))
+            rows.replace("lost", *_lost(messaging))
+
+    def cells(self, drill: DrillSummary) -> dict[str, str]:
+        """Return the cells `outage` and `lost`, which include stalls and lost messages."""
+        messaging = drill.features[Messaging]
+        workloads, cells = messaging.workloads, {}
+        stalls = (stall for result in workloads for stall in result.stalls)
+        healthy = [stall.bounds for stall in stalls if not stall.on_faulty_node]
+        if healthy or messaging.only_messages:
+            bounds = longest_of(
+                [None if messaging.only_messages else drill.outage_bounds, *healthy]
+            )
+            cells["outage"] = duration_range(bounds) if bounds else "-"
+        if any(drill.lost.values()):
+            return cells
+        if _has_only_samples(messaging):
+            cells["lost"] = "unknown" if any(each.problem for each in messaging.samples) else "none"
+        elif messaging.only_messages or any(r.lost or not r.is_verified for r in workloads):
+            cells["lost"] = text.lost_cell(workloads)
+        return cells
+
+    def details(self, drill: DrillJudgement) -> Iterator[str]:
+        """Yield lines for each workload and its worst partitions."""
+        for result in drill.features[Messaging].workloads:
+            yield from text.messaging_details(result)
+
+    def json(self, drill: DrillJudgement) -> MessagingKeys:
+        """Return the keys `messaging` and `untested_messaging`."""
+        messaging = drill.features[Messaging]
+        return {
+            "messaging": [messaging_json(result, drill) for result in messaging.workloads],
+            "untested_messaging": list(messaging.scope.messaging.untested),
+        }
+
+    def cases(self, drill: DrillJudgement) -> Iterator[Case]:
+        """Yield a JUnit test case for each messaging client of a drill."""
+        for result in drill.features[Messaging].workloads:
+            name, where = result.label, f"raftfleet.drill.{drill.drill}"
+            verdict, line = Verdict.of_client(result, drill.findings), text.messaging_text([result])
+            if verdict not in NOT_PASSED:
+                yield Case(name, where, 0.0, text=line)
+                continue
+            kind, severity = NOT_PASSED[verdict]
+            if messages := [f.message for f in drill.of(severity) if f.client == name]:
+                yield Case(name, where, 0.0, kind, messages[0], "\n".join(messages), str(verdict))
+            else:  # the drill ended early or leaves the cluster down
+                yield Case(name, where, 0.0, "skipped", line)
+
+    def lanes(self, judgement: Judgement, journal: Journal) -> Iterator[Lane]:
+        """Yield the lanes that show when producers and consumers were stalled."""
+        del journal
+        return messaging_lanes(judgement)
+
+    def section(self, judgement: Judgement, moment: Callable[[float, float], str]) -> str:
+        """Return the section with a table of partitions for each workload."""
+        from raftfleet.report.page.render import render_section  # noqa: PLC0415 - it imports Jinja
+
+        del moment
+        drills = [(drill.drill, drill.features[Messaging].workloads) for drill in judgement.drills]
+        if not any(workloads for _, workloads in drills):
+            return ""
+        return render_section(
+            __name__,
+            drills=drills,
+            messaging_text=text.messaging_text,
+            partition_columns=text.PARTITION_COLUMNS,
+            partition_cells=text.partition_cells,
+            worst_first=text.worst_first,
+        )
+
+
+def _has_only_samples(messaging: Messaging) -> bool:
+    """Return whether a drill sent messages with `raft_deliver`, but ran no continuous workload."""
+    return bool(messaging.samples) and messaging.only_messages and not messaging.workloads
+
+
+def _outage(drill: DrillSummary, messaging: Messaging) -> tuple[str, Verdict]:
+    if _has_only_samples(messaging):
+        return "not measured: the drill ran no continuous workload", Verdict.PASS
+    line, verdict = with_limit(*text.stall_text(messaging.workloads), drill.outage_limit)
+    return "; ".join(filter(None, (line, text.faulty_node_text(messaging.workloads)))), verdict
+
+
+def _lost(messaging: Messaging) -> tuple[str, Verdict]:
+    if not _has_only_samples(messaging):
+        return text.lost_text(messaging.workloads)
+    if any(sample.problem for sample in messaging.samples):
+        return "not known: not all messages arrived", Verdict.INCONCLUSIVE
+    return f"none of {sum(sample.count for sample in messaging.samples)} messages", Verdict.PASS
+
+
+def _rows(drill: DrillSummary, messaging: Messaging) -> Iterator[ResultRow]:
+    """Yield a result line for each messaging client that the drills ran."""
+    limit = drill.outage_limit.seconds if drill.outage_limit else None
+    workloads = text.by_workload(messaging.workloads)
+    brief = messaging.only_messages and len(workloads) == 1
+    for results in workloads:
+        verdicts = [Verdict.of_client(result, drill.look_at) for result in results]
+        verdict = Verdict.worst([*verdicts, text.lost_text(results)[1]])
+        if brief:  # stalls and losses have their own lines
+            verdict = Verdict.of(f for f in drill.look_at if f.check in INTEGRITY_CHECKS)
+        yield ResultRow("messages", text.messaging_text(results, limit, brief=brief), verdict)
+    if messaging.samples:
+        verdict = Verdict.of(f for f in drill.look_at if f.check == DELIVERY_SAMPLE.name)
+        yield ResultRow("messages", text.samples_text(messaging.samples), verdict)

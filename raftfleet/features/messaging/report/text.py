@@ -1,0 +1,251 @@
+"""The texts that state the stalls, losses and anomalies of a drill's producers and consumers.
+
+Each function accepts the results of several workloads or drills, and combines them.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.analysis.spans import longest_of
+from raftfleet.checks import Verdict
+from raftfleet.features.latency.report.text import milliseconds
+from raftfleet.features.messaging.analysis.stalls import SHORTEST_STALL, SIDES
+from raftfleet.features.messaging.checks.broker_recovery import p99_of
+from raftfleet.report.text import aligned, duration_range, one_line
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from raftfleet.features.messaging.analysis.workloads import MessagingResult, PartitionResult
+    from raftfleet.features.messaging.events import DeliverySampled
+    from raftfleet.journal.values import Interval
+
+__all__ = [
+    "PARTITION_COLUMNS",
+    "by_workload",
+    "faulty_node_text",
+    "lost_cell",
+    "lost_text",
+    "messaging_details",
+    "messaging_text",
+    "partition_cells",
+    "samples_text",
+    "stall_text",
+    "worst_first",
+]
+
+PARTITION_COLUMNS: Final = (
+    "partition",
+    "acknowledged",
+    "lost",
+    "producer stall",
+    "consumer stall",
+    "p50 ms",
+    "p99 ms",
+    "max ms",
+)
+"""The headings of the table of partitions, which `partition_cells` fills."""
+_MOST_PARTITIONS: Final = 10
+
+
+def by_workload(results: Iterable[MessagingResult]) -> list[list[MessagingResult]]:
+    """Group the results of several drills by the name of their messaging workload."""
+    groups: dict[str, list[MessagingResult]] = {}
+    for result in results:
+        groups.setdefault(result.name, []).append(result)
+    return list(groups.values())
+
+
+def _why_unmeasured(results: Sequence[MessagingResult]) -> str:
+    """Return why a drill could not measure how long messages stalled, or "" if it could."""
+    if any(result.longest for result in results):
+        return ""
+    if any(result.bug for result in results):
+        return "the client class has a bug"
+    if any(result.broken_before for result in results):
+        return "delivery did not work even before the first fault"
+    return "too few messages were acknowledged" if results else "no messages were sent"
+
+
+def stall_text(results: Sequence[MessagingResult]) -> tuple[str, Verdict]:
+    """Describe the longest stalls of the producers and consumers on healthy nodes."""
+    if why := _why_unmeasured(results):
+        return f"not known: {why}", Verdict.INCONCLUSIVE
+    producers, consumers = (longest_of(r.longest.get(side) for r in results) for side in SIDES)
+    stalls = [stall for result in results for stall in result.stalls if not stall.on_faulty_node]
+    if producers and consumers and not stalls:
+        text = f"no stall longer than {max(producers.hi, consumers.hi) + 0.05:.1f} s"
+    else:
+        text = f"producers stalled {_stall(producers)}, consumers {_stall(consumers)}"
+    if any(result.recovered is False for result in results):
+        in_time = "" if any(not stall.ended for stall in stalls) else " in time"
+        return f"did NOT recover{in_time}: {text}", Verdict.FAIL
+    return text, Verdict.PASS
+
+
+def _stall(bounds: Interval | None) -> str:
+    if bounds is None:
+        return "unknown"
+    if bounds.lo <= SHORTEST_STALL and bounds.hi < float("inf"):
+        return f"< {bounds.hi + 0.05:.1f} s"
+    return duration_range(bounds)
+
+
+def faulty_node_text(results: Sequence[MessagingResult]) -> str:
+    """Describe the longest stall of a client whose own node was unavailable, or return ""."""
+    stalls = [stall for result in results for stall in result.stalls if stall.on_faulty_node]
+    worst = max(stalls, key=lambda stall: stall.bounds.lo, default=None)
+    return f"{duration_range(worst.bounds)} for clients of {worst.node}" if worst else ""
+
+
+def lost_text(results: Sequence[MessagingResult]) -> tuple[str, Verdict]:
+    """Return the text that reports how many messages were lost, and the verdict that colours it.
+
+    It is printed as the `lost` result line for products that are tested only with messages.
+    """
+    acknowledged = sum(result.acknowledged for result in results)
+    lost, allowed, undelivered = _missing(results)
+    if lost:
+        return f"YES: {_count_lost(results)}", Verdict.FAIL
+    if allowed:
+        return f"yes, as configured: {_count_lost(results)}", Verdict.INCONCLUSIVE
+    if undelivered or not acknowledged:
+        return f"not known: {_losses(results)}", Verdict.INCONCLUSIVE
+    return _count_lost(results), Verdict.PASS
+
+
+def _losses(results: Sequence[MessagingResult]) -> str:
+    """Return a phrase on message loss, such as "LOST 3 of 80 acknowledged messages"."""
+    acknowledged = sum(result.acknowledged for result in results)
+    lost, allowed, undelivered = _missing(results)
+    if lost or allowed:
+        return f"{'LOST' if lost else 'lost as configured:'} {_count_lost(results)}"
+    if undelivered:
+        count = max(len(result.described.subscriptions) for result in results)
+        what = "were not delivered" if count == 1 else f"did not reach all {count} subscriptions"
+        return f"{undelivered} of {acknowledged} acknowledged messages {what}"
+    return f"lost {_count_lost(results)}" if acknowledged else "no message was acknowledged"
+
+
+def _count_lost(results: Sequence[MessagingResult]) -> str:
+    """Return the number of lost messages as text, such as "3 of 80 acknowledged messages".
+
+    If the client's settings allowed the loss, the text also names settings that would prevent it.
+    """
+    acknowledged = sum(result.acknowledged for result in results)
+    lost, allowed, undelivered = _missing(results)
+    parts = [f"{lost or allowed or 'none'} of {acknowledged} acknowledged messages"]
+    if lost and allowed:
+        parts.append(f"{allowed} more were lost as configured")
+    lossy = [r.described for r in results if r.losses.as_configured.count]
+    if remedy := next((each.lossless for each in lossy if not each.no_loss), ""):
+        parts.append(f"to prevent that, use {one_line(remedy)}")
+    if undelivered:
+        parts.append(f"{undelivered} more were not delivered")
+    return "; ".join(parts)
+
+
+def _missing(results: Sequence[MessagingResult]) -> tuple[int, int, int]:
+    """Return the numbers of messages that were (lost, lost as configured, not delivered)."""
+    return (
+        sum(result.losses.lost.count for result in results),
+        sum(result.losses.as_configured.count for result in results),
+        sum(result.losses.undelivered.count for result in results),
+    )
+
+
+def lost_cell(results: Sequence[MessagingResult]) -> str:
+    """Return the number of lost messages as a cell of the table that summarizes several drills."""
+    lost, allowed, _ = _missing(results)
+    if lost or allowed:
+        return str(lost + allowed) if lost else f"{allowed} as configured"
+    return "none" if results and all(result.is_verified for result in results) else "unknown"
+
+
+def _anomalies(results: Sequence[MessagingResult]) -> str:
+    anomalies = [result.anomalies for result in results]
+    counts = {
+        "never accepted but delivered": sum(len(each.phantom) for each in anomalies),
+        "stored twice": sum(len(each.duplicated) for each in anomalies),
+        "reordered": sum(len(each.reordered) for each in anomalies),
+        "at a reused offset": sum(len(each.conflicts) for each in anomalies),
+        "redelivered": sum(result.redelivered for result in results),
+        "late": sum(result.losses.late for result in results),
+    }
+    text = ", ".join(f"{count} {kind}" for kind, count in counts.items() if count)
+    return text or "none duplicated or reordered"
+
+
+def messaging_text(
+    results: Sequence[MessagingResult], limit: float | None = None, *, brief: bool = False
+) -> str:
+    """Return one line with the lost messages, stalls and anomalies of a messaging workload.
+
+    ``results`` has one entry per drill, and ``limit`` is the user's outage limit in seconds. If
+    ``brief`` is true, losses and stalls are left out, because the caller prints them separately.
+    """
+    name = results[0].name
+    if why := _why_unmeasured(results):
+        return f"{name}: {why}" if brief else f"{name}: {why}; {_losses(results)}"
+    if brief:
+        return f"{name}: {_anomalies(results)} ({one_line(results[0].described.settings)})"
+    parts = [_losses(results), stall_text(results)[0]]
+    if limit is not None and (counted := longest_of(result.counted for result in results)):
+        how = "is met" if counted.hi <= limit else "could not be checked"
+        parts.append(f"your limit of {limit:g} s {'is EXCEEDED' if counted.lo > limit else how}")
+    parts += [faulty_node_text(results), _anomalies(results)]
+    return f"{name}: {'; '.join(filter(None, parts))}"
+
+
+def samples_text(samples: Sequence[DeliverySampled]) -> str:
+    """Describe how many messages of some `raft_deliver` tasks arrived, and their highest p99 latency."""
+    names = " and ".join(dict.fromkeys(sample.workload for sample in samples))
+    arrived = sum(len(sample.latencies) for sample in samples)
+    text = f"{names}: {arrived} of {sum(sample.count for sample in samples)} messages arrived"
+    if problem := next((sample.problem for sample in samples if sample.problem), ""):
+        return f"{text}; stopped because {one_line(problem)}"
+    slowest = max(samples, key=p99_of)
+    return (
+        f"{text}; p99 latency at most {milliseconds(p99_of(slowest))} ms "
+        f"(limit {slowest.limit * 1000:g} ms)"
+    )
+
+
+def worst_first(partitions: Iterable[PartitionResult]) -> list[PartitionResult]:
+    """Sort partitions by their lost messages, and then by their longest stall."""
+
+    def harm(partition: PartitionResult) -> tuple[int, float]:
+        longest = longest_of(partition.longest.values())
+        return partition.lost, longest.lo if longest and longest.lo > SHORTEST_STALL else 0.0
+
+    return sorted(partitions, key=harm, reverse=True)
+
+
+def partition_cells(partition: PartitionResult) -> tuple[str, ...]:
+    """Return the cells of one partition's row, for the headings in `PARTITION_COLUMNS`."""
+    latency = partition.latency
+    percentiles = (latency.p50, latency.p99, latency.max) if latency else (None, None, None)
+    return (
+        one_line(partition.name),
+        str(partition.acknowledged),
+        str(partition.lost),
+        *(_stall(partition.longest.get(side)) for side in SIDES),
+        *map(_milliseconds, percentiles),
+    )
+
+
+def _milliseconds(bounds: Interval | None) -> str:
+    ends = (bounds.lo, bounds.hi) if bounds else (None,)
+    return "-".join(dict.fromkeys(map(milliseconds, ends)))
+
+
+def messaging_details(result: MessagingResult) -> Iterator[str]:
+    """Yield the lines with which `raftfleet analyze` describes a workload and its worst partitions."""
+    yield f"messages {messaging_text([result])}"
+    if not result.longest:
+        return
+    shown = worst_first(result.partitions)[:_MOST_PARTITIONS]
+    yield from (f"  {line}" for line in aligned([PARTITION_COLUMNS, *map(partition_cells, shown)]))
+    if hidden := len(result.partitions) - len(shown):
+        yield f"  and {hidden} more in summary.json"

@@ -1,0 +1,142 @@
+"""The result of a drill's producers and consumers."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Self
+
+from msgspec.structs import replace
+
+from raftfleet.analysis.feature_results import Loss, Substitute, WorkloadResult
+from raftfleet.analysis.scope import MessagingScope, Scope
+from raftfleet.analysis.spans import longest_of
+
+from .analysis.history import History
+from .analysis.stalls import as_outages
+from .analysis.workloads import MessagingResult, analyse_messaging
+from .events import DeliverySampled, MessageSent, MessagingDescribed, MessagingOmitted
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.write_paths import WritePath
+    from raftfleet.journal.values import Interval
+
+__all__ = ["Messaging"]
+
+
+class Messaging(WorkloadResult, frozen=True):
+    """The lost messages, anomalies, stalls and recovery of the messaging workloads.
+
+    Attributes:
+        workloads: One item per messaging client and drill.
+        samples: The results of the `raft_deliver` tasks, which each send a fixed number of messages.
+        scopes: The clients that each drill ran, and those that it left out.
+    """
+
+    workloads: tuple[MessagingResult, ...] = ()
+    samples: tuple[DeliverySampled, ...] = ()
+    scopes: tuple[Scope, ...] = ()
+
+    @classmethod
+    def of(cls, drill: DrillFacts) -> Self:
+        """Measure the messaging workloads of one drill."""
+        return cls(
+            tuple(result for result, _ in drill.derived(_analysed)),
+            tuple(drill.of(DeliverySampled)),
+            (Scope(messaging=drill.derived(_scope), warnings=tuple(_given_up(drill))),),
+        )
+
+    def in_brief(self) -> Self:
+        """Return the result without the individual partitions and stalls."""
+        brief = (replace(result, partitions=(), stalls=()) for result in self.workloads)
+        return replace(self, workloads=tuple(brief))
+
+    @property
+    def clients(self) -> tuple[MessagingResult, ...]:
+        """The measurements of each messaging workload."""
+        return self.workloads
+
+    @property
+    def scope(self) -> Scope:
+        """The product's messaging clients that ran, and those that were left out."""
+        return Scope.combined(self.scopes)
+
+    @property
+    def only_messages(self) -> bool:
+        """Whether the outage and the data loss are those of the messages, for lack of writes."""
+        return self.scope.messaging.only_messages
+
+    @property
+    def longest(self) -> dict[str, Interval | None]:
+        """The longest stalls, as the outages of a drill without key-value writes."""
+        if not self.only_messages:
+            return {}
+        return {
+            "outage": longest_of(result.counted for result in self.workloads),
+            "total outage": longest_of(result.outage for result in self.workloads),
+        }
+
+    def paths(self, drill: DrillFacts) -> list[WritePath]:
+        """Return the end-to-end latencies of each workload's messages."""
+        return [path for _, path in drill.derived(_analysed) if path]
+
+    def substitute(self, drill: DrillFacts) -> Substitute | None:
+        """Return the stalls and the acknowledged messages of a drill without key-value writes."""
+        if not self.only_messages:
+            return None
+        return Substitute(
+            tuple(as_outages(stall for result in self.workloads for stall in result.stalls)),
+            sorted(send.t for send in drill.of(MessageSent) if send.outcome == "ok"),
+        )
+
+    def losses(self) -> Iterator[Loss]:
+        """Yield the lost messages of each workload."""
+        for result in self.workloads:
+            for lost, allowed in ((result.losses.lost, False), (result.losses.as_configured, True)):
+                if lost.count:
+                    preventable = result.described.no_loss
+                    yield Loss(
+                        lost.count, "message", lost.seconds, lost.fault, allowed, preventable
+                    )
+
+
+def _analysed(drill: DrillFacts) -> list[tuple[MessagingResult, WritePath | None]]:
+    return [
+        analyse_messaging(
+            History(drill, described, drill.observation_gaps, drill.allowed_losses),
+            drill.excluded_from_limits,
+        )
+        for described in drill.of(MessagingDescribed)
+        if described.workload in drill.derived(_scope).tested
+    ]
+
+
+def _given_up(drill: DrillFacts) -> Iterator[str]:
+    """Yield a warning for each messaging client that a drill gave up because it could not send."""
+    started = {event.workload for event in drill.of(MessagingDescribed)}
+    for omitted in drill.of(MessagingOmitted):
+        for client in started.intersection(omitted.workloads):
+            yield f"message delivery was not tested with {client}: {omitted.reason}"
+
+
+def _scope(window: DrillFacts) -> MessagingScope:
+    """Return which of the product's messaging clients a drill ran."""
+    events: list[MessagingDescribed | DeliverySampled] = [*window.of(MessagingDescribed)]
+    events += window.of(DeliverySampled)
+    omitted, cluster = window.of(MessagingOmitted), window.cluster
+    # A drill gives up an optional client that it has started, if that client cannot send.
+    omitted_at = {name: event.seq for event in omitted for name in event.workloads}
+    tested = tuple(
+        dict.fromkeys(e.workload for e in events if e.seq > omitted_at.get(e.workload, 0))
+    )
+    cannot_write = cluster is not None and "writes" in cluster.inapplicable
+    did_not_write = bool(events) and not window.writes_via
+    return MessagingScope(
+        tested=tested,
+        untested=tuple(name for event in omitted for name in event.workloads if name not in tested),
+        only_messages=did_not_write or (cannot_write and bool(tested or omitted)),
+        covered=next((event.covered for event in omitted), ""),
+        simulated=bool(omitted and cluster and cluster.simulated),
+        given_up=tuple(dict.fromkeys(e.workload for e in events if e.workload not in tested)),
+    )

@@ -1,0 +1,159 @@
+"""Reads a cluster's messaging workloads from the inventory, and adds them to each drill."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.cluster.api.settings import api_settings_of
+from raftfleet.errors import ExitCode, UsageError
+from raftfleet.session.cluster_variables import cluster_variable
+from raftfleet.session.feature_run import FeatureRun
+from raftfleet.session.messages import say
+
+from .access import check_access
+from .participant import DrillMessaging
+from .plan import PlannedMessaging
+from .settings import Route, Selection, select_workloads
+from .workload.layout import describe, rate_of
+from .workload.residue import find_messaging_residue, remove_partitions
+from .workload.workers import Context
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator, Sequence
+
+    from raftfleet.cluster import Control
+    from raftfleet.drills.declaration import Declaration
+    from raftfleet.plan.dry_run_cluster import DryRunCluster
+    from raftfleet.systems.protocol import Node
+    from raftfleet.workload.participants import Participant
+
+__all__ = ["MessagingRun"]
+
+_SETTINGS: Final = "raft_messaging"
+_CLIENTS: Final = "raft_messaging_clients"
+_TLS_SETTINGS: Final = ("ca", "ca_file", "cert_file", "key_file", "server_name")
+
+
+class MessagingRun(FeatureRun):
+    """The messaging workloads of a session's cluster."""
+
+    def selection(self, nodes: Sequence[Node] = ()) -> Selection:
+        """Return the messaging workloads that drills run. Raises `UsageError` for invalid settings.
+
+        ``nodes`` are the cluster's nodes, with the settings that were discovered on their hosts. If
+        it is empty, the nodes are taken from the inventory.
+        """
+        return self._select(
+            nodes, self._variable(_CLIENTS), everything=self.run.options.all_messaging
+        )
+
+    def _select(self, nodes: Sequence[Node], wanted: object, *, everything: bool) -> Selection:
+        fleet = self.run.fleet
+        return select_workloads(
+            fleet.system,
+            nodes or fleet.nodes,
+            self._route,
+            settings=self._variable(_SETTINGS),
+            wanted=wanted,
+            everything=everything,
+            base=fleet.system_folders[0],
+        )
+
+    def _variable(self, name: str) -> object:
+        return cluster_variable(self.run.fleet, name)[0]
+
+    def _route(self, node: Node, number: int) -> Route:
+        """Return how clients reach a node's port, according to the node's `api_*` variables."""
+        ports = {port.name: port.number for port in self.run.fleet.system.ports(node)}
+        name = next((name for name in ports if ports[name] == number), "")
+        settings = api_settings_of(node, ports)
+        options: dict[str, object] = {}
+        if name in settings.tls_ports(ports):
+            options = {key: value for key in _TLS_SETTINGS if (value := getattr(settings, key))}
+            options |= {"tls": True} if settings.verify else {"tls": True, "verify": False}
+        variables = {key: f"api_{key}" for key in _TLS_SETTINGS} | {
+            "tls_on": f"api_scheme: {{{name}: https}}",
+            "tls_off": f"api_scheme: {{{name}: http}}",
+        }
+        variables = variables if name else {}  # they apply only to the product's own ports
+        address, number = settings.address, settings.ports.get(name, number)
+        tunnel = "" if name in settings.ports else settings.tunnels.get(name, "")
+        if settings.via != "ssh" and tunnel in {"", address or node.identity.address}:
+            return Route(address or node.identity.address, number, None, options, variables)
+        host = replace(self.run.fleet.hosts[node.name], variables=node.variables)
+        if options:
+            options = {"server_name": address or node.identity.address, **options}
+        transport = self.run.connections.for_tunnels(host)
+        return Route(tunnel or address or "127.0.0.1", number, transport, options, variables)
+
+    def check(self) -> None:
+        """Raise `UsageError` if the messaging settings are invalid."""
+        self.selection()
+
+    def check_access(self, control: Control) -> bool:
+        """Log in with each messaging client that drills run, and return whether there is any."""
+        workloads = self.selection(control.cluster.settings.nodes).workloads
+        for workload in workloads:
+            check_access(workload, control.cluster)
+        return bool(workloads)
+
+    def join(self, control: Control, drill: Declaration) -> Participant:
+        """Return the drill's producers and consumers, which its tasks can also start."""
+        selection = self.selection(control.cluster.settings.nodes)
+        return DrillMessaging(selection, control, drill, self.run.signals.stop)
+
+    def plan(self, cluster: DryRunCluster, drill: Declaration) -> Participant:
+        """Return the planned steps of the producers and consumers."""
+        return PlannedMessaging(cluster, self.selection(cluster.nodes), drill)
+
+    def survey(self, warn: Callable[[str], None]) -> list[str]:
+        """Return the clients that run, if any of them is off by default."""
+        selection = self.selection()
+        for omitted in selection.omitted:
+            if omitted.reason:
+                warn(f"message delivery will not be tested: {omitted.reason}")
+        optional = any(workload.optional for workload in selection.workloads)
+        return [workload.name for workload in selection.workloads if optional]
+
+    def describe(self, say: Callable[[str], None], *, rehearse: bool) -> Iterable[ExitCode]:
+        """Print each messaging client, and whether drills would run it."""
+        del rehearse
+        selection = self.selection()
+        for workload in selection.workloads:
+            plan = describe(workload, "raftfleet-", list(workload.addresses))
+            say(
+                f"messaging {workload.name}: {rate_of(workload, plan):g} messages a second through "
+                f"{', '.join(workload.servers)}; partitions: {len(plan.partitions)}; {plan.settings}"
+            )
+        for omitted in selection.omitted:
+            if omitted.reason:
+                say(f"messaging {', '.join(omitted.workloads)}: not run; {omitted.reason}")
+        return ()
+
+    def remove_residue(self, report: Callable[[str], None]) -> Iterator[ExitCode]:
+        """Delete the topics and queues that earlier runs created and did not delete.
+
+        Yields one exit code per run and messaging client, which shows whether the deletion
+        succeeded.
+        """
+        try:
+            workloads = self._select((), None, everything=True).workloads
+        except UsageError as error:  # invalid settings must not keep the cluster from being healed
+            say(f"the topics and queues of earlier runs were not checked: {error.message}")
+            return
+        runs, recorder, clock = self.run.options.runs, self.run.recorder, self.run.clock
+        for run, workload, described in (
+            find_messaging_residue(runs, workloads) if workloads else ()
+        ):
+            what = f"the {workload.name} topics and queues of run {run}"
+            reason = "no node is running"
+            if recorder.cluster_state.live():
+                context = Context(workload, described.prefix, recorder, clock)
+                removed = remove_partitions(context, described.subscriptions, [*workload.addresses])
+                reason = recorder.record(removed).reason
+            if reason:
+                say(f"could not remove {what}: {reason}")
+            else:
+                report(f"removed {what}")
+            yield ExitCode.TASK_FAILED if reason else ExitCode.PASSED

@@ -1,0 +1,65 @@
+"""Deletes the topics, queues and sessions of a messaging workload, also those of interrupted runs."""
+
+from __future__ import annotations
+
+import threading
+from contextlib import closing
+from itertools import cycle
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.clock import Deadline
+from raftfleet.features.messaging import events as ev
+from raftfleet.workload.connection import ClientError
+from raftfleet.workload.unremoved import unremoved
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+    from pathlib import Path
+
+    from raftfleet.features.messaging.settings import Workload
+
+    from .workers import Context
+
+__all__ = ["find_messaging_residue", "remove_partitions"]
+
+_PATIENCE: Final = 20.0
+"""For how many seconds a failed deletion is repeated, because an election may be in progress."""
+_RETRY_INTERVAL: Final = 0.5
+
+
+def remove_partitions(
+    context: Context, subscriptions: Sequence[str], nodes: Sequence[str]
+) -> ev.MessagingRemoved:
+    """Delete a workload's partitions and subscriptions through any of ``nodes``. Return the result."""
+    deadline, wakeup = Deadline.after(_PATIENCE, context.clock), threading.Condition()
+    reason = ""
+    for node in cycle(nodes):
+        with closing(context.connection(node)) as connection:
+            try:
+                connection.clean_up(subscriptions)
+            except ClientError as error:
+                reason = str(error)
+            else:
+                reason = ""
+        if not reason or deadline.passed or context.bug:
+            break
+        with wakeup:
+            context.clock.wait(wakeup, _RETRY_INTERVAL)
+    return ev.MessagingRemoved(workload=context.workload.name, prefix=context.prefix, reason=reason)
+
+
+def find_messaging_residue(
+    runs: Path, workloads: Sequence[Workload]
+) -> Iterator[tuple[str, Workload, ev.MessagingDescribed | ev.SampleBegan]]:
+    """Yield the partitions that earlier runs of these workloads did not delete, as their journals show.
+
+    ``runs`` is the directory that contains the run directories. Each result consists of the run's
+    name, the workload, and the event that describes the partitions.
+    """
+    known = {(workload.name, workload.servers): workload for workload in workloads}
+    created = (ev.MessagingDescribed, ev.SampleBegan)
+    found: Iterator[tuple[str, object, ev.MessagingDescribed | ev.SampleBegan]]
+    found = unremoved(runs, created, ev.MessagingRemoved)
+    for run, _, event in found:
+        if workload := known.get((event.workload, event.addresses)):
+            yield run, workload, event

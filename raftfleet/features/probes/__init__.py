@@ -1,0 +1,14 @@
+"""Health probes, which check the user's application during a drill and can end the drill early."""
+
+from __future__ import annotations
+
+from raftfleet.features import Feature
+
+FEATURE = Feature(
+    variables={
+        "raft_probes": (
+            "",
+            "Health probes of your application, by name. A probe that fails for too long ends the drill. See docs/guides/probes.md.",
+        ),
+    },
+)

@@ -1,0 +1,74 @@
+"""The metrics of health probes."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.journal.values import Interval
+from raftfleet.metrics.definition import FeatureMetrics, Kind, Metric, Sample
+
+from .result import Probes
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.checks import DrillJudgement
+    from raftfleet.metrics.definition import Labels
+
+__all__ = ["METRICS"]
+
+_PROBE = ("cluster", "drill", "probe")
+
+
+def _samples(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
+    for probe in drill.features[Probes].probes:
+        series, failed = (*labels, probe.name), probe.failed or Interval(0.0, 0.0)
+        yield Sample("raftfleet_health_probe_failed_min_seconds", series, failed.lo)
+        if probe.recovered and probe.succeeded:
+            yield Sample("raftfleet_health_probe_failed_max_seconds", series, failed.hi)
+        yield Sample("raftfleet_health_probe_unknown_seconds", series, probe.unknown)
+        yield Sample("raftfleet_health_probe_limit_seconds", series, probe.limit)
+        yield Sample("raftfleet_health_probe_limit_exceeded", series, probe.tripped is not None)
+
+
+METRICS = FeatureMetrics(
+    topic="Health probes",
+    samples=_samples,
+    labels={
+        "probe": "a health probe, by its name under `raft_probes`",
+    },
+    metrics=(
+        Metric(
+            "raftfleet_health_probe_failed_min_seconds",
+            Kind.GAUGE,
+            _PROBE,
+            help="Lower bound of the time in which a health probe failed in the drill's latest "
+            "run.",
+        ),
+        Metric(
+            "raftfleet_health_probe_failed_max_seconds",
+            Kind.GAUGE,
+            _PROBE,
+            help="Upper bound of the time in which a health probe failed in the drill's latest "
+            "run. Absent if the probe did not recover.",
+        ),
+        Metric(
+            "raftfleet_health_probe_unknown_seconds",
+            Kind.GAUGE,
+            _PROBE,
+            help="Time in which a health probe could not run in the drill's latest run.",
+        ),
+        Metric(
+            "raftfleet_health_probe_limit_seconds",
+            Kind.GAUGE,
+            _PROBE,
+            help="How long a health probe is allowed to go without a success.",
+        ),
+        Metric(
+            "raftfleet_health_probe_limit_exceeded",
+            Kind.GAUGE,
+            _PROBE,
+            help="1 if a health probe exceeded its limit in the drill's latest run, else 0.",
+        ),
+    ),
+)

@@ -1,0 +1,165 @@
+"""The results of health probes in the reports of a run."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, TypedDict
+
+from raftfleet.checks import Verdict
+from raftfleet.journal.values import Interval
+from raftfleet.report.feature_report import FeatureReport
+from raftfleet.report.json_values import Seconds, json_interval, json_number
+from raftfleet.report.junit_cases import NOT_PASSED, Case
+from raftfleet.report.marks import Lane, Mark
+from raftfleet.report.page.write_runs import Attempt, outcome_bars
+from raftfleet.report.rows import ResultRow
+from raftfleet.report.text import duration_range
+
+from .events import ProbeEnded, ProbeStarted, ProbeTripped
+from .result import Probes
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.checks import DrillJudgement, Judgement
+    from raftfleet.journal import Journal
+    from raftfleet.report.rows import Rows
+    from raftfleet.report.verdict_summary import DrillSummary
+
+    from .result import ProbeResult
+
+__all__ = ["ProbesReport"]
+
+_ORDER = (Verdict.FAIL, Verdict.INCONCLUSIVE, Verdict.PASS)
+_OUTCOMES = {"ok": "succeeded", "failed": "failed", "unknown": "could not run"}
+
+
+class Probe(TypedDict):
+    """The result of one health probe of `raft_probes` in one drill.
+
+    ``failed`` is the total time in which the probe failed, and ``longest`` is its longest failure.
+    Both are null if it never failed. ``unknown_seconds`` is the time in which it could not run.
+    """
+
+    name: str
+    kind: str
+    limit: float
+    failed: Seconds | None
+    longest: Seconds | None
+    recovered: bool
+    exceeded_limit: bool
+    unknown_seconds: float | None
+    error: str | None
+
+
+class _Keys(TypedDict):
+    """``probes`` holds the result of each health probe."""
+
+    probes: list[Probe]
+
+
+class ProbesReport(FeatureReport):
+    """Shows for how long each health probe failed."""
+
+    json_type = _Keys
+    legend = tuple((f"attempt {outcome}", f"probe {text}") for outcome, text in _OUTCOMES.items())
+
+    def rows(self, drill: DrillSummary, rows: Rows) -> None:
+        """Add the line `probes`."""
+        if probes := drill.features[Probes].probes:
+            rows.add([ResultRow("probes", *describe_probes(probes))], before=("load", "lost"))
+
+    def details(self, drill: DrillJudgement) -> list[str]:
+        """Return a line for each health probe."""
+        return [f"probe {describe_probe(probe)}" for probe in drill.features[Probes].probes]
+
+    def json(self, drill: DrillJudgement) -> _Keys:
+        """Return the key `probes`."""
+        return {"probes": list(map(_json, drill.features[Probes].probes))}
+
+    def cases(self, drill: DrillJudgement) -> Iterator[Case]:
+        """Yield a JUnit test case for each health probe of a drill."""
+        for probe in drill.features[Probes].probes:
+            verdict, text = probe_verdict(probe), describe_probe(probe)
+            kind = NOT_PASSED[verdict][0] if verdict in NOT_PASSED else ""
+            text += f": {probe.error or probe.why_unknown}" if kind else ""
+            where = f"raftfleet.drill.{drill.drill}"
+            yield Case(f"probe {probe.name}", where, 0.0, kind, text, text, str(verdict))
+
+    def lanes(self, judgement: Judgement, journal: Journal) -> Iterator[Lane]:
+        """Yield one timeline lane per health probe, with its results and when it exceeded its limit."""
+        del judgement
+        attempts: dict[str, list[Attempt]] = defaultdict(list)
+        for event in journal.of(ProbeEnded):
+            attempts[event.probe].append(Attempt(event.sent, event.t, event.outcome, event.reason))
+        for name, probe in {probe.probe: probe for probe in journal.of(ProbeStarted)}.items():
+            about = f"of the probe {name}"
+            marks = list(outcome_bars(attempts[name], "attempt", about, _OUTCOMES, probe.interval))
+            marks += [
+                Mark(
+                    "found violation",
+                    Interval(trip.t, trip.t),
+                    text=f"the probe {name} exceeded its limit, which ended the drill: {trip.reason}",
+                    label="limit exceeded",
+                )
+                for trip in journal.of(ProbeTripped)
+                if trip.probe == name
+            ]
+            yield Lane("Probes", name, marks)
+
+
+def _json(probe: ProbeResult) -> Probe:
+    return {
+        "name": probe.name,
+        "kind": probe.kind,
+        "limit": probe.limit,
+        "failed": json_interval(probe.failed),
+        "longest": json_interval(probe.longest),
+        "recovered": probe.recovered,
+        "exceeded_limit": probe.tripped is not None,
+        "unknown_seconds": json_number(probe.unknown),
+        "error": probe.error or probe.why_unknown or None,
+    }
+
+
+def probe_verdict(probe: ProbeResult) -> Verdict:
+    """Return the verdict of one health probe: FAIL if it failed for longer than its limit.
+
+    The verdict is INCONCLUSIVE if the probe was unable to run for that long, or never succeeded.
+    Otherwise it is PASS.
+    """
+    if probe.tripped:
+        return Verdict.INCONCLUSIVE if probe.tripped.unknown else Verdict.FAIL
+    return Verdict.PASS if probe.succeeded else Verdict.INCONCLUSIVE
+
+
+def describe_probe(probe: ProbeResult) -> str:
+    """Return how long a health probe failed, such as "shop failed for 1.0-2.1 s (limit 10 s)"."""
+    if not probe.succeeded:
+        return f"{probe.name} never succeeded"
+    parts = []
+    if probe.failed and probe.longest:
+        limit = f"limit {probe.limit:g} s"
+        if probe.longest != probe.failed:
+            limit = f"longest {duration_range(probe.longest)}, {limit}"
+        text = f"failed for {duration_range(probe.failed)} ({limit})"
+        parts.append(text if probe.recovered else f"{text} and did not recover")
+    if probe.why_unknown:
+        parts.append(f"could not run for {probe.unknown:.1f} s")
+    return f"{probe.name} {' and '.join(parts) or 'never failed'}"
+
+
+def describe_probes(probes: Sequence[ProbeResult]) -> tuple[str, Verdict]:
+    """Return a one-line summary of the health probes, and the worst verdict among them.
+
+    If ``probes`` holds results of the same probe from several drills, the worst one is described.
+    """
+
+    def worst_first(probe: ProbeResult) -> tuple[int, float, float]:
+        failed = probe.longest.hi if probe.longest else 0.0
+        return _ORDER.index(probe_verdict(probe)), -failed, -probe.unknown
+
+    worst: dict[str, ProbeResult] = {}
+    for probe in sorted(probes, key=worst_first):
+        worst.setdefault(probe.name, probe)
+    return "; ".join(map(describe_probe, worst.values())), Verdict.worst(map(probe_verdict, probes))

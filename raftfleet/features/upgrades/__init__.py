@@ -1,0 +1,7 @@
+"""Upgrades: the task that upgrades one node, and the result of a rolling upgrade."""
+
+from __future__ import annotations
+
+from raftfleet.features import Feature
+
+FEATURE = Feature(tasks={"raft_upgrade": f"{__name__}.tasks:RaftUpgrade"})

@@ -1,0 +1,63 @@
+"""`upgraded`: every upgraded node must start, and report its new version at the end."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.checks.finding import Check, Counter, Finding, Severity, Topic
+from raftfleet.journal.cluster_state import ProcessState
+
+from .result import Upgrades
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.analysis.drill import DrillFacts
+
+    from .result import Upgrade
+
+__all__ = ["UPGRADED", "UPGRADES", "VERSION_CHANGES"]
+
+_NAME = "upgraded"
+
+
+def _judge(window: DrillFacts) -> Iterator[Finding]:
+    for number, step in enumerate(window.result(Upgrades).steps, 1):
+        if step.ended is None:
+            yield _failed(window, step, number)
+    for step in {step.node: step for step in window.result(Upgrades).steps}.values():
+        version = window.after.node(step.node).version
+        if step.ended and step.new and version and version != step.new:
+            text = f"{step.node} reports version {version} at the end of the drill, but was upgraded to {step.new}"
+            yield Finding(_NAME, Severity.VIOLATION, text, step.node)
+
+
+def _failed(window: DrillFacts, step: Upgrade, number: int) -> Finding:
+    if window.cut and not step.failed:
+        text = (
+            f"it is unknown whether {step.node} started with its new binary: the drill ended early"
+        )
+        return Finding(_NAME, Severity.GAP, text, step.node, t=step.began)
+    node = window.after.node(step.node)
+    now = "is down" if node.process is ProcessState.DOWN else f"runs {node.version}".rstrip()
+    what = "be rolled back" if step.back else "be upgraded"
+    text = f"{step.node} could not {what} in step {number}, and {now} now: {step.failed}"
+    return Finding(_NAME, Severity.VIOLATION, text, step.node, t=step.began)
+
+
+UPGRADED = Check(
+    _NAME,
+    _judge,
+    hint="read the node's log and console output in logs/ of the run directory",
+    topic=Topic.ACTIONS,
+)
+UPGRADES = Counter(
+    "upgrades",
+    lambda window: sum(step.ended is not None for step in window.result(Upgrades).steps),
+    "Nodes that were upgraded or rolled back.",
+)
+VERSION_CHANGES = Counter(
+    "version_changes",
+    lambda window: sum(bool(step.changed) for step in window.result(Upgrades).steps),
+    "Upgraded or rolled back nodes that then reported a different version.",
+)

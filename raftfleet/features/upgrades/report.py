@@ -1,0 +1,99 @@
+"""The result of an upgrade in the verdict and in `summary.json`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NotRequired, TypedDict
+
+from raftfleet.analysis.outages import longest_bounds
+from raftfleet.checks import Verdict
+from raftfleet.report.feature_report import FeatureReport
+from raftfleet.report.json_values import Seconds, json_interval, json_number
+from raftfleet.report.rows import ResultRow
+from raftfleet.report.text import duration_range, one_line
+
+from . import result
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.checks import DrillJudgement
+    from raftfleet.report.rows import Rows
+    from raftfleet.report.verdict_summary import DrillSummary
+
+__all__ = ["UpgradesReport"]
+
+
+class Upgrade(TypedDict):
+    """The upgrade of one node's binary or settings, or its rollback if ``back`` is true.
+
+    ``outage`` is the longest write outage that began during this step, or null if there was none.
+    """
+
+    node: str
+    back: bool
+    done: bool
+    old_version: str | None
+    new_version: str | None
+    seconds: float | None
+    outage: float | None
+    outage_bounds: NotRequired[Seconds | None]
+
+
+class _Keys(TypedDict):
+    """``mixed_versions_seconds`` is how long nodes ran different versions."""
+
+    upgrades: list[Upgrade]
+    mixed_versions_seconds: float | None
+
+
+class UpgradesReport(FeatureReport):
+    """Shows how many nodes were upgraded, and what that cost."""
+
+    json_type = _Keys
+
+    def rows(self, drill: DrillSummary, rows: Rows) -> None:
+        """Add the line `upgrade` above all others."""
+        rows[:0] = _rows(drill.features[result.Upgrades])
+
+    def json(self, drill: DrillJudgement) -> _Keys:
+        """Return the keys `upgrades` and `mixed_versions_seconds`."""
+        upgrades = drill.features[result.Upgrades]
+        return {
+            "upgrades": list(map(_json, upgrades.steps)),
+            "mixed_versions_seconds": json_number(upgrades.seconds),
+        }
+
+
+def _rows(upgrades: result.Upgrades) -> Iterator[ResultRow]:
+    """Yield the result line of an upgrade drill, or nothing if no upgrade was attempted."""
+    steps = upgrades.steps
+    if not steps:
+        return
+    failed = [step for step in steps if step.ended is None]
+    upgraded = [step for step in steps if not step.back]
+    back = [step for step in steps if step.back]
+    text = f"{sum(step.ended is not None for step in upgraded)} of {len(upgraded)} nodes upgraded"
+    text += f", {sum(step.ended is not None for step in back)} rolled back" if back else ""
+    costly = [(step.outage, step.node) for step in steps if step.outage]
+    if bounds := longest_bounds(outage for outage, _ in costly):
+        _, node = max(costly, key=lambda pair: pair[0].seconds)
+        text += f"; the longest outage was {duration_range(bounds)}, at the restart of {node}"
+    else:
+        text += "; no outage was measured"
+    if upgrades.mixed:
+        together = " and ".join(map(one_line, upgrades.mixed))
+        text += f"; mixed versions ({together}) ran for {upgrades.seconds:.1f} s"
+    yield ResultRow("upgrade", text, Verdict.FAIL if failed else Verdict.PASS)
+
+
+def _json(step: result.Upgrade) -> Upgrade:
+    return {
+        "node": step.node,
+        "back": step.back,
+        "done": step.ended is not None,
+        "old_version": step.old or None,
+        "new_version": step.new or None,
+        "seconds": None if step.ended is None else json_number(step.ended - step.began),
+        "outage": json_number(step.outage.seconds) if step.outage else None,
+        "outage_bounds": json_interval(step.outage.bounds) if step.outage else None,
+    }

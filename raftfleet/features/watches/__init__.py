@@ -1,0 +1,1 @@
+"""Watches: clients that subscribe to the changes of a drill's keys, and must receive them all."""

@@ -1,0 +1,86 @@
+"""The measurements of watch clients in the verdict and in `summary.json`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, TypedDict
+
+from raftfleet.report.feature_report import FeatureReport
+from raftfleet.report.json_values import json_number
+from raftfleet.report.rows import ResultRow
+
+from . import result
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from raftfleet.checks import DrillJudgement
+    from raftfleet.report.rows import Rows
+    from raftfleet.report.verdict_summary import DrillSummary
+
+    from .result import WatchSummary
+
+__all__ = ["WatchesReport"]
+
+
+class Watches(TypedDict):
+    """The measurements of a drill's watch clients, which subscribe to the changes of its keys.
+
+    ``events`` counts the changes that all clients together received. ``resumed`` counts reconnects
+    that continued from the last revision, and ``restarted`` those that could not, as after a
+    compaction. ``longest_stall`` is the longest time in seconds from the acknowledgement of a write
+    to its delivery, and ``stalled_on`` is the node that delivered it.
+    """
+
+    clients: int
+    events: int
+    resumed: int
+    restarted: int
+    longest_stall: float | None
+    stalled_on: str
+
+
+class _Keys(TypedDict):
+    """``watches`` is null if no watch client received a change."""
+
+    watches: Watches | None
+
+
+class WatchesReport(FeatureReport):
+    """Shows what the watch clients received."""
+
+    json_type = _Keys
+
+    def rows(self, drill: DrillSummary, rows: Rows) -> None:
+        """Add the line `watches`."""
+        if drills := drill.features[result.Watches].drills:
+            rows.add([ResultRow("watches", _line(drills), minor=True)])
+
+    def json(self, drill: DrillJudgement) -> _Keys:
+        """Return the key `watches`."""
+        return {"watches": next(map(_json, drill.features[result.Watches].drills), None)}
+
+
+def _json(watches: WatchSummary) -> Watches:
+    return {
+        "clients": watches.clients,
+        "events": watches.received,
+        "resumed": watches.resumed,
+        "restarted": watches.restarted,
+        "longest_stall": json_number(watches.longest_stall),
+        "stalled_on": watches.stalled_on,
+    }
+
+
+def _line(drills: Sequence[WatchSummary]) -> str:
+    """Describe what the watch clients of one or more drills received, and their longest stall."""
+    worst = max(drills, key=lambda drill: drill.longest_stall)
+    text = f"{sum(drill.received for drill in drills)} events, longest delivery stall {worst.longest_stall:.2f} s"
+    if resumed := sum(drill.resumed for drill in drills):
+        text += f", {resumed} {'reconnect' if resumed == 1 else 'reconnects'}"
+    if restarted := sum(drill.restarted for drill in drills):
+        text += (
+            f" ({restarted} more could not resume)"
+            if resumed
+            else f", {restarted} could not resume"
+        )
+    return text

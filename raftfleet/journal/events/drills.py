@@ -1,0 +1,74 @@
+"""Events about drills and their verdicts."""
+
+from __future__ import annotations
+
+from .base import Event
+
+__all__ = ["DrillEnded", "DrillStarted", "FindingMade", "LeftoverHealed", "VerdictGiven"]
+
+
+class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
+    """A drill started, with these checks and limits. Earlier events are setup and are not checked.
+
+    Attributes:
+        drill: The drill's ID.
+        expects: The checks that must pass.
+        forbids: The checks whose warnings count as violations.
+        evidence: The minimum counts, such as of acknowledged writes, that a pass requires.
+        budget: Limits in seconds. ``outage`` limits how long writes may stall, and ``failover`` how
+            long a Raft group may take to elect a new leader.
+        watch: How long the cluster is observed after the last fault is undone.
+        leaves: Whether the drill leaves the cluster ``running`` or ``down``.
+        allow_quorum_loss: Whether faults are allowed to break the quorum.
+        keep_data: Whether the written keys stay in the cluster. None if the journal does not record
+            it.
+        stated: For each limit that the user set explicitly, how it was set. Such a limit is
+            enforced regardless of ``expects``.
+    """
+
+    drill: str
+    expects: tuple[str, ...]
+    forbids: tuple[str, ...] = ()
+    evidence: dict[str, int] = {}
+    budget: dict[str, float] = {}
+    watch: float = 0.0
+    leaves: str = "running"
+    allow_quorum_loss: bool = False
+    keep_data: bool | None = None
+    stated: dict[str, str] = {}
+
+
+class DrillEnded(Event, frozen=True, kw_only=True, tag="drill.ended"):
+    """A drill ended. If it was aborted, ``aborted`` gives the reason."""
+
+    drill: str
+    aborted: str = ""
+
+
+class FindingMade(Event, frozen=True, kw_only=True, tag="check.finding"):
+    """A finding that a check reported when the drill was judged at the end of the run."""
+
+    drill: str
+    check: str
+    severity: str
+    message: str
+    node: str | None = None
+    group: str | None = None
+    at: float | None = None
+    cause: str = ""
+
+
+class VerdictGiven(Event, frozen=True, kw_only=True, tag="verdict.given"):
+    """The verdict that a drill received at the end of the run."""
+
+    drill: str
+    verdict: str
+
+
+class LeftoverHealed(Event, frozen=True, kw_only=True, tag="cluster.leftover_healed"):
+    """raftfleet found, or cleaned up, something that an earlier interrupted run left behind.
+
+    An example is a fault that was still active. ``text`` describes what was found or done.
+    """
+
+    text: str

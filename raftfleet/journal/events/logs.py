@@ -1,0 +1,84 @@
+"""Events about the nodes' logs."""
+
+from __future__ import annotations
+
+from raftfleet.journal.log_rules import LineBurst
+from raftfleet.journal.values import (
+    Interval,
+)
+
+from .base import Event
+
+__all__ = ["LogCollected", "LogLine", "LogMissing", "LogTally"]
+
+
+class LogLine(Event, frozen=True, kw_only=True, tag="log.line"):
+    """A node logged a known lifecycle line, such as the one that announces its shutdown.
+
+    ``marker`` names the kind of line. ``at`` is its time on the controller's clock.
+    """
+
+    node: str
+    marker: str
+    level: str
+    target: str
+    message: str
+    at: Interval
+    offset: int = 0
+
+
+class LogTally(Event, frozen=True, kw_only=True, tag="log.tally"):
+    """A summary of similar lines that a node logged since its log was last collected.
+
+    Lines below the level WARN are only counted, unless they match a log rule or are worded like
+    an error. They have no examples, and form a single burst.
+
+    Attributes:
+        rule: The first log rule that matches the lines, or "" if none does.
+        template: The message with numbers, addresses and IDs masked.
+        spells: The bursts of lines. Lines less than two seconds apart belong to the same burst.
+        peer: The node that the lines refer to, if the rule extracts one.
+        examples: The first few lines, with secrets masked.
+    """
+
+    node: str
+    rule: str
+    level: str
+    target: str
+    template: str
+    spells: tuple[LineBurst, ...]
+    peer: str = ""
+    examples: tuple[str, ...] = ()
+
+    @property
+    def count(self) -> int:
+        """The number of log lines that this event summarises."""
+        return sum(spell.count for spell in self.spells)
+
+
+class LogCollected(Event, frozen=True, kw_only=True, tag="log.collected"):
+    """A node's log was copied to the run directory, from byte ``start`` to byte ``end``.
+
+    ``kept`` is the copy's path, relative to the run directory. ``newest`` is the time of the last
+    record on the controller's clock, if known.
+    """
+
+    node: str
+    path: str
+    start: int
+    end: int
+    lines: int
+    kept: str = ""
+    newest: float | None = None
+
+
+class LogMissing(Event, frozen=True, kw_only=True, tag="log.missing"):
+    """A node's log could not be read, so checks that need it have incomplete evidence.
+
+    If ``truncated`` is set, the log exceeded the size limit, and only its middle is missing.
+    """
+
+    node: str
+    path: str
+    reason: str
+    truncated: bool = False

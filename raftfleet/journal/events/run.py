@@ -1,0 +1,77 @@
+"""Events about the run and its connections to hosts."""
+
+from __future__ import annotations
+
+from .base import Event
+
+__all__ = ["HostClockRead", "HostConnected", "HostLost", "RunEnded", "RunError", "RunStarted"]
+
+
+class RunStarted(Event, frozen=True, kw_only=True, tag="run.started"):
+    """The run started. This is the first event of every journal.
+
+    Attributes:
+        run: The name of the run.
+        argv: The command line.
+        versions: The version of each relevant software package.
+        seed: The seed for the run's random choices.
+        inventory: The address of each inventory host.
+        recording: The directory that `raftfleet import` read, or "" if raftfleet ran the drill.
+    """
+
+    run: str
+    argv: tuple[str, ...]
+    versions: dict[str, str]
+    seed: int
+    inventory: dict[str, str] = {}
+    recording: str = ""
+
+
+class RunError(Event, frozen=True, kw_only=True, tag="run.error"):
+    """An error occurred outside any task: an invalid file or argument, or a bug in raftfleet.
+
+    ``exit_code`` is the exit code that this error alone would cause. ``where`` is its location as
+    ``file:line:column``, if known.
+    """
+
+    message: str
+    exit_code: int
+    hint: str = ""
+    where: str = ""
+
+
+class RunEnded(Event, frozen=True, kw_only=True, tag="run.ended"):
+    """The run ended. This is the last event, and is missing if the controller was killed."""
+
+    exit_code: int
+    reason: str = ""
+
+
+class HostConnected(Event, frozen=True, kw_only=True, tag="host.connected"):
+    """A connection to a host was opened. It took ``seconds``, including authentication."""
+
+    host: str
+    address: str
+    seconds: float
+
+
+class HostLost(Event, frozen=True, kw_only=True, tag="host.lost"):
+    """A host did not respond, or the connection to it was lost."""
+
+    host: str
+    reason: str
+
+
+class HostClockRead(Event, frozen=True, kw_only=True, tag="host.clock"):
+    """raftfleet read a host's clocks, in order to convert the host's timestamps to its own.
+
+    The reading was taken between ``sent`` and ``received`` on the controller's clock. ``host_wall``
+    is the host's Unix time. ``monotonic`` is its time since boot, which a shell can read and which
+    stays valid if the wall clock jumps.
+    """
+
+    host: str
+    sent: float
+    received: float
+    monotonic: float
+    host_wall: float

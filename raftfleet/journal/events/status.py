@@ -1,0 +1,62 @@
+"""Events about the status that nodes report."""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from raftfleet.journal.values import (
+    GroupStatus,
+)
+
+from .base import Event
+
+__all__ = ["CoverageSampled", "StatusMissed", "StatusSeen", "StoreLed"]
+
+
+class StatusSeen(Event, frozen=True, kw_only=True, tag="status.seen"):
+    """A node responded to a status poll. Any change in its status happened in ``(since, t]``.
+
+    ``groups`` normally contains only the Raft groups whose status changed. It contains all Raft
+    groups every few seconds, and after a failed poll.
+    """
+
+    high_volume: ClassVar[bool] = True
+
+    node: str
+    since: float
+    groups: dict[str, GroupStatus]
+
+
+class StatusMissed(Event, frozen=True, kw_only=True, tag="status.missed"):
+    """A node stopped responding to status polls. Only the first failure of a streak is recorded.
+
+    ``since`` is the time of its last response.
+    """
+
+    node: str
+    since: float
+    reason: str
+
+
+class CoverageSampled(Event, frozen=True, kw_only=True, tag="status.coverage"):
+    """Summarises the status polls of the past second, per node.
+
+    ``polls`` and ``misses`` count all polls and failed polls. ``gap`` is the longest time without a
+    response.
+    """
+
+    polls: dict[str, int]
+    misses: dict[str, int]
+    gap: dict[str, float]
+
+
+class StoreLed(Event, frozen=True, kw_only=True, tag="store.led"):
+    """The coordinator's own cluster elected a new leader, or lost its leader.
+
+    The coordinator is the external service, such as Patroni's configuration store or the Sentinels,
+    that chooses the leader of the cluster under test. The change happened between ``since`` and
+    ``t``. ``leader`` is "" while the coordinator has no leader, and so cannot perform a failover.
+    """
+
+    since: float
+    leader: str = ""

@@ -1,0 +1,125 @@
+"""The steps of a drill in a dry run, which are added to the plan."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager, nullcontext
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.workload.participants import Participants
+
+from .dry_run_cluster import WRITE_TIMEOUT
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from contextlib import AbstractContextManager
+
+    from raftfleet.drills.declaration import Declaration
+
+    from .dry_run_cluster import DryRunCluster
+
+__all__ = ["PlannedSteps"]
+
+_FIRST_WRITES: Final = 20.0
+_COLLECT: Final = 300.0
+
+
+class PlannedSteps:
+    """Describes the `DrillSteps` of one drill, each of which is assumed to succeed.
+
+    ``join`` returns the participants that describe the steps of the features.
+    """
+
+    def __init__(
+        self,
+        drill: Declaration,
+        cluster: DryRunCluster,
+        join: Callable[[], Participants] = Participants,
+    ) -> None:
+        self.drill = drill
+        self._cluster = cluster
+        self._join = join
+        self._writes = drill.writes and cluster.system.writes is not None
+
+    @contextmanager
+    def prepared(self) -> Iterator[str]:
+        """Describe the wait for a healthy cluster."""
+        cluster = self._cluster
+        cluster.in_drill, cluster.verification = True, self.drill.verification
+        cluster.note("all", "query the nodes, and wait until they agree", cluster.wait_timeout)
+        try:
+            yield ""
+        finally:
+            cluster.in_drill = False
+
+    def join(self) -> Participants:
+        """Return the features' participants, and make them available to the drill's tasks."""
+        participants = self._cluster.participants = self._join()
+        return participants
+
+    def sampling(self) -> AbstractContextManager[None]:
+        """Do nothing: a dry run observes no cluster."""
+        return nullcontext()
+
+    def remember_logs(self) -> str:
+        """Do nothing: a dry run assumes that no disk is full."""
+        return ""
+
+    def start_writes(self) -> None:
+        """Describe the direct writes."""
+        cluster, rates = self._cluster, self.drill.rates
+        if not (self._writes and cluster.system.writes):
+            return
+        generated = cluster.system.fast_writes and rates.generated
+        entries = rates.entries or (0 if generated else (cluster.system.writes.log_keeps or 0) // 2)
+        cluster.remaining_budget = entries or None
+        limit = f", at most {entries} entries while a node is down" if entries else ""
+        does = f"write {rates.total:g} times a second through every node{limit}"
+        cluster.note("all", does, _FIRST_WRITES, "removed at the end, unless keep_data is set")
+
+    def run_tasks(self, tasks: Callable[[], None]) -> str:
+        """Describe the tasks. The plan continues even if they would make the drill inconclusive."""
+        drill = self.drill
+        with self._cluster.drill_safety(
+            guarded=not drill.allow_quorum_loss, undoes_faults=drill.leaves != "down"
+        ):
+            tasks()
+            self._cluster.triggers.cancel()
+        return ""
+
+    def heal(self) -> str:
+        """Describe how the remaining faults are undone."""
+        self._cluster.heal()
+        return ""
+
+    def observe(self) -> None:
+        """Describe the observation period."""
+        watch = self.drill.watch_seconds(self._cluster.reaction)
+        self._cluster.note("all", "observe the cluster for delayed effects", watch, usual=watch)
+
+    def stop_writes(self) -> None:
+        """Describe the end of the direct writes."""
+        if self._writes:
+            self._cluster.note("all", "stop writing", WRITE_TIMEOUT)
+
+    def read_back(self) -> None:
+        """Describe the verification of the writes."""
+        if self._writes:
+            self._cluster.read_back(None)
+            self._cluster.participants.read_back()
+
+    def collect_logs(self) -> None:
+        """Describe the collection of the logs."""
+        self._cluster.note("all", "collect the logs", _COLLECT)
+
+    def end(self, aborted: str) -> None:
+        """Do nothing: a dry run has no journal."""
+
+    def forget(self) -> None:
+        """Describe the removal of the test keys."""
+        self._cluster.participants = Participants()
+        self._cluster.remaining_budget = None
+        if self._writes and not self.drill.keep_data:
+            self._cluster.note("all", "remove the test keys", WRITE_TIMEOUT)
+
+    def compare_replicas(self) -> None:
+        """Do nothing, because the predicted nodes always agree."""

@@ -1,0 +1,64 @@
+"""The labelled lines below `verdict:`, such as `failover` and `outage`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from raftfleet.checks import Verdict
+
+from .text import duration_range
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from .verdict_summary import Limit
+
+__all__ = ["ResultRow", "Rows", "with_limit"]
+
+_ROUNDING = 0.05
+
+
+class ResultRow(NamedTuple):
+    """One line of the results printed after a run, such as the `failover` line.
+
+    ``about`` is the line's label. ``verdict`` determines its colour. The terminal omits a
+    ``minor`` line after a run with several drills, to leave room for the table of drills.
+    """
+
+    about: str
+    text: str
+    verdict: Verdict = Verdict.PASS
+    minor: bool = False
+
+
+class Rows(list[ResultRow]):
+    """The lines of a verdict. Those labelled `failover`, `outage`, `lost` and `exits` always exist."""
+
+    def add(self, rows: Iterable[ResultRow], *, before: str | tuple[str, ...] = "exits") -> None:
+        """Insert lines above the first line that has the label, or one of the labels, ``before``."""
+        labels = (before,) if isinstance(before, str) else before
+        index = next(index for index, row in enumerate(self) if row.about in labels)
+        self[index:index] = rows
+
+    def replace(self, about: str, text: str, verdict: Verdict) -> None:
+        """Change the text and the verdict of the line with the label ``about``."""
+        index = [row.about for row in self].index(about)
+        self[index] = self[index]._replace(text=text, verdict=verdict)
+
+
+def with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, Verdict]:
+    """Return a result line's text and verdict, updated with whether the user's time limit was met.
+
+    Time during which the drill's own faults had broken the quorum does not count towards the limit.
+    """
+    if limit is None:
+        return text, verdict
+    how = {
+        Verdict.PASS: "is met",
+        Verdict.FAIL: "is EXCEEDED",
+        Verdict.INCONCLUSIVE: "could not be checked",
+    }
+    text += f"; your limit of {limit.seconds:g} s {how[limit.verdict]}"
+    if limit.total and limit.counted and limit.counted.hi < limit.total.hi - _ROUNDING:
+        text += f" (only {duration_range(limit.counted)} counts: the drill had broken the quorum for the rest)"
+    return text, Verdict.worst([verdict, limit.verdict])

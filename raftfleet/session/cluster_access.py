@@ -1,0 +1,188 @@
+"""Connects a run to its cluster, and to the other clusters of the inventory."""
+
+from __future__ import annotations
+
+import math
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Protocol
+
+from raftfleet.errors import (
+    UnreachableError,
+)
+from raftfleet.journal import Recorder
+from raftfleet.transport import SILENT_HOST_TIMEOUT, add_defaults
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from raftfleet.clock import SystemClock
+    from raftfleet.cluster import Cluster, Control
+    from raftfleet.inventory import Host
+    from raftfleet.systems import Node
+
+    from .connections import Connections
+    from .ctrl_c import SignalHandler
+    from .fleet import Fleet, Variables
+    from .options import RunOptions
+    from .related import RelatedClusters
+
+__all__ = ["ClusterAccess"]
+
+
+_STORE_PERIOD = 0.5
+"""Seconds between status polls of the DCS. Only its leader matters, so this can be coarse."""
+
+
+class _Run(Protocol):
+    """The parts of a `Session` that are needed to reach a cluster."""
+
+    options: RunOptions
+    clock: SystemClock
+    fleet: Fleet
+    related: RelatedClusters
+    recorder: Recorder
+    connections: Connections
+    signals: SignalHandler
+
+    @property
+    def run_name(self) -> str: ...
+
+
+class ClusterAccess:
+    """Creates the `Control` of each cluster when a run first needs it."""
+
+    def __init__(self, run: _Run) -> None:
+        self._run = run
+        self._cluster_lock = threading.Lock()
+
+    def close(self) -> None:
+        """Release the locks of all connected clusters, and stop observing them."""
+        for control in (self.__dict__.get("_control"), *self._run.related.controls.values()):
+            if control is not None:
+                control.release()
+                control.cluster.close()
+
+    def control(self) -> Control:
+        """Return the `Control` object through which tasks observe and change the cluster.
+
+        The first call connects to the hosts. Raises `UsageError` if the inventory has no nodes.
+        """
+        with self._cluster_lock:
+            return self._control
+
+    @property
+    def nodes_as_started(self) -> tuple[Node, ...]:
+        """The cluster's nodes, with the settings that their running processes use.
+
+        These can differ from the inventory. Until the hosts have been queried, the inventory's
+        settings are returned.
+        """
+        asked = "_control" in self.__dict__
+        return self._control.cluster.settings.nodes if asked else self._run.fleet.nodes
+
+    @cached_property
+    def _control(self) -> Control:
+        from raftfleet.cluster import Control  # noqa: PLC0415
+        from raftfleet.cluster.related.coordinator_members import stop_store_members  # noqa: PLC0415 - only for a cluster
+        from raftfleet.cluster.related.other_clusters import OtherClusters  # noqa: PLC0415
+
+        related, dcs = self._run.related, self._run.related.store
+        cluster = self._cluster_of(self._run.fleet, self._run.recorder)
+        control = Control(
+            cluster,
+            self._run.signals.stop,
+            limit=self.limited_nodes(),
+            neighbour=related.neighbour,
+            stop_dcs_members=lambda control, count, seconds: stop_store_members(
+                control, dcs, count, seconds
+            ),
+        )
+        control.other_clusters = OtherClusters(
+            control, related.selected_name, related.topology, related.control_named
+        )
+        return control
+
+    def _cluster_of(self, fleet: Fleet, recorder: Recorder, period: float = 0.0) -> Cluster:
+        """Connect to the nodes' hosts, and return a `Cluster` that records to ``recorder``.
+
+        ``period`` overrides the default polling interval, in seconds.
+        """
+        from raftfleet.cluster import Cluster, Holder  # noqa: PLC0415 - only for a cluster
+        from raftfleet.cluster.watch.observer import PERIOD  # noqa: PLC0415
+
+        from .default_system import check_default_system  # noqa: PLC0415
+
+        if not fleet.nodes:
+            raise fleet.no_cluster()
+        hosts = [replace(fleet.hosts[node.name], variables=node.variables) for node in fleet.nodes]
+        transports = self._run.connections.connect_all(hosts, self.silent_host_timeout(hosts))
+        check_default_system(fleet, transports)
+        return Cluster(
+            fleet.group,
+            fleet.system,
+            fleet.nodes,
+            transports,
+            recorder,
+            self._run.clock,
+            holder=Holder.ourselves(f"run {self._run.run_name}", self._run.clock.wall()),
+            period=period or PERIOD,
+        )
+
+    def connect_related(self, fleet: Fleet) -> Control:
+        """Connect to a second cluster of the inventory, such as a DCS, and return its `Control`.
+
+        That cluster's events are not part of this run's journal or verdict.
+        """
+        from raftfleet.cluster import Control  # noqa: PLC0415 - only for a cluster
+
+        cluster = self._cluster_of(fleet, Recorder(None, self._run.clock), period=_STORE_PERIOD)
+        return Control(
+            cluster,
+            self._run.signals.stop,
+            limit=self.limited_nodes(),
+            neighbour=lambda: self._control if self._run.fleet.hosts else None,
+        )
+
+    def find_setups(self, fleet: Fleet, variables: Variables) -> Variables:
+        """Discover the nodes' configuration on their hosts. Inventory variables take precedence."""
+        from raftfleet.cluster import find_setup  # noqa: PLC0415 - only for a cluster
+
+        hosts = [replace(fleet.hosts[name], variables=values) for name, values in variables.items()]
+        transports = self._run.connections.connect_all(hosts, self.silent_host_timeout(hosts))
+
+        def ask(name: str) -> dict[str, Any]:
+            try:
+                return find_setup(
+                    fleet.system, fleet.group, name, variables[name], transports[name]
+                )
+            except UnreachableError:  # reported later, when the node is needed
+                return variables[name]
+
+        with ThreadPoolExecutor(len(variables), "setup") as pool:
+            return dict(zip(variables, pool.map(ask, variables), strict=True))
+
+    def silent_host_timeout(self, hosts: Sequence[Host]) -> float | None:
+        """Return how many seconds to wait for slow hosts after the first host has connected.
+
+        Only read-only commands give up on slow hosts and get a finite timeout. For other commands
+        the result is None (wait, and retry failed connections later), or infinity (wait, but do not
+        retry) if `RunOptions.retry` is off.
+        """
+        if not self._run.options.read_only:
+            return None if self._run.options.retry else math.inf
+        variables = [add_defaults(host.variables, self._run.options.connection) for host in hosts]
+        names = ("ansible_timeout", "ansible_ssh_timeout")
+        timeouts = [values.get(name) for values in variables for name in names]
+        return max([SILENT_HOST_TIMEOUT, *(float(str(seconds)) for seconds in timeouts if seconds)])
+
+    def limited_nodes(self) -> tuple[str, ...] | None:
+        """Return the names of the nodes that `--limit` selects, or None if there is no limit."""
+        if self._run.options.limit is None:
+            return None
+        chosen = {
+            host.name for host in self._run.fleet.inventory.select("all", self._run.options.limit)
+        }
+        return tuple(node.name for node in self._run.fleet.nodes if node.name in chosen)

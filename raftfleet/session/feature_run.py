@@ -1,0 +1,102 @@
+"""`FeatureRun`, through which a feature acts during a run, and the collection of all of them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.features import provided_classes
+from raftfleet.record import Record
+from raftfleet.workload.participants import Participants
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
+    from raftfleet.clock import Clock
+    from raftfleet.cluster import Control
+    from raftfleet.drills.declaration import Declaration
+    from raftfleet.errors import ExitCode
+    from raftfleet.journal import Recorder
+    from raftfleet.plan.dry_run_cluster import DryRunCluster
+    from raftfleet.workload.participants import Participant
+
+    from .connections import Connections
+    from .ctrl_c import SignalHandler
+    from .fleet import Fleet
+    from .options import RunOptions
+    from .related import RelatedClusters
+
+__all__ = ["FeatureRun", "FeatureRuns", "RunContext"]
+
+
+class RunContext(Record, frozen=True):
+    """The parts of a `Session` that features use."""
+
+    fleet: Fleet
+    related: RelatedClusters
+    connections: Connections
+    options: RunOptions
+    signals: SignalHandler
+    recorder: Recorder
+    clock: Clock
+
+
+class FeatureRun:
+    """One feature during one run. Each method does nothing unless it is overridden."""
+
+    def __init__(self, run: RunContext) -> None:
+        self.run = run
+
+    def check(self) -> None:
+        """Raise `UsageError` if the feature's settings are invalid. No host is contacted."""
+
+    def check_access(self, control: Control) -> bool:
+        """Test the login of clients that replace direct writes, and return whether there are any.
+
+        `raftfleet init` calls this for a product without keys. Raises `UnreachableError`.
+        """
+        del control
+        return False
+
+    def describe(self, say: Callable[[str], None], *, rehearse: bool) -> Iterable[ExitCode]:
+        """Print the feature's settings for `--plan`, and return an exit code for each obstacle."""
+        del say, rehearse
+        return ()
+
+    def survey(self, warn: Callable[[str], None]) -> Iterable[str]:
+        """Return the clients that `validate` runs, but `drill` only on request. Warn of omissions."""
+        del warn
+        return ()
+
+    def join(self, control: Control, drill: Declaration) -> Participant | None:
+        """Return the feature's part in a drill that is about to start, if it has one."""
+        del control, drill
+        return None
+
+    def plan(self, cluster: DryRunCluster, drill: Declaration) -> Participant | None:
+        """Return a participant that describes that part with `DryRunCluster.note`."""
+        del cluster, drill
+        return None
+
+    def remove_residue(self, report: Callable[[str], None]) -> Iterable[ExitCode]:
+        """Delete the data that interrupted runs left, and return an exit code for each attempt."""
+        del report
+        return ()
+
+
+class FeatureRuns(list[FeatureRun]):
+    """All features during one run."""
+
+    def __init__(self, run: RunContext) -> None:
+        super().__init__(feature(run) for feature in provided_classes("run", FeatureRun))
+
+    def describe(self, say: Callable[[str], None], *, rehearse: bool) -> list[ExitCode]:
+        """Print the features' settings for `--plan`, and return an exit code for each obstacle."""
+        return [code for feature in self for code in feature.describe(say, rehearse=rehearse)]
+
+    def join(self, control: Control, drill: Declaration) -> Participants:
+        """Return the parts that the features take in a drill."""
+        return Participants(feature.join(control, drill) for feature in self)
+
+    def plan(self, cluster: DryRunCluster, drill: Declaration) -> Participants:
+        """Return the participants that describe those parts in a dry run."""
+        return Participants(feature.plan(cluster, drill) for feature in self)

@@ -1,0 +1,38 @@
+"""Classifies playbooks, to decide which checks a run needs."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.shipped import shipped
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from raftfleet.playbook import Playbook
+
+
+__all__ = ["acts_on_cluster", "begins_with_drill", "is_drill", "is_shipped"]
+
+
+def is_shipped(playbook: Playbook) -> bool:
+    """Return whether a playbook is one of raftfleet's own."""
+    return playbook.directory == shipped("playbooks")
+
+
+def is_drill(playbook: Playbook) -> bool:
+    """Return whether a playbook contains a drill."""
+    return any(play.extensions for play in playbook.plays)
+
+
+def begins_with_drill(playbooks: Sequence[Playbook]) -> bool:
+    """Return whether the first play of a run is a drill."""
+    return any(play.extensions for playbook in playbooks[:1] for play in playbook.plays[:1])
+
+
+def acts_on_cluster(playbook: Playbook) -> bool:
+    """Return whether a playbook is a drill or uses a `raft_*` module.
+
+    Targeting the inventory group `raft` is not enough, because ordinary playbooks can do that too.
+    """
+    return is_drill(playbook) or any(name.startswith("raft_") for name in playbook.modules)

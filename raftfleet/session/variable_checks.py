@@ -1,0 +1,69 @@
+"""Finds misspelt and misplaced variables before a playbook runs."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from .messages import warn
+from .playbook_kinds import acts_on_cluster, is_drill
+from .raftfleet_toml import project_settings
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from raftfleet.drills.misplaced_settings import ClusterSettings
+    from raftfleet.playbook import Playbook
+
+    from .feature_run import FeatureRuns
+    from .fleet import Fleet
+    from .options import RunOptions
+
+__all__ = ["check_variables", "cluster_settings"]
+
+
+def check_variables(
+    fleet: Fleet,
+    options: RunOptions,
+    features: Callable[[], FeatureRuns],
+    given: Mapping[str, Any],
+    playbooks: Sequence[Playbook],
+) -> None:
+    """Reject or warn about misspelt and misplaced variables, if the playbooks act on the cluster."""
+    if not any(map(acts_on_cluster, playbooks)):
+        return
+    from raftfleet.drills import misspelt_variables  # noqa: PLC0415 - only for clusters
+
+    folders = [*options.ansible.role_paths, *project_settings(Path()).modules]
+    hosts = fleet.hosts or fleet.inventory.hosts
+    inventory = [host.variables for host in hosts.values()]
+    settings = cluster_settings(fleet, options, given)
+    for playbook in playbooks:
+        settings.check_playbook(playbook)
+    for warning in misspelt_variables.check_settings(given, inventory, playbooks, folders):
+        warn(warning)
+    drills = list(filter(is_drill, playbooks))
+    if not (drills and fleet.hosts):
+        return
+    for feature in features():
+        feature.check()
+    warnings = misspelt_variables.refuse_misspelt(
+        given,
+        drills,
+        system=fleet.system.name,
+        folders=folders,
+        others=[str(host.variables) for host in fleet.inventory.hosts.values()],
+    )
+    for warning in warnings:
+        warn(warning)
+
+
+def cluster_settings(
+    fleet: Fleet, options: RunOptions, given: Mapping[str, Any]
+) -> ClusterSettings:
+    """Return the check for settings that a playbook must not change. ``given`` are its `-e` values."""
+    from raftfleet.drills.misplaced_settings import ClusterSettings  # noqa: PLC0415 - only for clusters
+
+    hosts = [*fleet.inventory.hosts.values(), fleet.inventory.implicit("localhost")]
+    variables = (host.variables for host in hosts)
+    return ClusterSettings({**options.extra_vars, **given}, variables)

@@ -1,0 +1,82 @@
+"""The timing and the durability that a node's settings guarantee."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Protocol
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from raftfleet.journal.tuning import Setting
+    from raftfleet.journal.values import MayLose, Timing
+
+    from .access import Node
+
+__all__ = ["ExitTimes", "GuaranteeCapability", "Timings"]
+
+
+class GuaranteeCapability(Protocol):
+    """The optional members of an adapter that derive expectations from a node's settings."""
+
+    timing: Timings | None = None
+
+    def may_lose(self, node: Node) -> MayLose | None:
+        """Return which acknowledged writes the product is allowed to lose in a failover.
+
+        This depends on the node's configuration, for example on whether replication is
+        asynchronous. None means that no loss is allowed.
+        """
+        del node
+        return None
+
+    def may_forget(self, node: Node) -> MayLose | None:
+        """Return which acknowledged writes the product is allowed to lose in a power failure.
+
+        This depends on the node's configuration, for example on whether writes are flushed to disk.
+        None means that no loss is allowed.
+        """
+        del node
+        return None
+
+    def tunable_settings(self, node: Node, version: str) -> Sequence[Setting]:
+        """Return the product settings that raftfleet gives tuning advice on, such as a timeout.
+
+        Each entry has the node's current value and, if a change is advisable, a proposed value.
+        ``version`` is the node's product version, or "" if it is unknown. The default is no
+        settings.
+        """
+        del node, version
+        return ()
+
+
+@dataclass(frozen=True, slots=True)
+class ExitTimes:
+    """The expected duration and exit status of a graceful shutdown.
+
+    Attributes:
+        bound: The time limit for the shutdown, in seconds.
+        watchdog: The number of seconds after which the product aborts a slow shutdown, if it does.
+        status: The process's exit status. If this is non-zero and the adapter defines no log
+            messages for shutdowns, an exit with this status counts as graceful.
+    """
+
+    bound: float
+    watchdog: float | None
+    status: int = 0
+
+
+class Timings(Protocol):
+    """An optional adapter component that derives election and shutdown times from a node's settings."""
+
+    def elections(self, node: Node) -> Timing | None:
+        """Return the expected heartbeat and election times for the node, or None if unknown.
+
+        They depend on the node's settings and on the Raft library. For example, an etcd follower
+        starts an election after one to two election timeouts.
+        """
+        ...
+
+    def exits(self, node: Node) -> ExitTimes:
+        """Return the expected duration and exit status of the node's graceful shutdown."""
+        ...

@@ -1,0 +1,91 @@
+"""The special steps with which a node or a whole cluster starts and stops."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Protocol
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from .access import Access, Node
+
+__all__ = ["AfterStart", "LifecycleCapability"]
+
+
+class LifecycleCapability(Protocol):
+    """The optional members of an adapter for starts and stops."""
+
+    stop_needs_quorum: bool = False
+    """Whether a node's graceful shutdown hangs unless the first Raft group has a quorum."""
+    stop_signal: str = "TERM"
+    """The signal that stops a node gracefully, used unless a stop command is configured."""
+    begins: bool = False
+    """Whether a fully stopped cluster can only be restarted by bootstrapping one node first."""
+    processes: tuple[str, ...] = ()
+    """The binaries of a node whose processes can outlive each other, or empty for a single process.
+
+    The binary that the node's service starts comes first.
+    """
+    uses_watchdog: bool = False
+    """Whether a node might open a Linux watchdog device when it becomes leader."""
+    after_start: AfterStart | None = None
+
+    def watchdog_device(self, config: Mapping[str, object]) -> str:
+        """Return the path of the Linux watchdog device that a node opens as leader, or "" if none.
+
+        ``config`` is the node's parsed YAML configuration file, or is empty if the file cannot be
+        read. raftfleet assumes that the last argument of the node's command line is that file's
+        path.
+        """
+        del config
+        return ""
+
+    def may_begin(self, at: Access, *, timeout: float) -> int | None:
+        """Return a stopped node's replication position, to choose which node to start first.
+
+        When all nodes are stopped, the node with the highest position bootstraps the cluster. None
+        means that this node cannot do so. Raises `AccessError`.
+        """
+        del at, timeout
+        return None
+
+    def begin_command(self, node: Node, service: str) -> str:
+        """Return the shell command that starts the first node of a fully stopped cluster.
+
+        ``service`` is the name of the node's systemd unit.
+        """
+        del node, service
+        return ""
+
+    def start_timeout(self, node: Node) -> float | None:
+        """Return the seconds that a started node is given to become ready, or None for the default."""
+        del node
+        return None
+
+
+class AfterStart(Protocol):
+    """An optional adapter component for a step that a node needs after each start, such as unsealing.
+
+    ``name`` identifies the step in messages.
+    """
+
+    name: str
+
+    def is_needed(self, node: Node) -> bool:
+        """Return whether this node needs an extra step, such as unsealing, after each start."""
+        ...
+
+    def obstacle(self, node: Node) -> str:
+        """Return why the node's post-start step, such as unsealing, would fail, or "" if it would not.
+
+        An example is missing unseal keys. Drills then refuse to inject faults that restart nodes.
+        """
+        ...
+
+    def run(self, at: Access, *, timeout: float) -> None:
+        """Perform the step that a node needs after each start, such as unsealing it.
+
+        The step must be idempotent. Raises `AccessError`, without secrets in its message.
+        raftfleet then tries again.
+        """
+        ...

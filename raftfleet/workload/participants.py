@@ -1,0 +1,160 @@
+"""The parts that features take in one drill, such as a client endpoint's writers."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack, contextmanager, nullcontext
+from typing import TYPE_CHECKING, TypeVar
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator, Sequence
+    from contextlib import AbstractContextManager
+
+    from .traffic import Traffic
+
+__all__ = ["Background", "Participant", "Participants", "Producer"]
+
+
+class Participant:
+    """One feature's part in one drill. `run_drill` calls the methods in this order.
+
+    Each method does nothing unless it is overridden. For `--plan`, a feature provides a second
+    participant, whose methods add steps to the plan.
+    """
+
+    def observing(self, undo: Callable[[], object]) -> AbstractContextManager[str]:
+        """Return a context that lasts from before the first write until the drill has ended.
+
+        Its value is the reason why the drill must not start, or "". ``undo`` undoes the drill's
+        faults, for a feature that can abort the drill.
+        """
+        del undo
+        return nullcontext("")
+
+    def prepare(self, traffic: Traffic) -> None:
+        """Attach to the direct writes before they start. It is not called if there are none."""
+
+    def begin(self) -> str:
+        """Start the feature's clients. Return why the drill cannot continue, or ""."""
+        return ""
+
+    def await_recovery(self, without: str = "") -> str:
+        """Wait until the feature's clients work again, after a failover and after the last fault.
+
+        ``without`` names a node that is still unavailable. A timeout is recorded in the journal,
+        where the checks find it. It is returned as a message only if the waiting task is to report it.
+        """
+        del without
+        return ""
+
+    def after_tasks(self) -> str:
+        """Prepare for the undoing of the faults. Return why the feature aborted the tasks, or ""."""
+        return ""
+
+    def end(self) -> None:
+        """Stop sending requests, just before the direct writes stop."""
+
+    def drain(self, *, verify: bool) -> None:
+        """Wait for outstanding deliveries after the last write. ``verify`` is false after an abort."""
+
+    def read_back(self) -> None:
+        """Verify the feature's data, after the nodes have caught up with each other."""
+
+    def close(self) -> None:
+        """Disconnect, and delete the feature's data unless the drill sets `keep_data`."""
+
+
+class Background(Participant):
+    """A participant that only holds a context open, such as a thread that observes something."""
+
+    def __init__(self, context: AbstractContextManager[None]) -> None:
+        self._context = context
+
+    @contextmanager
+    def observing(self, undo: Callable[[], object]) -> Iterator[str]:
+        """Enter the context for the duration of the drill."""
+        del undo
+        with self._context:
+            yield ""
+
+
+class Producer(Participant):
+    """A participant whose messages stand for the direct writes if the product has none."""
+
+    @property
+    def is_running(self) -> bool:
+        """Whether it has been started."""
+        raise NotImplementedError
+
+    def set_paused(self, paused: bool) -> None:  # noqa: FBT001 - a callback
+        """Stop sending and wait for the messages in flight, or start again."""
+        raise NotImplementedError
+
+    def burst(self, count: int, nodes: Sequence[str]) -> int:
+        """Send ``count`` extra messages through ``nodes``, and return how many were acknowledged."""
+        raise NotImplementedError
+
+    def await_progress(self, timeout: float) -> str:
+        """Wait until new messages are delivered. Return a message on timeout, and otherwise ""."""
+        raise NotImplementedError
+
+
+P = TypeVar("P", bound=Participant)
+
+
+class Participants(Participant):
+    """Passes each call on to all participants of a drill."""
+
+    def __init__(self, participants: Iterable[Participant | None] = ()) -> None:
+        self._all = list(filter(None, participants))
+
+    def find(self, kind: type[P]) -> P | None:
+        """Return the participant of this class, for a task of its feature."""
+        return next((each for each in self._all if isinstance(each, kind)), None)
+
+    @contextmanager
+    def observing(self, undo: Callable[[], object]) -> Iterator[str]:
+        """Enter each participant's context, up to the first that prevents the drill."""
+        with ExitStack() as stack:
+            yield _first(stack.enter_context(each.observing(undo)) for each in self._all)
+
+    def prepare(self, traffic: Traffic) -> None:
+        """Attach each participant to the direct writes."""
+        for each in self._all:
+            each.prepare(traffic)
+
+    def begin(self) -> str:
+        """Start each participant, up to the first that reports a problem."""
+        return _first(each.begin() for each in self._all)
+
+    def await_recovery(self, without: str = "") -> str:
+        """Wait for each participant, and return the first message."""
+        return _first([each.await_recovery(without) for each in self._all])
+
+    def after_tasks(self) -> str:
+        """Notify each participant, and return the first reason for an abort."""
+        return _first([each.after_tasks() for each in self._all])
+
+    def end(self) -> None:
+        """Stop the participants, in the reverse order of their start."""
+        for each in reversed(self._all):
+            each.end()
+
+    def drain(self, *, verify: bool) -> None:
+        """Wait for each participant's deliveries, in the reverse order of their start."""
+        for each in reversed(self._all):
+            each.drain(verify=verify)
+
+    def read_back(self) -> None:
+        """Verify each participant's data."""
+        for each in self._all:
+            each.read_back()
+
+    def close(self) -> None:
+        """Close all participants in the reverse order of their start, even if one of them fails."""
+        with ExitStack() as stack:
+            for each in self._all:
+                stack.callback(each.close)
+
+
+def _first(messages: Iterable[str]) -> str:
+    return next(filter(None, messages), "")

@@ -1,0 +1,7 @@
+"""A feature that only tests use. It records a heartbeat whenever the cluster has recovered."""
+
+from __future__ import annotations
+
+from raftfleet.features import Feature
+
+FEATURE = Feature(variables={"raft_heartbeats": ("`1`", "The heartbeats that a drill needs.")})

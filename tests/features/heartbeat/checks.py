@@ -1,0 +1,17 @@
+from __future__ import annotations
+
+from typing import Any
+
+from raftfleet.checks.finding import Check, Finding, Severity
+
+from .result import Heartbeats
+
+__all__ = ["HEARTBEATS"]
+
+
+def _judge(drill: Any) -> list[Finding]:
+    finding = Finding("heartbeats", Severity.VIOLATION, "too few heartbeats", stated=True)
+    return [finding] * drill.result(Heartbeats).too_few
+
+
+HEARTBEATS = Check("heartbeats", _judge, hint="lower `raft_heartbeats`")

@@ -1,0 +1,75 @@
+"""`api-servers` measures how long `kubectl apply` failed, and applies the outage limit."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from raftfleet.checks import Severity, judge
+from raftfleet.journal.events import ChangeApplied
+from raftfleet.testing.journal import Story
+
+if TYPE_CHECKING:
+    from raftfleet.journal import Journal
+    from tests.checks.conftest import Ask
+
+CLIENTS = "10.0.0.100:6443"
+
+
+def journal(*worked: bool, server: str = CLIENTS, **drill: dict[str, object]) -> Journal:
+    """Return a drill in which a change was sent every second, and worked or not."""
+    cluster = Story().running().drill("progress", **drill)
+    for succeeded in worked:
+        began = cluster.now
+        cluster.let(0.1)
+        reason = "" if succeeded else "connection refused"
+        cluster.record(ChangeApplied(server=server, host="n1", sent=began, reason=reason))
+        cluster.let(0.9)
+    return cluster.end().journal()
+
+
+def test_it_fails_from_the_last_change_that_worked_to_the_next(ask: Ask) -> None:
+    (found,) = ask("api-servers", journal(True, True, False, False, False, True, False, True))
+    assert found.severity is Severity.NOTE
+    assert "`kubectl apply` through 10.0.0.100:6443 kept failing for 2.0-4.0 s" in found.message
+    assert found.message.endswith("connection refused")
+
+
+def test_there_is_no_finding_if_no_request_failed(ask: Ask) -> None:
+    assert ask("api-servers", journal(True, True)) == []
+
+
+@pytest.mark.parametrize(
+    ("worked", "severity"),
+    [((True, False), Severity.WARNING), ((False, False), Severity.GAP)],
+    ids=["to the end", "never"],
+)
+def test_it_has_to_work_before_and_after(
+    ask: Ask, worked: tuple[bool, ...], severity: Severity
+) -> None:
+    (found,) = ask("api-servers", journal(*worked))
+    assert found.severity is severity
+
+
+@pytest.mark.parametrize(
+    ("server", "limit", "severity"),
+    [
+        (CLIENTS, 1.5, Severity.VIOLATION),
+        (CLIENTS, 2.5, Severity.NOTE),
+        ("n2", 1.5, Severity.NOTE),
+    ],
+)
+def test_the_limit_that_people_state_is_for_the_address_of_all_clients(
+    ask: Ask, server: str, limit: float, severity: Severity
+) -> None:
+    stated = {"budget": {"outage": limit}, "stated": {"outage": f"your limit {limit} s"}}
+    told = journal(True, False, False, False, True, server=server, **stated)
+    (found,) = ask("api-servers", told)
+    assert found.severity is severity
+
+
+def test_the_answer_is_part_of_the_judgement() -> None:
+    (drill,) = judge(journal(True, False, True)).drills
+    (changes,) = drill.applied_changes
+    assert (changes.server, changes.of_all, changes.recovered) == (CLIENTS, True, True)

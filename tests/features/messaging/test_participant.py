@@ -1,0 +1,48 @@
+"""A drill gives up a messaging client that cannot send only if that client is optional."""
+
+from __future__ import annotations
+
+import threading
+from dataclasses import replace
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from raftfleet.clock import SystemClock
+from raftfleet.drills.declaration import Declaration
+from raftfleet.features.messaging import events as ev
+from raftfleet.features.messaging.participant import DrillMessaging
+from raftfleet.features.messaging.settings import Selection
+from raftfleet.journal import Recorder
+
+from .fake_broker import Broker, RoutingClient
+from .test_traffic import workload_of
+
+
+@pytest.mark.parametrize("optional", [False, True])
+def test_a_client_that_cannot_connect(*, optional: bool) -> None:
+    broker, recorder = Broker(), Recorder(None, SystemClock())
+    broker.down.add("")
+    cluster: Any = SimpleNamespace(
+        recorder=recorder,
+        clock=SystemClock(),
+        settings=SimpleNamespace(wait_timeout=0.01),
+        simulated=list,
+    )
+    control: Any = SimpleNamespace(
+        cluster=cluster,
+        waits=SimpleNamespace(raise_if_interrupted=lambda: None, agreement=lambda _: None),
+        writes=SimpleNamespace(traffic=None, has_quorum=lambda: True),
+    )
+    selection = Selection((replace(workload_of(broker, RoutingClient), optional=optional),))
+    idle, messaging = (
+        DrillMessaging(selection, control, Declaration(id="d", expects=(check,)), threading.Event())
+        for check in ("starts", "writes-survive")
+    )
+    assert idle.begin() == ""
+    assert "could not be created: ConnectionError" in messaging.begin()
+    assert messaging.is_running is not optional
+    assert len(recorder.journal().of(ev.MessagingOmitted)) == optional
+    messaging.close()
+    assert [event.reason for event in recorder.journal().of(ev.MessagingRemoved)] == [""]
