@@ -36,7 +36,6 @@ from raftfleet.journal.events import (
 )
 from raftfleet.journal.run_folder import SERIES
 from raftfleet.redaction import same_without_secrets
-from raftfleet.report.summary_json import series_json
 
 from .exports import write_index, write_series_page
 
@@ -169,6 +168,8 @@ def make_one_more(folder: Path, series: Series, run: Callable[[Series], RunResul
 
 
 def _write(series: Series, folder: Path) -> None:
+    from raftfleet.report.summary_json import series_json  # noqa: PLC0415 - reports import Click
+
     write_summary(folder, series_json(series))
     write_series_page(series, folder)
     write_index(folder.parent)

@@ -13,7 +13,6 @@ import gzip
 import http.client
 import time
 import urllib.parse
-import urllib.request
 import zlib
 from typing import TYPE_CHECKING, Any, Final
 
