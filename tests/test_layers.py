@@ -31,7 +31,7 @@ LAYERS = (
     ("systems",),
     ("workload", "report", "metrics"),
     ("cluster",),
-    ("faults",),
+    ("faults", "audit"),
     ("drills", "modules"),
     ("plan",),
     ("session",),
@@ -54,6 +54,7 @@ LAYER_OF_FILE = {
 APART = {"simulator", "testing"}
 PRODUCT_FREE = (
     "api",
+    "audit",
     "cli",
     "cluster",
     "checks",

@@ -36,6 +36,7 @@ _log = logging.getLogger(__name__)
 # Command name -> (module in raftfleet.cli, summary for --help). The summaries are kept here so that
 # --help does not have to import every command.
 COMMANDS = {
+    "audit": ("audit", "Find what would not survive an incident, without any fault."),
     "init": ("init", "Discover a running cluster and write its inventory."),
     "sudoers": ("sudoers", "Print the sudoers lines that drills of an existing cluster need."),
     "demo": ("demo", "Run sample drills on a product or a simulator in a local sandbox."),

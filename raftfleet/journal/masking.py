@@ -12,7 +12,7 @@ from raftfleet.redaction import has_secrets, mask_concealed
 
 from . import events as ev
 
-__all__ = ["masked_event"]
+__all__ = ["masked_event", "masked_value"]
 
 S = TypeVar("S", bound=Struct)
 
@@ -40,6 +40,11 @@ def masked_event(event: S) -> S:
     texts = ((name, getattr(event, name)) for name in _free_text(type(event)))
     masked = {name: _masked(value) for name, value in texts if value}
     return replace(event, **masked) if masked else event
+
+
+def masked_value(value: Any) -> Any:
+    """Return JSON data with known secrets masked in all its strings."""
+    return _masked(value) if has_secrets() else value
 
 
 @cache

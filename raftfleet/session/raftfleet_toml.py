@@ -33,12 +33,14 @@ _AT: Final = re.compile(r" \(at (?:line (\d+), column (\d+)|end of document)\)$"
 class ClusterSettings(Record, frozen=True):
     """The table `[clusters.NAME]` of `raftfleet.toml`, which holds the objectives of one cluster.
 
-    ``mark`` is the table's position in the file. ``accepted_failures`` is not validated here.
+    ``mark`` is the table's position in the file. The lists of accepted failures and findings are not
+    validated here.
     """
 
     mark: Mark
     limits: Mapping[str, TimeLimit]
     accepted_failures: Any = ()
+    accepted_findings: Any = ()
 
 
 class Settings(Record, frozen=True, kw_only=True):
@@ -135,11 +137,14 @@ def _clusters(tables: object, path: Path, text: str) -> dict[str, ClusterSetting
         )
     clusters = {}
     for name, table in tables.items():
-        _refuse_unknown(table, (*LIMITS.values(), "accepted_failures"), path, text)
+        _refuse_unknown(
+            table, (*LIMITS.values(), "accepted_failures", "accepted_findings"), path, text
+        )
         clusters[name] = ClusterSettings(
             _mark(path, text, "clusters", name),
             _limits(table, path, text),
             table.get("accepted_failures", ()),
+            table.get("accepted_findings", ()),
         )
     return clusters
 

@@ -5,14 +5,12 @@ Both can be set in the inventory and in `raftfleet.toml`.
 
 from __future__ import annotations
 
-import datetime as dt
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.checks import ALIASES, CHECKS, canonical_names
 from raftfleet.drills.declaration import Declaration, with_limits
-from raftfleet.errors import SourceError, nearest
-from raftfleet.inventory import mark_of
+from raftfleet.session.acceptances import AcceptanceList
 from raftfleet.session.raftfleet_toml import project_settings
 
 from .outcomes import Acceptance
@@ -25,10 +23,7 @@ if TYPE_CHECKING:
 
 __all__ = ["accepted_failures", "limits_of", "parse_acceptances"]
 
-_REQUIRED: Final = ("drill", "reason", "expires")
-_HINT: Final = (
-    "each entry needs `drill`, `reason` and `expires` (such as 2027-03-31), and can have `check`"
-)
+_FAILURES: Final = AcceptanceList("accepted_failures", "drill", ("check",))
 
 
 def limits_of(session: Session) -> dict[str, float]:
@@ -57,45 +52,11 @@ def parse_acceptances(
     Each entry has to name one of ``drills``. ``mark`` is the file position to show in an error if
     ``entries`` carries no position of its own.
     """
-    mark = mark_of(entries) or mark
-    if not isinstance(entries, list | tuple) or not all(isinstance(e, dict) for e in entries):
-        raise SourceError("`accepted_failures` must be a list of mappings", mark, hint=_HINT)
-    for entry in entries:
-        place = mark_of(entry) or mark
-        for key in entry:
-            _require_known(key, (*_REQUIRED, "check"), "key", place)
-        for key in _REQUIRED:
-            if not str(entry.get(key) or "").strip():
-                raise SourceError(
-                    f"an entry of `accepted_failures` has no `{key}`", place, hint=_HINT
-                )
-        _require_known(entry["drill"], drills, "drill", place)
-        if check := entry.get("check", ""):
-            _require_known(check, [*CHECKS, *ALIASES], "check", place)
+    choices = {"drill": drills, "check": [*CHECKS, *ALIASES]}
+    for entry in _FAILURES.entries(entries, choices, mark):
         yield Acceptance(
             drill=str(entry["drill"]),
             reason=str(entry["reason"]),
-            expires=_date(entry["expires"], place),
-            check=canonical_names([str(check or "")])[0],
+            expires=entry["expires"],
+            check=canonical_names([str(entry.get("check") or "")])[0],
         )
-
-
-def _require_known(word: object, known: Collection[str], noun: str, mark: Mark | None) -> None:
-    if str(word) not in known:
-        close = nearest(str(word), known)
-        raise SourceError(
-            f"`accepted_failures` has the unknown {noun} {str(word)!r}",
-            mark_of(word) or mark,
-            hint=f"did you mean {close}?" if close else f"choose from {', '.join(known)}",
-        )
-
-
-def _date(value: object, mark: Mark | None) -> dt.date:
-    try:
-        return dt.datetime.fromisoformat(str(value)).date()
-    except ValueError:
-        raise SourceError(
-            f"`expires` in `accepted_failures` is not a date: {value}",
-            mark_of(value) or mark,
-            hint="write it as YYYY-MM-DD, for example 2027-03-31",
-        ) from None

@@ -20,6 +20,7 @@ from raftfleet.cluster.nodes import identity_of
 from raftfleet.cluster.supervisors import EXTERNAL_SUPERVISORS, external_supervisor
 from raftfleet.errors import UsageError, nearest
 from raftfleet.inventory.hash_behaviour import merged
+from raftfleet.record import Record
 from raftfleet.systems.protocol import Node, RunningProcess
 from raftfleet.systems.unread_config import UNREAD_CONFIG
 
@@ -35,7 +36,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Discovery, System
     from raftfleet.transport.protocol import Transport
 
-__all__ = ["UNREAD_CONFIG", "find_setup"]
+__all__ = ["UNREAD_CONFIG", "NodeSetup", "find_setup", "read_setup"]
 
 _INCLUDE_DEPTH: Final = 4
 
@@ -88,6 +89,56 @@ def find_setup(
     return {**discovered, **merged(options, variables)}
 
 
+class NodeSetup(Record, frozen=True):
+    """How a node's process runs now, and how its supervisor would start it.
+
+    Attributes:
+        running: The running process without its files, or None if the node is down.
+        knows_environment: Whether the environment of the running process could be read.
+        planned: The next start, with its configuration files. Where the supervisor does not show
+            that start, it is assumed to be like the last.
+        unreadable: The supervisor's environment files that could not be read.
+        unread: The configuration files that could not be read, or do not exist.
+    """
+
+    running: RunningProcess | None
+    knows_environment: bool
+    planned: RunningProcess
+    unreadable: tuple[str, ...]
+    unread: tuple[str, ...]
+
+
+def read_setup(system: System, shell: HostShell, timeout: float) -> NodeSetup:
+    """Read a node's command line, environment and configuration files from its host."""
+    reply = shell.ask("setup.sh", timeout=timeout)
+    if "refused" in reply:
+        raise _no_such(shell.node, reply)
+    container = _container(reply, system, f"{shell.node.name}: {shell.supervisor}")
+    running = _process(reply, container, (), "")
+    planned = running
+    if container:
+        planned = replace(running, arguments=container.arguments, environment=container.environment)
+    elif "planned.command" in reply:
+        environment = _planned_environment(reply)
+        arguments = _planned_arguments(_text(reply.last("planned.command")), environment)
+        planned = replace(running, arguments=arguments, environment=environment)
+    unread: list[str] = []
+    if system.discovery:
+        # A unit often starts a wrapper script, whose command line does not name the files.
+        is_direct = bool(system.discovery.config_files(planned)) and (
+            planned.arguments[:1] == running.arguments[:1]
+        )
+        with_files, unread = _with_files(planned if is_direct else running, system.discovery, shell)
+        planned = replace(planned, files=with_files.files)
+    return NodeSetup(
+        running if "arguments" in reply else None,
+        "environment" in reply,
+        planned,
+        tuple(map(plain, reply.all("unreadable"))),
+        tuple(unread),
+    )
+
+
 def _settings_of_process(
     system: System, shell: HostShell, reply: Reply, container: ContainerSetup | PodSetup | None
 ) -> dict[str, Any]:
@@ -96,7 +147,7 @@ def _settings_of_process(
     if discovery is None:
         return {}
     try:
-        process = _process(reply, container, discovery, f"{node.name}: {shell.supervisor}")
+        process = _process(reply, container, discovery.programs, f"{node.name}: {shell.supervisor}")
     except UsageError as error:
         if "raft_system" not in node.variables:
             error.hint = "set `raft_system`, or run `raftfleet init` to detect the product"
@@ -153,7 +204,7 @@ def _read(shell: HostShell, paths: Sequence[str]) -> dict[str, str]:
 
 
 def _process(
-    reply: Reply, container: ContainerSetup | PodSetup | None, discovery: Discovery, source: str
+    reply: Reply, container: ContainerSetup | PodSetup | None, programs: Sequence[str], source: str
 ) -> RunningProcess:
     if container and "environment" not in reply:
         environment = container.environment
@@ -166,7 +217,7 @@ def _process(
     if "arguments" in reply:
         arguments = _text(reply.last("arguments")).removesuffix("\0").split("\0")
     if program := plain(reply.last("program")):
-        _check_program(discovery.programs, program, arguments, source)
+        _check_program(programs, program, arguments, source)
     folder = plain(reply.last("folder", ""))
     return RunningProcess(arguments, environment, folder=folder, started_with=planned)
 
@@ -211,12 +262,19 @@ def _hidden(node: str, path: str) -> UsageError:
 
 def _environment(reply: Reply) -> dict[str, str]:
     if "environment" in reply:
-        words = _text(reply.last("environment")).split("\0")
-    else:
-        words = []
-        for line in _text(reply.last("planned.environment")).splitlines():
-            with suppress(ValueError):  # a quote that is never closed
-                words += shlex.split(line, comments=True)
+        return _assignments(_text(reply.last("environment")).split("\0"))
+    return _planned_environment(reply)
+
+
+def _planned_environment(reply: Reply) -> dict[str, str]:
+    words = []
+    for line in _text(reply.last("planned.environment")).splitlines():
+        with suppress(ValueError):  # a quote that is never closed
+            words += shlex.split(line, comments=True)
+    return _assignments(words)
+
+
+def _assignments(words: Sequence[str]) -> dict[str, str]:
     return {name: value for name, sets, value in (word.partition("=") for word in words) if sets}
 
 

@@ -1,14 +1,8 @@
-# Prints the command line and environment (in base64) of an externally managed node, and its host's addresses. It
+# Prints the command line and environment (in base64) of a node, and its host's addresses. It
 # reads /proc if the node is running, and also the supervisor's settings.
 # With arguments, it prints the files "$@" instead, relative to the node's working directory.
-encoded() { base64 | tr -d '\n'; }
-
-# Stay read-only: override the functions with which the supervisor would record the process.
-life_pid=
-record_life() { life_pid=$1; }
-put() { cat >/dev/null; }
+# include node_pid.sh
 can_start || { known_names; exit 0; }
-update_record
 if [ $# -gt 0 ]; then
   [ -z "$life_pid" ] || cd "/proc/$life_pid/cwd" 2>/dev/null || cd /
   IFS= # globs are expanded, but not split into words

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from .access import Access
 
@@ -28,6 +29,12 @@ class DiscoveryCapability(Protocol):
     needs_config_files: bool = True
     """Whether it is an error if `discovery` cannot read a node's configuration files."""
     discovery: Discovery | None = None
+    audit_readers: Mapping[str, Callable[[Access, float], object]] = MappingProxyType({})
+    """Functions that read a fact for `raftfleet audit`, by the name that its audit file uses.
+
+    Each takes a node's API and a timeout in seconds, changes nothing, and returns JSON data. It
+    raises `AccessError` if the fact cannot be read.
+    """
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
         """Return the settings that a running node reports, in the form of inventory variables.

@@ -547,6 +547,7 @@ class Description(Record, frozen=True):
     processes: tuple[str, ...]
     status: StatusSection
     discovery: DiscoverySection
+    ways: Mapping[str, ConnectionMethod] = field(default_factory=dict)
     votes: VotesSection = VotesSection()
     settings: SettingsSection | None = None
     setup: SetupSection | None = None

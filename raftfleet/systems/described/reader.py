@@ -10,7 +10,6 @@ from msgspec.structs import replace
 from raftfleet.errors import SourceError
 from raftfleet.inventory.marked import MarkedDict, mark_of
 from raftfleet.journal.values import Chooser
-from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.portability import LinuxSignal
 from raftfleet.systems.drivers import DRIVERS
 
@@ -44,6 +43,7 @@ from .discovery import read_discovery
 from .groups_reader import read_groups
 from .logs_and_times import read_logs, read_seconds, read_timing
 from .messaging import read_messaging
+from .queries import read_query, uses_any
 from .quotes import QUOTES
 from .recommendations import read_rules
 from .section import Section, check_pattern, check_templates_in
@@ -54,7 +54,6 @@ if TYPE_CHECKING:
 __all__ = ["read_description"]
 
 _NODE: Final = ("node", "address", "addresses")
-_METHODS: Final = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE")
 _STATUS_EXPRESSIONS: Final = tuple(
     key for key in keys.STATUS if key not in {"ask", "also", "values", "discards", "name", "groups"}
 )
@@ -92,6 +91,7 @@ class _Reader:
             variables=self._variables,
             ports=self._ports,
             beside=self._beside,
+            ways=self._ways,
             programs=tuple(map(str, top.texts("programs"))),
             processes=tuple(map(str, top.texts("processes"))),
             status=self._status(),
@@ -256,56 +256,7 @@ class _Reader:
     def _ask(
         self, section: Section, key: str = "ask", values: Collection[str] = ()
     ) -> QueryTemplate:
-        section.need(key)
-        if not self._ways:
-            raise section.error(
-                key,
-                "needs a connection method, but the description defines none under `ways`",
-                "add one under `ways`, with the key `program`, `http` or `tcp`",
-            )
-        query = section.section(key, self._ways)
-        if len(query.given) != 1:
-            raise section.error(
-                key,
-                "must map exactly one connection method to a query",
-                f"connection methods defined under `ways`: {', '.join(self._ways)}",
-            )
-        (name,) = query
-        way, names = self._ways[name], (*self._known, *values)
-        if way.kind != "http" or not isinstance(query.given[name], dict):
-            ask = QueryTemplate(way, query.template(name, names))
-        else:
-            ask = self._request(
-                way,
-                Section(query.given[name], query.name_of(name), keys.REQUEST, query.at(name)),
-                names,
-            )
-        if way.kind != "http" and not way.quotes and _uses(ask.text, values):
-            raise SourceError(
-                f"raftfleet inserts keys or values into this query, but its connection method `ways.{name}` does not specify how to quote them",
-                query.at(name),
-                hint=f"set `ways.{name}.quotes` to the style that the server or program accepts, such as `sql` for 'it''s'. The styles are {', '.join(QUOTES)}; see docs/guides/write-a-description.md",
-            )
-        return ask
-
-    def _request(
-        self, way: ConnectionMethod, section: Section, names: Collection[str]
-    ) -> QueryTemplate:
-        section.need("path")
-        headers = section.names("headers")
-        body = section.given.get("body")
-        if isinstance(body, dict | list):
-            check_templates_in(body, names)
-        elif body is not None:
-            body = section.template("body", names)
-        return QueryTemplate(
-            way,
-            section.template("path", names),
-            section.word("method", _METHODS, "GET" if body is None else "POST"),
-            body,
-            {name: headers.template(name, names) for name in headers},
-            section.switch("download"),
-        )
+        return read_query(section, key, self._ways, self._known, values)
 
     def _stop_signal(self) -> str:
         section = self._top.section("stop", keys.STOP)
@@ -424,7 +375,10 @@ class _Reader:
             )
         section = self._top.section("switchover", keys.SWITCHOVER)
         operation = self._operation(section, _CANDIDATE)
-        takes, needs = _uses(operation.command.ask, _CANDIDATE), section.switch("needs_candidate")
+        takes, needs = (
+            uses_any(operation.command.ask, _CANDIDATE),
+            section.switch("needs_candidate"),
+        )
         if needs and not takes:
             raise section.error(
                 "ask",
@@ -591,7 +545,7 @@ class _Reader:
         names = (*self._known, *ANSWER, *values, *more)
         ask = self._ask(section, values=(*values, *more))
         for value in values:
-            if not _uses(ask, (value,)):
+            if not uses_any(ask, (value,)):
                 raise section.error(
                     "ask",
                     f"must contain {{{{ {value} }}}}",
@@ -601,7 +555,7 @@ class _Reader:
 
     def _swap(self, writes: Section) -> WriteSection:
         part = self._change(writes, "swap", ("key", "value"), ("expected", "revision"))
-        if not _uses(part.ask, ("expected", "revision")):
+        if not uses_any(part.ask, ("expected", "revision")):
             raise writes.error(
                 "swap",
                 "must contain {{ expected }} or {{ revision }}",
@@ -626,13 +580,3 @@ class _Reader:
             section.expression("missing", names),
             section.switch("forwarded"),
         )
-
-
-def _uses(value: Any, names: Collection[str]) -> bool:
-    if isinstance(value, QueryTemplate):
-        return any(_uses(part, names) for part in (value.text, value.body, value.headers))
-    if isinstance(value, dict | list):
-        return any(
-            _uses(item, names) for item in (value.values() if isinstance(value, dict) else value)
-        )
-    return isinstance(value, str) and not names_in(value).isdisjoint(names)

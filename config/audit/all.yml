@@ -1,0 +1,167 @@
+# The audit rules for every product. docs/reference/audit-rules.md documents the keys.
+#
+# The first facts are defaults, which the file of a product replaces.
+facts:
+  zone:
+    about: The node's rack or zone in the product's own settings. `raft_zone` takes precedence.
+    value: none
+  required_files:
+    about: The files that the next start has to read, besides the configuration files.
+    value: "[]"
+  certificate_files:
+    about: The PEM files with the node's certificates and those of its CAs.
+    value: "[]"
+  tls_ports:
+    about: The ports on which the running node serves TLS, in the form that `certificates` takes.
+    value: "[]"
+  running_settings:
+    about: The settings of the running process, by name, for comparison with `next_settings`.
+    value: none
+  next_settings:
+    about: The same settings as the next start would read them.
+    value: none
+  settings_source:
+    about: Where `next_settings` come from, such as the path of a file.
+    value: "'the configuration'"
+  config_error:
+    about: The error from the product's own configuration check, or an empty string. It is none if there is no such check.
+    value: none
+  shared_settings:
+    about: The settings that all nodes should have in common, by name.
+    value: none
+
+  needed_files: {paths: required_files}
+  certificates: {certificates: certificate_files + tls_ports}
+
+rules:
+  quorum-on-one-host:
+    about: The loss of one host would cost the cluster its quorum.
+    kind: placement
+    for_each: single_points
+    when: item.kind == 'host'
+    nodes: items | map(attribute='nodes') | flatten
+    critical: true
+    evidence: &quorum_evidence >-
+      losing {{ item.kind }} {{ item.name }} would cost the cluster its quorum:
+      {{ item.remaining }} of {{ voters | length }} voters would remain, {{ quorum }} needed
+    consequence: &quorum_consequence >-
+      the cluster accepts no writes until those nodes return
+      {%- if dependents %}, and {{ dependents | join(', ') }} cannot fail over{% endif %}
+    fix: run at least three voters, each on its own host
+
+  quorum-in-one-zone:
+    about: The loss of one zone would cost the cluster its quorum. Zones come from `raft_zone`, or from the product's own settings.
+    kind: placement
+    applies: nodes | selectattr('declared_zone') | list or nodes | selectattr('zone') | list
+    for_each: single_points
+    when: item.kind == 'zone'
+    nodes: items | map(attribute='nodes') | flatten
+    critical: true
+    evidence: *quorum_evidence
+    consequence: *quorum_consequence
+    fix: spread the voters over at least three zones, so that no zone holds half of them
+
+  node-down:
+    about: A node is not running, so the cluster has less redundancy than it was given.
+    kind: placement
+    when: not running
+    critical: voters | difference(affected) | length <= quorum
+    evidence: the node's process is not running
+    consequence: >-
+      {{ voters | difference(affected) | length }} of {{ voters | length }} voters are running, and {{ quorum }} are needed
+    fix: find the cause in the node's log and start it, or remove it from the cluster
+
+  not-started-at-boot:
+    about: A node does not start when its host boots. That is critical if rebooting each host in turn would end the quorum.
+    kind: return
+    applies: not deployed
+    when: not starts_at_boot
+    critical: not keeps_quorum
+    evidence: "{{ service }} does not start at boot (it is {{ boot_state }})"
+    consequence: after a reboot, the node stays down until someone starts it
+    fix: run `systemctl enable {{ service }}`
+
+  not-restarted-after-crash:
+    about: The supervisor does not restart a node that has crashed.
+    kind: return
+    applies: not deployed
+    when: not restarts
+    evidence: "{{ service }} has {{ restart_policy }}"
+    consequence: after a crash, the node stays down until someone starts it
+    fix: set `Restart=on-failure` in a drop-in of {{ service }}
+
+  missing-file:
+    about: A file that the next start needs is missing, or the node's user cannot read it.
+    kind: restart
+    for_each: needed_files
+    item: item.path
+    when: not item.readable
+    critical: not keeps_quorum
+    evidence: "{{ item.path }} {{ 'is not readable for ' ~ user if item.exists else 'does not exist' }}"
+    consequence: the node cannot start again after a crash, a restart or a reboot
+    fix: restore the file and its permissions, or correct the configuration that names it
+    refuses: [restart]
+
+  invalid-configuration:
+    about: The product's own check rejects the configuration that the next start would read.
+    kind: restart
+    applies: config_error is not none
+    when: config_error
+    critical: not keeps_quorum
+    evidence: "{{ config_error }}"
+    consequence: the node cannot start again after a crash, a restart or a reboot
+    fix: correct the configuration
+    refuses: [restart]
+
+  pending-changes:
+    about: The configuration differs from the settings of the running process.
+    kind: restart
+    applies: running_settings is not none
+    for_each: running_settings | list | union(next_settings | list) | sort
+    when: running_settings.get(item) != next_settings.get(item)
+    evidence: >-
+      {{ item }} is {{ next_settings.get(item, 'not set') }} in {{ settings_source }},
+      but {{ running_settings.get(item, 'not set') }} in the running process
+    consequence: the next crash or restart changes the node's behaviour, at a time that nobody chose
+    fix: restart the node to apply the change, or make the configuration match the running process
+
+  certificate-expiry:
+    about: A certificate that is served or on disk expires within 30 days. That is critical within 14 days.
+    kind: expiry
+    applies: certificates
+    for_each: certificates
+    item: item.source
+    when: item.expires - now < 30 * 86400
+    critical: items | map(attribute='expires') | min - now < 14 * 86400
+    evidence: "the certificate {{ item.subject }} ({{ item.source }}) {{ 'expired' if item.expires < now else 'expires' }} on {{ item.date }}"
+    consequence: from then on, new connections of clients and peers fail, and a restarted node cannot rejoin
+    fix: renew the certificate, and reload or restart one node at a time
+
+  settings-differ:
+    about: A setting that all nodes should share differs between them.
+    kind: drift
+    applies: nodes | selectattr('shared_settings') | list
+    for_each: drift
+    evidence: >-
+      {{ item.name }} is {% for value, names in item['values'] %}{{ value }} on {{ names | join(', ') }}{{ '' if loop.last else '; ' }}{% endfor %}
+    consequence: the cluster behaves differently after a failover
+    fix: give all nodes the same value
+
+  versions-differ:
+    about: The nodes run different versions.
+    kind: drift
+    when: nodes | map(attribute='version') | unique | length > 1
+    evidence: >-
+      {% for group in nodes | groupby('version') %}{{ group[0] }} on {{ group[1] | map(attribute='node') | join(', ') }}{{ '' if loop.last else '; ' }}{% endfor %}
+    consequence: a failover changes the version that serves clients, and products support mixed versions only during an upgrade
+    fix: complete the upgrade
+
+  disk-space:
+    about: Less than 10% of the file system of a data directory is free.
+    kind: headroom
+    for_each: disks | unique(attribute='mount')
+    item: item.mount
+    when: item.free < item.size / 10
+    evidence: "{{ item.mount }} has {{ item.free | human_readable }} free of {{ item.size | human_readable }}"
+    consequence: a node with a full disk stops or refuses writes, and a snapshot or a resynchronization needs additional space
+    fix: free or add disk space

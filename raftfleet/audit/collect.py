@@ -1,0 +1,163 @@
+"""Collects the facts of a cluster, from all nodes in parallel. It changes nothing."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
+
+from raftfleet.checks.recommendations import from_configuration
+from raftfleet.cluster.inspection.tunable_settings import tunable_settings
+from raftfleet.journal.audit import ClusterFacts, Facts, Unknown
+from raftfleet.journal.masking import masked_value
+from raftfleet.record import Record
+
+from . import keys
+from .node_facts import NodeFacts
+from .unknown import UnknownFactError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping, Sequence
+
+    from raftfleet.cluster import Cluster
+    from raftfleet.cluster.related.topology import Topology
+    from raftfleet.journal.audit import AcceptedFinding
+
+    from .rules import RuleSet
+
+__all__ = ["Target", "collect"]
+
+_TIMEOUT: Final = 20.0
+_PARALLEL: Final = 64
+
+
+class Target(Record, frozen=True, kw_only=True):
+    """A cluster to audit, and what the inventory declares about it.
+
+    Attributes:
+        name: The cluster's name in ``topology``.
+        objectives: The cluster's limits in seconds, such as ``{"failover": 10}``.
+        timeout: The seconds after which no further request is sent to a slow node.
+    """
+
+    name: str
+    cluster: Cluster
+    topology: Topology
+    objectives: Mapping[str, float] = {}
+    accepted: tuple[AcceptedFinding, ...] = ()
+    timeout: float = _TIMEOUT
+
+
+def collect(target: Target, rules: RuleSet) -> ClusterFacts:
+    """Read the facts that ``rules`` use. A fact that cannot be read is recorded as unknown."""
+    cluster, needed = target.cluster, rules.needed
+    shared: dict[str, Any] = {
+        "now": round(cluster.clock.wall()),
+        "cluster_size": len(cluster.nodes),
+        "dependents": [*target.topology.dependents_of([target.name])],
+        "objectives": dict(target.objectives),
+    }
+    places = {p.node: p for p in target.topology.placements if p.cluster == target.name}
+    nodes = [
+        NodeFacts(
+            cluster,
+            node,
+            rules,
+            {"machine": places[node.name].machine, "declared_zone": places[node.name].zone},
+            shared,
+            target.timeout,
+        )
+        for node in cluster.nodes
+    ]
+    basic = ["state", "settings", "version", *(["host_id"] if "machine" in needed else [])]
+    _on_each(nodes, lambda node: [node.outcome(name) for name in basic])
+    # The leader has the most complete view.
+    nodes_by_view = sorted(nodes, key=lambda n: (_known(n, "leader") is not True, bool(n.error)))
+    shared |= _quorum(cluster, nodes_by_view)
+    if rules.recommends:
+        shared["recommendations"] = _recommendations(cluster, nodes)
+    once = {name for name, fact in rules.facts.items() if fact.once}
+    nodes_by_view[0].renew_deadline()
+    for name in sorted(once & rules.with_dependencies(needed)):
+        shared[name] = nodes_by_view[0].outcome(name)
+    per_node = sorted({"node", "address", *needed} - {*once, *keys.CLUSTER_FACTS})
+
+    def read(node: NodeFacts) -> dict[str, Any]:
+        node.renew_deadline()
+        return {name: node.outcome(name) for name in per_node}
+
+    values = _on_each(nodes, read)
+    if "machine" in needed:
+        _merge_machines(nodes, values)
+    versions = sorted({version for node in nodes if (version := _known(node, "version"))})
+    return ClusterFacts(
+        cluster=target.name,
+        system=cluster.system.name,
+        product=f"{cluster.system.name} {' and '.join(versions)}".strip(),
+        collected=shared["now"],
+        shared=_facts({k: v for k, v in shared.items() if k in needed or k in keys.CLUSTER_FACTS}),
+        nodes={node.node.name: _facts(facts) for node, facts in zip(nodes, values, strict=True)},
+        accepted=target.accepted,
+        # A node that is down is a finding, not a failure of the audit.
+        errors=tuple(
+            masked_value(node.error)
+            for node in nodes
+            if node.error and _known(node, "running") is not False
+        ),
+    )
+
+
+def _on_each(nodes: Sequence[NodeFacts], read: Callable[[NodeFacts], Any]) -> list[Any]:
+    with ThreadPoolExecutor(min(_PARALLEL, len(nodes)), "audit") as pool:
+        return list(pool.map(read, nodes))
+
+
+def _known(node: NodeFacts, name: str) -> Any:
+    """Return a fact, or None if it is unknown."""
+    value = node.outcome(name)
+    return None if isinstance(value, UnknownFactError) else value
+
+
+def _quorum(cluster: Cluster, nodes: Sequence[NodeFacts]) -> dict[str, Any]:
+    """Return the voters, and how many of them are needed, according to the first node."""
+    votes = cluster.system.votes(nodes[0].node)
+    names = {node.identity.id: node.name for node in cluster.nodes}
+    reported = (_known(nodes[0], "state") or {}).get("voters")
+    voters = [*cluster.names]
+    if reported and not votes.elsewhere:
+        voters = [names.get(voter, voter) for voter in reported[0]]
+    return {"voters": voters, "quorum": votes.to_go_on(len(voters))}
+
+
+def _recommendations(cluster: Cluster, nodes: Iterable[NodeFacts]) -> Any:
+    read = [node for node in nodes if node.outcome("settings") is None]
+    versions = {node.node.name: _known(node, "version") or "" for node in read}
+    settings = tunable_settings(cluster.system, [node.node for node in read], versions)
+    return msgspec.to_builtins(from_configuration(settings))
+
+
+def _merge_machines(nodes: Sequence[NodeFacts], values: Sequence[dict[str, Any]]) -> None:
+    """Give nodes the same `machine` if different addresses of the inventory lead to one host."""
+    first: dict[str, str] = {}
+    for node, facts in zip(nodes, values, strict=True):
+        if host_id := _known(node, "host_id"):
+            facts["machine"] = first.setdefault(host_id, facts["machine"])
+
+
+def _facts(outcomes: Mapping[str, Any]) -> Facts:
+    unknown = {name: v.unknown for name, v in outcomes.items() if isinstance(v, UnknownFactError)}
+    known = {name: value for name, value in outcomes.items() if name not in unknown}
+    # The round trip through JSON makes a stored audit give the same findings.
+    values = msgspec.json.decode(msgspec.json.encode(known, enc_hook=_as_builtin))
+    return Facts(
+        masked_value(values),
+        {name: Unknown(masked_value(why.reason), why.needs) for name, why in unknown.items()},
+    )
+
+
+def _as_builtin(value: object) -> object:
+    """Convert subclasses of built-in types, such as strings that carry their file position."""
+    if isinstance(value, dict):
+        return dict(value)
+    return list(value) if isinstance(value, list) else str(value)

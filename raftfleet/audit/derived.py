@@ -1,0 +1,59 @@
+"""Computes the facts that compare nodes: single points of failure and differing settings."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from raftfleet.journal.audit import Facts, Unknown
+
+if TYPE_CHECKING:
+    from raftfleet.journal.audit import ClusterFacts
+
+__all__ = ["with_derived"]
+
+
+def with_derived(facts: ClusterFacts) -> Facts:
+    """Return the facts about the whole cluster, with `single_points` and `drift` added."""
+    values, unknown = dict(facts.shared.values), dict(facts.shared.unknown)
+    if all("machine" in node.values for node in facts.nodes.values()):
+        values["single_points"] = _single_points(facts)
+    values["drift"] = _drift(facts)
+    if not values["drift"] and (why := _first_unknown(facts, "shared_settings")):
+        unknown["drift"] = why
+        del values["drift"]
+    return Facts(values, unknown)
+
+
+def _first_unknown(facts: ClusterFacts, name: str) -> Unknown | None:
+    return next((node.unknown[name] for node in facts.nodes.values() if name in node.unknown), None)
+
+
+def _single_points(facts: ClusterFacts) -> list[dict[str, Any]]:
+    domains: dict[tuple[str, str], list[str]] = {}
+    for name, node in facts.nodes.items():
+        domains.setdefault(("host", node.values["machine"]), []).append(name)
+        if zone := node.values.get("declared_zone") or node.values.get("zone"):
+            domains.setdefault(("zone", str(zone)), []).append(name)
+    voters, quorum = (facts.shared.values[name] for name in ("voters", "quorum"))
+    return [
+        {"kind": kind, "name": nodes[0] if kind == "host" else name, "nodes": nodes, "remaining": n}
+        for (kind, name), nodes in domains.items()
+        if (n := len({*voters} - {*nodes})) < quorum
+    ]
+
+
+def _drift(facts: ClusterFacts) -> list[dict[str, Any]]:
+    settings = {
+        name: node.values["shared_settings"]
+        for name, node in facts.nodes.items()
+        if isinstance(node.values.get("shared_settings"), dict)
+    }
+    drift = []
+    for setting in sorted({setting for values in settings.values() for setting in values}):
+        nodes: dict[str, list[str]] = {}
+        for name, values in settings.items():
+            value = values.get(setting)
+            nodes.setdefault("not set" if value is None else str(value), []).append(name)
+        if len(nodes) > 1:
+            drift.append({"name": setting, "values": [[*pair] for pair in nodes.items()]})
+    return drift

@@ -1,0 +1,246 @@
+"""Applies the rules to the facts of a cluster. The result depends on nothing else."""
+
+from __future__ import annotations
+
+import datetime as dt
+from itertools import zip_longest
+from typing import TYPE_CHECKING, Any, Final
+
+from msgspec.structs import replace
+
+from raftfleet.inventory import mark_of
+from raftfleet.inventory.marked import MarkedStr
+from raftfleet.journal.audit import Audit, AuditFinding, Evidence, Facts, Unchecked, Unknown
+from raftfleet.playbook.templating import Scope, TemplatingError
+from raftfleet.record import Record
+
+from . import keys
+from .derived import with_derived
+from .unknown import UnknownFactError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from raftfleet.journal.audit import AcceptedFinding, ClusterFacts
+
+    from .rules import Rule, RuleSet
+
+__all__ = ["evaluate"]
+
+_DESCRIBED_ITEMS: Final = 5
+_MOST_EVIDENCE: Final = 8
+_NOT_COLLECTED: Final = Unknown("the stored audit does not have the facts for this rule")
+
+
+def evaluate(facts: ClusterFacts, rules: RuleSet) -> Audit:
+    """Return the findings for a cluster, and the rules that passed or could not be checked."""
+    shared = with_derived(facts)
+    findings, unchecked, passed = [], [], []
+    for rule in rules.rules.values():
+        check = _Check(rule, rules, shared, facts.nodes)
+        if finding := check.run():
+            findings.append(finding)
+        unchecked += check.unchecked
+        if check.applies and not (finding or check.unchecked):
+            passed.append(rule.name)
+    recommended = shared.values.get("recommendations", ())
+    findings += _from_recommendations([r for r in recommended if r["name"] not in rules.rules])
+    today = dt.datetime.fromtimestamp(facts.collected, tz=dt.UTC).date()
+    findings = [_with_acceptance(finding, facts.accepted, today) for finding in findings]
+    findings.sort(key=lambda finding: (finding.accepted is not None, not finding.critical))
+    return Audit(facts=facts, findings=(*findings,), unchecked=(*unchecked,), passed=(*passed,))
+
+
+class _Match(Record, frozen=True):
+    """A node on which a rule's condition is true, or "" for the cluster as a whole."""
+
+    node: str
+    scope: Scope
+    items: list[Any]
+
+
+class _Check:
+    """The evaluation of one rule. A rule that uses no fact of a node is evaluated only once."""
+
+    def __init__(
+        self, rule: Rule, rules: RuleSet, shared: Facts, nodes: Mapping[str, Facts]
+    ) -> None:
+        self._rule, self._rules, self._shared, self._nodes = rule, rules, shared, nodes
+        self._unknown: dict[Unknown, list[str]] = {}
+        self.applies = False
+
+    @property
+    def unchecked(self) -> list[Unchecked]:
+        """The nodes on which the rule could not be evaluated, by reason."""
+        return [
+            Unchecked(rule=self._rule.name, nodes=(*nodes,), reason=why.reason, needs=why.needs)
+            for why, nodes in self._unknown.items()
+        ]
+
+    def run(self) -> AuditFinding | None:
+        """Evaluate the rule, and return its finding if there is one."""
+        rule, matches = self._rule, []
+        names = self._rules.direct(f"{rule.applies} {rule.conditions} {rule.evidence}")
+        for node in self._nodes if any(map(self._is_of_node, names)) else [""]:
+            try:
+                if match := self._match(node):
+                    matches.append(match)
+            except (UnknownFactError, TemplatingError) as error:
+                self._skip(node, error)
+        return self._finding(matches) if matches else None
+
+    def _is_of_node(self, name: str) -> bool:
+        fact = self._rules.facts.get(name)
+        return not (fact.once if fact else name in keys.CLUSTER_FACTS | keys.DERIVED_FACTS)
+
+    def _skip(self, node: str, error: UnknownFactError | TemplatingError) -> None:
+        if isinstance(error, UnknownFactError):
+            why = error.unknown
+        else:
+            why = Unknown(f"the rule failed: {error.message} ({error.mark or self._rule.name})")
+        nodes = self._unknown.setdefault(why, [])
+        nodes += [node] if node and node not in nodes else []
+
+    def _scope(self, node: str, template: str) -> Scope:
+        """Return the variables for a template. Raise `UnknownFactError` if it needs an unknown fact.
+
+        `nodes` omits the nodes for which a fact that the template mentions is unknown.
+        """
+        own = self._nodes[node] if node else Facts()
+        direct = self._rules.direct(template)
+        for name in sorted(direct):
+            _require(own if self._is_of_node(name) else self._shared, name)
+        indirect = sorted(filter(self._is_of_node, self._rules.used_by(template) - direct))
+        complete = []
+        for other, facts in self._nodes.items():
+            try:
+                for name in indirect:
+                    _require(facts, name)
+                complete.append(facts.values)
+            except UnknownFactError as error:
+                self._skip(other, error)
+        return Scope((own.values, self._shared.values, {"nodes": complete}))
+
+    def _match(self, node: str) -> _Match | None:
+        rule = self._rule
+        if rule.applies and not _value(self._scope(node, rule.applies), rule.applies):
+            return None
+        self.applies = True
+        scope = self._scope(node, rule.conditions)
+        if not rule.for_each:
+            return _Match(node, scope, []) if _value(scope, rule.when) else None
+        items = list(_value(scope, rule.for_each) or ())
+        if items and rule.when:  # one template for all items, because there can be thousands
+            test = rule.when.removeprefix("{{").removesuffix("}}")
+            loop = f"{{% for item in _items %}}{{{{ 'y' if ({test}) else 'n' }}}}{{% endfor %}}"
+            flags = _value(scope.over({"_items": items}), MarkedStr(loop, mark_of(rule.when)))
+            items = [item for item, flag in zip(items, flags, strict=True) if flag == "y"]
+        return _Match(node, scope, items) if items else None
+
+    def _finding(self, matches: Sequence[_Match]) -> AuditFinding:
+        rule = self._rule
+        affected = self._affected(matches)
+        voters, quorum = (self._shared.values[name] for name in ("voters", "quorum"))
+        general = {"affected": affected, "keeps_quorum": len({*voters} - {*affected}) >= quorum}
+        critical = [m for m in matches if self._optional(m, rule.critical, general)]
+        worst = (critical or matches)[0]
+        names = (self._name(match, item) for match in matches for item in match.items)
+        return AuditFinding(
+            rule=rule.name,
+            kind=rule.kind,
+            critical=bool(critical),
+            nodes=tuple(affected),
+            items=tuple(dict.fromkeys(names)),
+            evidence=self._evidence(matches),
+            consequence=_text(self._optional(worst, rule.consequence, general) or rule.about),
+            fix=_text(self._optional(worst, rule.fix, general) or "see the rule's reference"),
+            refuses=rule.refuses,
+        )
+
+    def _optional(self, match: _Match, template: str, more: Mapping[str, Any]) -> Any:
+        """Evaluate a part of a finding. A failure is reported, but does not discard the finding."""
+        if not template:
+            return None
+        try:
+            scope = self._scope(match.node, template)
+            return _value(scope.over({"items": match.items, **more}), template)
+        except (UnknownFactError, TemplatingError) as error:
+            self._skip(match.node, error)
+            return None
+
+    def _affected(self, matches: Sequence[_Match]) -> list[str]:
+        if self._rule.nodes:
+            named = {n for m in matches for n in self._optional(m, self._rule.nodes, {}) or ()}
+        else:
+            named = {match.node for match in matches}
+        return [name for name in self._nodes if name in named] or [*self._nodes]
+
+    def _name(self, match: _Match, item: Any) -> str:
+        if self._rule.item:
+            return _text(self._optional(match, self._rule.item, {"item": item}))
+        return _text(item.get("name", item) if isinstance(item, dict) else item)
+
+    def _evidence(self, matches: Sequence[_Match]) -> tuple[Evidence, ...]:
+        nodes: dict[str, list[str]] = {}
+        # Take the nodes in turn, so that the limit does not hide all evidence of the last.
+        for row in zip_longest(*(self._observations(match) for match in matches)):
+            for node, text in filter(None, row):
+                nodes.setdefault(text, []).append(node)
+        evidence = [Evidence((*dict.fromkeys(filter(None, n)),), text) for text, n in nodes.items()]
+        return tuple(evidence[:_MOST_EVIDENCE])
+
+    def _observations(self, match: _Match) -> Iterator[tuple[str, str]]:
+        for item in match.items[:_DESCRIBED_ITEMS] or [None]:
+            text = self._optional(match, self._rule.evidence, {"item": item})
+            yield match.node, _text(text or self._rule.about)
+
+
+def _require(facts: Facts, name: str) -> None:
+    if name not in facts.values:
+        why = facts.unknown.get(name, _NOT_COLLECTED)
+        raise UnknownFactError(why.reason, why.needs)
+
+
+def _value(scope: Scope, template: str) -> Any:
+    return scope.evaluate(template, of_file=True)
+
+
+def _text(value: object) -> str:
+    return " ".join(str(value).split())
+
+
+def _from_recommendations(recommendations: Sequence[Mapping[str, Any]]) -> Iterator[AuditFinding]:
+    """Yield a warning for each recommendation rule that proposes a change without any drill."""
+    for name in dict.fromkeys(entry["name"] for entry in recommendations):
+        entries = [entry for entry in recommendations if entry["name"] == name]
+        first = entries[0]
+        how = f": {first['how']}" if first["how"] else ""
+        yield AuditFinding(
+            rule=name,
+            kind="setting",
+            critical=False,
+            nodes=tuple(node for entry in entries for node in entry["nodes"]),
+            evidence=tuple(
+                Evidence((*e["nodes"],), f"`{e['setting']}` is {e['current']}") for e in entries
+            ),
+            consequence=first["evidence"],
+            fix=f"set it to {first['proposed']}{how}. Trade-off: {first['trade_off']}",
+        )
+
+
+def _with_acceptance(
+    finding: AuditFinding, accepted: Sequence[AcceptedFinding], today: dt.date
+) -> AuditFinding:
+    note = ""
+    for entry in accepted:
+        if entry.rule != finding.rule:
+            continue
+        others = [node for node in finding.nodes if entry.nodes and node not in entry.nodes]
+        others += [item for item in finding.items if entry.items and item not in entry.items]
+        if entry.expires < today:
+            note = f"this finding was accepted only until {entry.expires}: {entry.reason}"
+        elif others:
+            note = f"its entry in `accepted_findings` does not cover {others[0]}"
+        else:
+            return replace(finding, accepted=entry)
+    return replace(finding, note=note)

@@ -1,0 +1,115 @@
+"""The keys of an audit file, and the facts that raftfleet supplies, with their meanings.
+
+The parser accepts exactly these keys, and the reference page of the rules is generated from them.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+TOP: Final = {
+    "format": "The syntax of the product's configuration files: `lines`, `yaml` or `blocks`. The default is `discovery.format` of the description.",
+    "facts": "The facts to read, by name. A fact is a mapping, or only the expression for its `value`.",
+    "rules": "The rules, by name.",
+}
+
+FACT: Final = {
+    "about": "What the fact means, for the reference.",
+    "once": "`true` for a fact about the whole cluster. It is read on one node, preferably the leader.",
+    "applies": "A condition. If it is false, nothing is read and the fact is none.",
+    "ask": "A query through a connection method of the description, as `{METHOD: QUERY}`. It must change nothing.",
+    "http": "A GET request to a named port of the node, as `{PORT: PATH}`.",
+    "adapter": "The name of a reader in `audit_readers` of the product's Python adapter. Its result is `answer`.",
+    "command": "A shell command for the node's host. It must change nothing. `answer` is its output and `status` its exit status. Insert values with the filter `quote`.",
+    "as_node": "`true` to run `command` as the user of the node's process, in its working directory. That needs root, or sudo for that user.",
+    "paths": "An expression for a list of paths. `answer` describes each with `path`, `exists`, `directory`, `readable`, `writable`, `executable`, `size` and `changed`. The permissions are those of the node's user, and `changed` is true if the file is newer than the node's process.",
+    "certificates": "An expression for a list of PEM files and TLS ports. A port is a number, or `{port, starttls}` with a protocol of `openssl s_client`. `answer` describes each certificate with `source`, `subject`, `expires` (Unix time) and `date`.",
+    "value": "An expression for the fact. After `ask`, `http` or `command`, it can use `answer`, `json`, `fields` and `status`. The default is `answer`. If the expression fails or is undefined, the fact is unknown.",
+    "needs": "The privilege that the fact requires. It is shown if the fact cannot be read.",
+}
+
+SOURCES: Final = ("ask", "http", "adapter", "command", "paths", "certificates")
+
+RULE: Final = {
+    "about": "One sentence that describes the weakness. Required.",
+    "kind": "The category. Required.",
+    "applies": "A condition. If it is false, the rule neither passes nor is listed as not checked.",
+    "for_each": "An expression for a list of objects, such as topics. `when`, `item` and `evidence` are then evaluated with each of them as `item`. All affected objects make one finding.",
+    "item": "An expression for the name of an object. The default is `item.name`, or the object itself if it is not a mapping.",
+    "when": "The condition for a finding. It is required without `for_each`.",
+    "nodes": "An expression for the names of the affected nodes. The default is each node on which `when` is true.",
+    "critical": "`true`, or a condition under which the finding is critical. It can also use `items` (the affected objects), `affected` (the names of the affected nodes) and `keeps_quorum` (whether the other nodes have a quorum).",
+    "evidence": "A template for the observation. Required.",
+    "consequence": "A template that describes what would happen. Required.",
+    "fix": "A template that describes the fix. Required.",
+    "refuses": "The events with which a drill would cause lasting damage: `restart`, `quick-restart`, `restart-all`, `reboot` or `failover`.",
+    "after_drill": "`true` if the result depends on the nodes' roles. A drill then fails if the finding is new after it.",
+}
+
+KINDS: Final = {
+    "placement": "Placement",
+    "data": "The application's data",
+    "return": "Return after a crash or reboot",
+    "restart": "The next restart",
+    "role": "The other role",
+    "expiry": "Expiry",
+    "drift": "Drift between nodes",
+    "headroom": "Headroom",
+    "defect": "Known defects",
+    "setting": "Settings",
+}
+"""The categories of rules, with their headings."""
+
+CLUSTER_FACTS: Final = {
+    "now": "The Unix time of the audit.",
+    "cluster_size": "The number of nodes.",
+    "voters": "The names of the voting nodes.",
+    "quorum": "How many voters are needed to elect a leader and accept writes.",
+    "dependents": "The clusters whose leader this cluster elects.",
+    "objectives": "The cluster's limits in seconds, by the names `failover`, `outage`, `latency` and `data_loss`. A limit that is not set is missing.",
+    "recommendations": "The recommended changes that follow from the settings alone. Each becomes a warning, unless a rule has its name.",
+}
+
+DERIVED_FACTS: Final = {
+    "single_points": "Each host or zone whose loss alone would cost the cluster its quorum, with `kind`, `name`, `nodes` and `remaining`.",
+    "drift": "Each entry of `shared_settings` that differs between nodes, with `name` and `values` (pairs of a value and its nodes).",
+}
+"""The facts that are computed from other facts when the rules are evaluated."""
+
+NODE_FACTS: Final = {
+    "node": "The node's name.",
+    "address": "The node's address.",
+    "machine": "Identifies the node's host. Nodes on one host share it.",
+    "declared_zone": "The host's `raft_zone`, or an empty string.",
+    "ports": "The node's ports, by name.",
+    "running": "Whether the node's process is running.",
+    "version": "The product version that the node reports.",
+    "leader": "Whether the node is leader.",
+    "state": "The node's status in the main Raft group, with fields such as `role`, `alarms`, `no_failover`, `cannot_lead` and `not_ready`.",
+    "supervisor": "What runs the node: `systemd`, `container`, `pod` or `commands`. It is `none` for a node that raftfleet runs without a supervisor.",
+    "deployed": "Whether raftfleet deployed the node.",
+    "service": "The name of the node's unit or container.",
+    "starts_at_boot": "Whether the node starts when its host boots.",
+    "boot_state": "The supervisor's setting that decides this, such as `disabled`.",
+    "restarts": "Whether the supervisor restarts the node after SIGKILL.",
+    "restart_policy": "The supervisor's setting that decides this, such as `Restart=no`.",
+    "restart_delay": "The seconds that the supervisor waits before a restart.",
+    "user": "The user of the node's process.",
+    "data_directories": "The node's data directories.",
+    "disks": "For each data directory: `path`, `mount`, `type`, `device`, `size` and `free` (bytes).",
+}
+
+PROCESS_FACTS: Final = {
+    "arguments": "The command line of the running process.",
+    "options": "Its options by name, without dashes.",
+    "environment": "Its environment variables.",
+    "next_arguments": "The command line of the next start.",
+    "next_options": "Its options by name.",
+    "next_environment": "The environment variables that the supervisor sets at the next start.",
+    "folder": "The working directory of the process.",
+    "files": "The content of each configuration file that the next start reads, by path.",
+    "missing_files": "The configuration files that are named but do not exist.",
+    "text": "All those files as one text.",
+    "config": "Their parsed and merged settings.",
+}
+"""These can hold secrets. Facts can use them, but rules cannot, so they are never stored."""

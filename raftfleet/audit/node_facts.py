@@ -1,0 +1,303 @@
+"""Reads the facts of one node, each at most once and only when it is needed."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
+
+from raftfleet.clock import Deadline
+from raftfleet.cluster.inspection.discovery import read_setup
+from raftfleet.errors import RaftfleetError, UnreachableError
+from raftfleet.journal.values import Role
+from raftfleet.playbook.templating import Scope, TemplatingError
+from raftfleet.playbook.templating.check_syntax import names_in
+from raftfleet.systems.described.adapter import Described
+from raftfleet.systems.described.client import NodeClient, response_variables
+from raftfleet.systems.described.config_formats import options_in, parse_config
+from raftfleet.systems.described.responses import ResponseVariables
+from raftfleet.systems.described.settings import settings_of
+from raftfleet.systems.protocol import AccessError
+from raftfleet.systems.queries import Response
+from raftfleet.systems.reported_settings import unreadable_in
+
+from . import host, keys
+from .unknown import ROOT, UnknownFactError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping
+
+    from raftfleet.cluster import Cluster
+    from raftfleet.systems import Node
+
+    from .rules import Fact, RuleSet
+
+__all__ = ["NodeFacts"]
+
+_REQUEST_TIMEOUT: Final = 10.0
+_STATUS_TIMEOUT: Final = 5.0
+_DENIED: Final = (401, 403)
+_SHOWN: Final = 160
+
+
+class NodeFacts:
+    """The facts of one node. It is used by one thread at a time.
+
+    ``given`` holds the facts that are known without a request, and ``shared`` those of the whole
+    cluster. No request starts after ``timeout`` seconds.
+
+    Attributes:
+        node: The node, with the settings that it has reported so far.
+        error: Why the node's host or API could not be reached, or "".
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        node: Node,
+        rules: RuleSet,
+        given: Mapping[str, Any],
+        shared: Mapping[str, Any],
+        timeout: float,
+    ) -> None:
+        self.node, self.error = node, ""
+        self._system, self._rules, self._shared = cluster.system, rules, shared
+        self._shell, self._access = cluster.process(node.name).shell, cluster.access(node.name)
+        self._clock, self._timeout = cluster.clock, timeout
+        self._deadline = Deadline.after(timeout, cluster.clock)
+        self._host_error: UnknownFactError | None = None
+        supervisor = self._shell.supervisor
+        self._values: dict[str, Any] = {
+            **given,
+            "node": node.name,
+            "address": node.identity.address,
+            "ports": {port.name: port.number for port in self._system.ports(node)},
+            "supervisor": host.supervisor_kind(self._shell),
+            "deployed": not (supervisor and supervisor.externally_managed),
+        }
+        readers: dict[tuple[str, ...], Callable[[], Mapping[str, Any]]] = {
+            ("state", "leader"): self._read_status,
+            ("version",): self._read_version,
+            ("settings", *rules.variables): self._read_settings,
+            ("data_directories",): self._read_data_directories,
+            host.HOST_FACTS: self._read_host,
+            tuple(keys.PROCESS_FACTS): self._read_process,
+        }
+        self._readers = {name: (names, read) for names, read in readers.items() for name in names}
+
+    def renew_deadline(self) -> None:
+        """Allow another ``timeout`` seconds, because the time so far was spent on other nodes."""
+        self._deadline = Deadline.after(self._timeout, self._clock)
+
+    def get(self, name: str) -> Any:
+        """Return a fact. Raises `UnknownFactError` if it cannot be read."""
+        value = self.outcome(name)
+        if isinstance(value, UnknownFactError):
+            raise value
+        return value
+
+    def outcome(self, name: str) -> Any:
+        """Return a fact, or the `UnknownFactError` that explains why it cannot be read."""
+        if name in self._shared:
+            return self._shared[name]
+        if name not in self._values:
+            if fact := self._rules.facts.get(name):
+                self._values |= self._attempt((name,), lambda: {name: self._read(fact)}, fact.needs)
+            else:
+                names, read = self._readers[name]
+                values = self._attempt(names, read)
+                self._values |= {k: v for k, v in values.items() if k not in self._rules.facts}
+        return self._values[name]
+
+    def _attempt(
+        self, names: Iterable[str], read: Callable[[], Mapping[str, Any]], needs: str = ""
+    ) -> Mapping[str, Any]:
+        try:
+            return read()
+        except UnknownFactError as error:
+            unknown = error
+        except UnreachableError as error:
+            self.error = error.message
+            unknown = self._host_error = UnknownFactError("the host does not respond")
+        except TemplatingError as error:
+            place = f" ({error.mark})" if error.mark else ""
+            unknown = UnknownFactError(f"{error.message}{place}", needs)
+        except (AccessError, RaftfleetError) as error:
+            text = error.message if isinstance(error, RaftfleetError) else str(error)
+            unknown = UnknownFactError(text.removeprefix(f"{self.node.name}: "), needs)
+        return dict.fromkeys(names, unknown)
+
+    def _seconds(self, most: float = _REQUEST_TIMEOUT) -> float:
+        """Return the timeout for the next request."""
+        if self._host_error:
+            raise self._host_error
+        if self._deadline.left <= 0:
+            self.error = f"{self.node.name}: the audit did not finish within {self._timeout:g} s"
+            raise UnknownFactError("the node responds too slowly")
+        return min(most, max(self._deadline.left, 1.0))
+
+    # --- built-in facts ------------------------------------------------------------------------
+
+    def _read_status(self) -> dict[str, Any]:
+        try:
+            groups = self._system.status(self._access, timeout=self._seconds(_STATUS_TIMEOUT))
+        except AccessError as error:
+            self.error = f"{self.node.name}: cannot read the node's status: {error}"
+            raise UnknownFactError("the node reports no status") from None
+        main = next((groups[name] for name in self._system.groups if name in groups), None)
+        if main is None:
+            raise UnknownFactError("the node reports no status")
+        state = msgspec.to_builtins(msgspec.structs.asdict(main))
+        return {"state": state, "leader": main.role is Role.LEADER}
+
+    def _read_version(self) -> dict[str, Any]:
+        self.get("state")
+        if version := self._system.version(self._access, timeout=self._seconds()):
+            return {"version": version}
+        raise UnknownFactError("the node reports no version")
+
+    def _read_settings(self) -> dict[str, Any]:
+        """Read the product's variables. What the node reports overrides the inventory."""
+        system, failure = self._system, None
+        reported: Mapping[str, object] = {}
+        try:
+            self.get("state")
+            reported = system.own_settings(self._access, timeout=self._seconds(_STATUS_TIMEOUT))
+        except UnknownFactError as error:
+            failure = error
+        except AccessError as error:
+            failure = UnknownFactError(f"cannot read the node's settings: {error}")
+        self.node = replace(self.node, variables={**self.node.variables, **reported})
+        if not isinstance(system, Described):
+            return {"settings": failure}
+        values = settings_of(system.description, self.node)
+        section = system.description.settings
+        for name in section.variables if section else ():
+            is_missing = failure or name in (*system.required_variables, *unreadable_in(reported))
+            if is_missing and name not in self.node.variables:
+                needs = f"permission to read the node's settings, or `{name}` in the inventory"
+                values[name] = failure or UnknownFactError(f"cannot read `{name}`", needs)
+        return {"settings": failure, **{name: values[name] for name in self._rules.variables}}
+
+    def _read_data_directories(self) -> dict[str, Any]:
+        self.outcome("settings")
+        if main := self._system.data_folder(self.node):
+            others = self._system.other_data_folders(self.node)
+            return {"data_directories": [*dict.fromkeys((main, *others))]}
+        raise UnknownFactError("the data directory is unknown")
+
+    def _read_host(self) -> Mapping[str, Any]:
+        directories = []
+        with suppress(UnknownFactError):
+            directories = self.get("data_directories")
+        return host.read_host(self._shell, directories, self._seconds())
+
+    def _read_process(self) -> dict[str, Any]:
+        setup = read_setup(self._system, self._shell, self._seconds())
+        running, planned = setup.running, setup.planned
+        arguments = list(running.arguments) if running else []
+        if len([word for word in arguments if word.strip()]) == 1:  # it has replaced its title
+            arguments = arguments[0].split()
+        facts: dict[str, Any] = {
+            "arguments": arguments,
+            "options": options_in(arguments),
+            "environment": dict(running.environment) if running else {},
+            "next_arguments": list(planned.arguments),
+            "next_options": options_in(planned.arguments),
+            "next_environment": dict(planned.environment),
+            "folder": planned.folder,
+            "files": dict(planned.files),
+            "missing_files": [],
+            "text": "\n".join(planned.files.values()),
+            "config": parse_config(self._rules.format, planned.files.values()),
+        }
+        if running is None:
+            down = UnknownFactError("the node is not running")
+            facts |= dict.fromkeys(("arguments", "options", "environment"), down)
+        elif not setup.knows_environment:
+            reason = "the login user cannot read the environment of the node's process"
+            facts["environment"] = UnknownFactError(reason, ROOT)
+        if setup.unreadable:
+            hidden = UnknownFactError(f"the login user cannot read {setup.unreadable[0]}", ROOT)
+            facts |= dict.fromkeys(("next_arguments", "next_options", "next_environment"), hidden)
+        try:
+            unread = host.read_paths(self._shell, setup.unread, self._seconds())
+            facts["missing_files"] = [file["path"] for file in unread if not file["exists"]]
+            for file in unread:
+                if file["size"] and not file["directory"]:
+                    raise UnknownFactError(f"the login user cannot read {file['path']}", ROOT)  # noqa: TRY301 - as above
+        except UnknownFactError as error:
+            facts |= dict.fromkeys(("files", "missing_files", "text", "config"), error)
+        return facts
+
+    # --- the facts of audit files --------------------------------------------------------------
+
+    def _scope(self, names: Iterable[str]) -> Scope:
+        known = (self._values, self._shared, self._rules.facts, self._readers)
+        used = [name for name in sorted(names) if any(name in table for table in known)]
+        return Scope(({name: self.get(name) for name in used},))
+
+    def _read(self, fact: Fact) -> Any:
+        if fact.applies and not _value(self._scope(names_in(fact.applies)), fact.applies):
+            return None
+        scope = self._scope(fact.uses)
+        if not fact.source:
+            return _value(scope, fact.value)
+        response = self._request(fact, scope)
+        if not fact.value:
+            return response["answer"]
+        try:
+            return _value(scope.over(response), fact.value)
+        except TemplatingError as error:
+            excerpt = " ".join(str(response["answer"]).split())[:_SHOWN]
+            reason = f"unexpected response for `{fact.name}` ({error.message}): {excerpt}"
+            raise UnknownFactError(reason, fact.needs) from None
+
+    def _request(self, fact: Fact, scope: Scope) -> Mapping[str, Any]:
+        """Send a fact's request, and return the variables that describe the response."""
+        if fact.source in {"ask", "http", "adapter"}:
+            self.get("state")  # a node that hangs would use up the time of every request
+            return self._query(fact, scope)
+        request = _value(scope, fact.request)
+        if fact.source == "command":
+            output = host.run_command(
+                self._shell, str(request), as_node=fact.as_node, timeout=self._seconds()
+            )
+            return ResponseVariables(output, exact=False)
+        if not isinstance(request, list):
+            raise UnknownFactError(f"`{fact.source}` of the fact `{fact.name}` is not a list")
+        wanted = [entry for entry in request if entry]
+        if fact.source == "paths":
+            paths = [*dict.fromkeys(map(str, wanted))]
+            return {"answer": host.read_paths(self._shell, paths, self._seconds())}
+        return {"answer": host.read_certificates(self._shell, wanted, self._seconds())}
+
+    def _query(self, fact: Fact, scope: Scope) -> Mapping[str, Any]:
+        system, timeout = self._system, self._seconds()
+        if fact.source == "adapter":
+            return {"answer": system.audit_readers[fact.request](self._access, timeout)}
+        if fact.query and isinstance(system, Described):
+            client, way = NodeClient(system.description, self._access), fact.query.way
+            values = {name: scope[name] for name in scope if name not in client.variables}
+            response = self._access.ask(client.query(fact.query, values), timeout=timeout)
+            client.evaluator(fact.query, response)  # raises for the error message of a program
+            variables = response_variables(fact.query, response)
+            # An HTTP body is data, which can contain anything.
+            patterns = () if way.kind == "http" else way.denied
+            is_denied = any(re.search(pattern, response.text) for pattern in patterns)
+        else:
+            path = str(_value(scope, fact.request))
+            answer = self._access.request(fact.port, "GET", path, timeout=timeout)
+            response = Response(answer.body.decode(errors="replace"), answer.status, 0.0, 0.0)
+            variables, is_denied = ResponseVariables(response, exact=True), False
+        if is_denied or response.status in _DENIED:
+            excerpt = " ".join(response.text.split())[:_SHOWN]
+            raise UnknownFactError(f"access denied: {excerpt or response.status}", fact.needs)
+        return variables
+
+
+def _value(scope: Scope, template: str) -> Any:
+    return scope.evaluate(template, of_file=True)

@@ -1,0 +1,15 @@
+# Sets $life_pid to the PID of the node's process, or to "" if it is not running. It writes no record.
+encoded() { base64 | tr -d '\n'; }
+life_pid=
+if command -v planned_setup >/dev/null; then # externally managed
+  record_life() { life_pid=$1; }
+  put() { cat >/dev/null; }
+  update_record
+else
+  count
+  is_alive "$state/life-$counter" || life_pid=
+  behind() { echo "$1"; }
+  read_file() { cat -- "$1"; }
+  planned_setup() { :; }
+  can_start() { :; }
+fi

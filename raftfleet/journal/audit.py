@@ -1,0 +1,204 @@
+"""Data types for the facts that an audit collects, and for its findings."""
+
+from __future__ import annotations
+
+import datetime as dt
+import enum
+from typing import Any, Final
+
+import msgspec
+
+__all__ = [
+    "AcceptedFinding",
+    "Audit",
+    "AuditFinding",
+    "ClusterFacts",
+    "Evidence",
+    "Facts",
+    "Hazard",
+    "Unchecked",
+    "Unknown",
+]
+
+_LISTED: Final = 5
+
+
+class Unknown(msgspec.Struct, frozen=True, omit_defaults=True):
+    """The reason why a fact could not be read. ``needs`` names the missing privilege, if any."""
+
+    reason: str
+    needs: str = ""
+
+
+class Facts(msgspec.Struct, frozen=True):
+    """The facts about one node or about a whole cluster, by name. Values are JSON data."""
+
+    values: dict[str, Any] = {}
+    unknown: dict[str, Unknown] = {}
+
+
+class AcceptedFinding(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """An entry of `accepted_findings`: a known finding that does not fail an audit.
+
+    It is valid up to and including the day ``expires``. If it lists ``nodes`` or ``items``, it covers
+    a finding only as long as that finding affects no others.
+    """
+
+    rule: str
+    reason: str
+    expires: dt.date
+    nodes: tuple[str, ...] = ()
+    items: tuple[str, ...] = ()
+
+
+class ClusterFacts(msgspec.Struct, frozen=True, kw_only=True):
+    """Everything that an audit has read from one cluster. Findings are a pure function of it.
+
+    Attributes:
+        product: The system's name and version, for reports.
+        collected: The Unix time at which the facts were read.
+        shared: The facts about the cluster as a whole.
+        nodes: The facts about each node.
+        errors: Why hosts or nodes could not be reached at all.
+    """
+
+    cluster: str
+    system: str
+    product: str
+    collected: float
+    shared: Facts
+    nodes: dict[str, Facts]
+    accepted: tuple[AcceptedFinding, ...] = ()
+    errors: tuple[str, ...] = ()
+
+
+class Hazard(enum.StrEnum):
+    """The events of a drill that can turn a finding into lasting damage.
+
+    Attributes:
+        RESTART: An affected node is stopped or killed, and has to start again.
+        QUICK_RESTART: An affected node starts again before the cluster has replaced it as leader.
+        RESTART_ALL: All nodes are down at the same time.
+        REBOOT: The host of an affected node is reset, or loses power.
+        FAILOVER: Another node becomes leader.
+    """
+
+    RESTART = "restart"
+    QUICK_RESTART = "quick-restart"
+    RESTART_ALL = "restart-all"
+    REBOOT = "reboot"
+    FAILOVER = "failover"
+
+
+class Evidence(msgspec.Struct, frozen=True):
+    """An observation that supports a finding, and the nodes on which it was made."""
+
+    nodes: tuple[str, ...]
+    text: str
+
+
+class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
+    """A weakness that one rule found in a cluster.
+
+    Attributes:
+        rule: The stable name of the rule.
+        kind: The rule's category, such as `placement`.
+        critical: Whether one ordinary event would stop the service, or lose data beyond the
+            cluster's objectives. Otherwise the finding is a warning.
+        items: The names of all affected objects, such as topics or files.
+        evidence: The observations. For a long list of ``items``, only the first are described.
+        consequence: What would happen.
+        refuses: The events with which a drill would cause lasting damage.
+        accepted: The valid entry of `accepted_findings` that covers this finding, if any.
+        note: A remark about an entry of `accepted_findings` that does not cover it.
+    """
+
+    rule: str
+    kind: str
+    critical: bool
+    nodes: tuple[str, ...]
+    items: tuple[str, ...] = ()
+    evidence: tuple[Evidence, ...]
+    consequence: str
+    fix: str
+    refuses: tuple[Hazard, ...] = ()
+    accepted: AcceptedFinding | None = None
+    note: str = ""
+
+    @property
+    def severity(self) -> str:
+        """Either "critical" or "warning"."""
+        return "critical" if self.critical else "warning"
+
+    @property
+    def fails(self) -> bool:
+        """Whether the finding is critical and has not been accepted."""
+        return self.critical and self.accepted is None
+
+    @property
+    def observations(self) -> list[str]:
+        """The evidence as lines. A line names its nodes unless all nodes of the finding share it."""
+        lines = [
+            e.text if e.nodes in {(), self.nodes} else f"{', '.join(e.nodes)}: {e.text}"
+            for e in self.evidence
+        ]
+        shown = " ".join(lines)
+        if others := [item for item in self.items if item not in shown]:
+            more = f" and {len(others) - _LISTED} more" if len(others) > _LISTED else ""
+            lines.append(f"also {', '.join(others[:_LISTED])}{more}")
+        return lines
+
+    @property
+    def details(self) -> list[tuple[str, str]]:
+        """The (label, text) rows that explain the finding in a report."""
+        rows = [("evidence", line) for line in self.observations]
+        rows += [("effect", self.consequence), ("fix", self.fix)]
+        if self.accepted:
+            rows.append(("accepted", f"until {self.accepted.expires}: {self.accepted.reason}"))
+        return [*rows, ("note", self.note)] if self.note else rows
+
+
+class Unchecked(msgspec.Struct, frozen=True, kw_only=True):
+    """A rule that could not be evaluated on ``nodes``. ``needs`` names the missing privilege."""
+
+    rule: str
+    nodes: tuple[str, ...]
+    reason: str
+    needs: str = ""
+
+    @property
+    def explanation(self) -> str:
+        """The reason, followed by the privilege that is needed."""
+        return f"{self.reason} (needs {self.needs})" if self.needs else self.reason
+
+
+class Audit(msgspec.Struct, frozen=True, kw_only=True):
+    """The result of applying the rules to the facts of one cluster.
+
+    A rule has passed only if it was evaluated on every node to which it applies. ``findings`` has at
+    most one entry per rule, with the critical entries first.
+    """
+
+    facts: ClusterFacts
+    findings: tuple[AuditFinding, ...]
+    unchecked: tuple[Unchecked, ...]
+    passed: tuple[str, ...]
+
+    @property
+    def fails(self) -> bool:
+        """Whether there is a critical finding that has not been accepted."""
+        return any(finding.fails for finding in self.findings)
+
+    @property
+    def tally(self) -> str:
+        """The numbers of findings and rules, such as "1 critical, 2 warnings, 20 passed"."""
+        counted = [finding for finding in self.findings if not finding.accepted]
+        critical = sum(finding.critical for finding in counted)
+        warnings = len(counted) - critical
+        parts = [f"{critical} critical", f"{warnings} warning{'s' * (warnings != 1)}"]
+        optional = {
+            "accepted": len(self.findings) - len(counted),
+            "passed": len(self.passed),
+            "not checked": len({entry.rule for entry in self.unchecked}),
+        }
+        return ", ".join([*parts, *(f"{n} {label}" for label, n in optional.items() if n)])

@@ -1,0 +1,152 @@
+"""Renders audits for the terminal, and as Markdown, JUnit XML and JSON."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from raftfleet.journal.audit import Audit
+
+from .junit import Suite, suites_xml
+from .junit_cases import Case
+from .markdown import escaped
+from .text import one_line, wrapped
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.journal.audit import AuditFinding
+
+    from .terminal import Terminal
+
+__all__ = [
+    "StoredAudit",
+    "audit_cases",
+    "audit_json",
+    "audit_junit",
+    "audit_markdown",
+    "markdown_lines",
+    "show_audit",
+    "show_finding",
+    "unchecked_lines",
+]
+
+_WIDEST: Final = 120
+_MOST_LINES: Final = 12
+_LABEL: Final = 10
+_LISTED: Final = 6
+
+
+class StoredAudit(msgspec.Struct, frozen=True):
+    """The content of the file that `raftfleet audit --json` writes."""
+
+    clusters: tuple[Audit, ...]
+
+
+def _listed(names: Sequence[str]) -> str:
+    more = f" and {len(names) - _LISTED} more" if len(names) > _LISTED else ""
+    return ", ".join(names[:_LISTED]) + more
+
+
+def _label(finding: AuditFinding) -> str:
+    return "accepted" if finding.accepted else finding.severity
+
+
+def _title(finding: AuditFinding) -> str:
+    return f"{finding.rule} ({_listed(finding.nodes)})"
+
+
+def unchecked_lines(audit: Audit) -> list[str]:
+    """Return one line for each reason why rules could not be checked."""
+    rules: dict[tuple[str, tuple[str, ...]], list[str]] = {}
+    for entry in audit.unchecked:
+        rules.setdefault((entry.explanation, entry.nodes), []).append(entry.rule)
+    return [
+        f"{', '.join(names)}{f' on {_listed(nodes)}' if nodes else ''}: {explanation}"
+        for (explanation, nodes), names in rules.items()
+    ]
+
+
+def _show_row(terminal: Terminal, label: str, text: str, indent: int, style: str = "") -> None:
+    width = max(min(terminal.width, _WIDEST) - indent - _LABEL, 20)
+    for number, line in enumerate(wrapped(one_line(text), width, most=_MOST_LINES)):
+        head = " " * indent + ("" if number else label).ljust(_LABEL)
+        terminal.parts((head, style), (line, ""))
+
+
+def show_finding(terminal: Terminal, finding: AuditFinding, indent: int = 0) -> None:
+    """Print a finding with its evidence, its effect and its fix."""
+    style = "dim" if finding.accepted else "bold red" if finding.critical else "yellow"
+    _show_row(terminal, _label(finding), _title(finding), indent, style)
+    previous = ""
+    for label, text in finding.details:
+        _show_row(terminal, "" if label == previous else label, text, indent + 2, "dim")
+        previous = label
+
+
+def show_audit(terminal: Terminal, audit: Audit, *, verbose: bool = False) -> None:
+    """Print the audit of one cluster. With ``verbose``, also list the rules that passed."""
+    facts = audit.facts
+    nodes = f"{len(facts.nodes)} node{'s' * (len(facts.nodes) != 1)}"
+    terminal.line(f"cluster {facts.cluster}: {facts.product}, {nodes}", "bold")
+    for finding in audit.findings:
+        show_finding(terminal, finding)
+    for error in facts.errors:
+        _show_row(terminal, "error", error, 0, "red")
+    for line in unchecked_lines(audit):
+        _show_row(terminal, "unchecked", line, 0, "yellow")
+    if verbose and audit.passed:
+        _show_row(terminal, "passed", ", ".join(audit.passed), 0, "green")
+    _show_row(terminal, "result", audit.tally, 0, "bold")
+
+
+def markdown_lines(audit: Audit) -> Iterator[str]:
+    """Yield a Markdown list of the findings of one cluster, and of what could not be checked."""
+    for finding in audit.findings:
+        yield f"- **{_label(finding)}** {escaped(_title(finding))}"
+        yield from (f"  - {label}: {escaped(text)}" for label, text in finding.details)
+    yield from (f"- **error** {escaped(error)}" for error in audit.facts.errors)
+    yield from (f"- **not checked** {escaped(line)}" for line in unchecked_lines(audit))
+
+
+def audit_markdown(audits: Sequence[Audit]) -> str:
+    """Return audits as Markdown, for a pull request or ticket."""
+    lines = []
+    for audit in audits:
+        heading = f"### Audit of {escaped(audit.facts.cluster)} ({escaped(audit.facts.product)})"
+        lines += [heading, "", audit.tally, "", *markdown_lines(audit), ""]
+    return "\n".join(lines)
+
+
+def audit_cases(audit: Audit) -> list[Case]:
+    """Return a JUnit test case for each rule. Only a critical finding is a failure.
+
+    A warning passes with its text as output. Accepted findings and unchecked rules are skipped.
+    """
+    where, cases = f"raftfleet.audit.{audit.facts.cluster}", {}
+    for entry in audit.unchecked:
+        message = f"not checked: {entry.explanation}"
+        cases[entry.rule] = Case(entry.rule, where, 0.0, "skipped", message, message)
+    for finding in audit.findings:
+        kind = "skipped" if finding.accepted else "failure" if finding.critical else ""
+        message = f"{_label(finding)}: {_title(finding)}: {finding.observations[0]}"
+        text = "\n".join([message, *(f"{label}: {text}" for label, text in finding.details)])
+        cases[finding.rule] = Case(finding.rule, where, 0.0, kind, message, text, finding.severity)
+    return [*cases.values(), *(Case(rule, where, 0.0) for rule in audit.passed)]
+
+
+def audit_junit(audits: Sequence[Audit]) -> str:
+    """Return JUnit XML with a test suite per cluster and a test case per rule."""
+    suites = []
+    for audit in audits:
+        facts, cases = audit.facts, audit_cases(audit)
+        where = f"raftfleet.audit.{facts.cluster}"
+        cases += [Case("reachable", where, 0.0, "error", text, text) for text in facts.errors]
+        suites.append(Suite(f"{facts.cluster} ({facts.product})", 0.0, facts.collected, 0.0, cases))
+    return suites_xml(suites, (), ())
+
+
+def audit_json(audits: Sequence[Audit]) -> str:
+    """Return audits as JSON. It includes the facts, so that the rules can be evaluated again."""
+    return msgspec.json.format(msgspec.json.encode(StoredAudit((*audits,)))).decode() + "\n"

@@ -1,0 +1,80 @@
+"""Validates the entries of `accepted_failures` and `accepted_findings`, which have the same form."""
+
+from __future__ import annotations
+
+import datetime as dt
+from typing import TYPE_CHECKING, Any
+
+from raftfleet.errors import SourceError, nearest
+from raftfleet.inventory import mark_of
+from raftfleet.record import Record
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping
+
+    from raftfleet.errors import Mark
+
+__all__ = ["AcceptanceList"]
+
+
+class AcceptanceList(Record, frozen=True):
+    """The syntax of a list of known problems. Each entry has a `reason` and the date `expires`.
+
+    Attributes:
+        variable: The name of the list.
+        subject: The key that names what an entry accepts, such as `drill`.
+        optional: The other keys that an entry can have.
+    """
+
+    variable: str
+    subject: str
+    optional: tuple[str, ...]
+
+    def entries(
+        self, given: Any, choices: Mapping[str, Collection[str]], mark: Mark | None
+    ) -> Iterator[dict[str, Any]]:
+        """Yield each entry with `expires` as a date, and raise `SourceError` if one is invalid.
+
+        ``choices`` has the valid values of some keys. ``mark`` is the file position to show in an
+        error if ``given`` carries no position of its own.
+        """
+        mark, required = mark_of(given) or mark, (self.subject, "reason", "expires")
+        hint = (
+            f"each entry needs `{self.subject}`, `reason` and `expires` (such as 2027-03-31), "
+            f"and can have {' and '.join(f'`{key}`' for key in self.optional)}"
+        )
+        if not isinstance(given, list | tuple) or not all(isinstance(e, dict) for e in given):
+            raise SourceError(f"`{self.variable}` must be a list of mappings", mark, hint=hint)
+        for entry in given:
+            place = mark_of(entry) or mark
+            for key in entry:
+                self._require_known(key, (*required, *self.optional), "key", place)
+            for key in required:
+                if not str(entry.get(key) or "").strip():
+                    text = f"an entry of `{self.variable}` has no `{key}`"
+                    raise SourceError(text, place, hint=hint)
+            for key, known in choices.items():
+                if entry.get(key):
+                    self._require_known(entry[key], known, key, place)
+            yield {**entry, "expires": self._date(entry["expires"], place)}
+
+    def _require_known(
+        self, word: object, known: Collection[str], noun: str, mark: Mark | None
+    ) -> None:
+        if str(word) not in known:
+            close = nearest(str(word), known)
+            raise SourceError(
+                f"`{self.variable}` has the unknown {noun} {str(word)!r}",
+                mark_of(word) or mark,
+                hint=f"did you mean {close}?" if close else f"choose from {', '.join(known)}",
+            )
+
+    def _date(self, value: object, mark: Mark | None) -> dt.date:
+        try:
+            return dt.datetime.fromisoformat(str(value)).date()
+        except ValueError:
+            raise SourceError(
+                f"`expires` in `{self.variable}` is not a date: {value}",
+                mark_of(value) or mark,
+                hint="write it as YYYY-MM-DD, for example 2027-03-31",
+            ) from None

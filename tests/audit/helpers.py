@@ -1,0 +1,61 @@
+"""Builds audits from synthetic facts, and reads those that `raftfleet audit --json` wrote."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+
+from raftfleet.audit import evaluate, load_rules
+from raftfleet.journal.audit import Audit, AuditFinding, ClusterFacts, Facts, Unknown
+from raftfleet.report.audit import StoredAudit
+from raftfleet.systems import system_named
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+NOW = 1_800_000_000
+
+
+def cluster_facts(system: str, *nodes: dict[str, Any], **shared: Any) -> ClusterFacts:
+    """Return the facts of the nodes n1, n2 and so on. A value can be `Unknown`."""
+
+    def facts(values: dict[str, Any]) -> Facts:
+        unknown = {name: why for name, why in values.items() if isinstance(why, Unknown)}
+        return Facts({name: values[name] for name in values.keys() - unknown.keys()}, unknown)
+
+    names = [f"n{number}" for number in range(1, len(nodes) + 1)]
+    general = {"now": NOW, "cluster_size": len(nodes), "dependents": [], "objectives": {}}
+    general |= {"voters": names, "quorum": len(nodes) // 2 + 1}
+    return ClusterFacts(
+        cluster="raft",
+        system=system,
+        product=system,
+        collected=NOW,
+        shared=facts(general | shared),
+        nodes={
+            name: facts({"node": name, "machine": name, "declared_zone": ""} | node)
+            for name, node in zip(names, nodes, strict=True)
+        },
+    )
+
+
+def check_rule(
+    system: str, rule: str, *nodes: dict[str, Any], **shared: Any
+) -> AuditFinding | None:
+    """Evaluate one built-in rule. It fails if the rule could not be checked."""
+    rules = load_rules(system_named(system, ())).only(lambda candidate: candidate.name == rule)
+    assert rules.rules, f"{system} has no rule {rule}"
+    audit = evaluate(cluster_facts(system, *nodes, **shared), rules)
+    assert audit.unchecked == ()
+    return next(iter(audit.findings), None)
+
+
+def stored_audits(path: Path) -> dict[str, Audit]:
+    """Return the audits in a JSON file, by the name of their system."""
+    stored = msgspec.json.decode(path.read_bytes(), type=StoredAudit)
+    return {audit.facts.system: audit for audit in stored.clusters}
+
+
+def findings_of(audit: Audit) -> dict[str, AuditFinding]:
+    return {finding.rule: finding for finding in audit.findings}
