@@ -56,6 +56,7 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
         "now": round(cluster.clock.wall()),
         "cluster_size": len(cluster.nodes),
         "dependents": [*target.topology.dependents_of([target.name])],
+        "coordinators": [*target.topology.depends_on.get(target.name, ())],
         "objectives": dict(target.objectives),
     }
     places = {p.node: p for p in target.topology.placements if p.cluster == target.name}

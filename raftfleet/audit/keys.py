@@ -25,6 +25,7 @@ FACT: Final = {
     "paths": "An expression for a list of paths. `answer` describes each with `path`, `exists`, `directory`, `readable`, `writable`, `executable`, `size` and `changed`. The permissions are those of the node's user, and `changed` is true if the file is newer than the node's process.",
     "certificates": "An expression for a list of PEM files and TLS ports. A port is a number, or `{port, starttls}` with a protocol of `openssl s_client`. `answer` describes each certificate with `source`, `subject`, `expires` (Unix time) and `date`.",
     "value": "An expression for the fact. After `ask`, `http` or `command`, it can use `answer`, `json`, `fields` and `status`. The default is `answer`. If the expression fails or is undefined, the fact is unknown.",
+    "secret": "`true` if the value can hold a password. Other facts can use it, but rules cannot, so it is never stored.",
     "needs": "The privilege that the fact requires. It is shown if the fact cannot be read.",
 }
 
@@ -66,6 +67,7 @@ CLUSTER_FACTS: Final = {
     "voters": "The names of the voting nodes.",
     "quorum": "How many voters are needed to elect a leader and accept writes.",
     "dependents": "The clusters whose leader this cluster elects.",
+    "coordinators": "The clusters of the inventory that elect this cluster's leader, such as its DCS.",
     "objectives": "The cluster's limits in seconds, by the names `failover`, `outage`, `latency` and `data_loss`. A limit that is not set is missing.",
     "recommendations": "The recommended changes that follow from the settings alone. Each becomes a warning, unless a rule has its name.",
 }

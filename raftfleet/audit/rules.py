@@ -62,6 +62,7 @@ class Fact(Record, frozen=True, kw_only=True):
     query: QueryTemplate | None = None
     as_node: bool = False
     value: str = ""
+    secret: bool = False
     needs: str = ""
 
     @property
@@ -134,7 +135,8 @@ class RuleSet(Record, frozen=True):
 
     def _facts_among(self, names: Iterable[str]) -> frozenset[str]:
         known = (self.facts, self.variables, keys.NODE_FACTS, keys.CLUSTER_FACTS, _DERIVED_FROM)
-        return frozenset(name for name in names if any(name in table for table in known))
+        secrets = {name for name, fact in self.facts.items() if fact.secret}
+        return frozenset(name for name in names if any(name in table for table in known)) - secrets
 
     def with_dependencies(self, names: Iterable[str]) -> set[str]:
         """Return these facts and all facts that reading them can require."""
@@ -173,6 +175,7 @@ def load_rules(system: System, folders: Iterable[Path] = ()) -> RuleSet:
         syntax = top.word("format", FORMATS, syntax)
         for name in (section := top.names("facts")):
             facts[name] = _fact(section, name, for_facts, system)
+        for_rules -= {name for name, fact in facts.items() if fact.secret}
         for name in (section := top.names("rules")):
             rules[name] = _rule(section, name, for_rules)
     _check_cycles(facts)
@@ -221,6 +224,7 @@ def _fact(facts: Section, name: str, names: Collection[str], system: System) -> 
         query=read_query(fact, "ask", ways, names) if source == "ask" else None,
         as_node=fact.switch("as_node"),
         value=fact.expression("value", (*names, *ANSWER) if source else names),
+        secret=fact.switch("secret"),
         needs=fact.text("needs"),
     )
 

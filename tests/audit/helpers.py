@@ -26,7 +26,7 @@ def cluster_facts(system: str, *nodes: dict[str, Any], **shared: Any) -> Cluster
 
     names = [f"n{number}" for number in range(1, len(nodes) + 1)]
     general = {"now": NOW, "cluster_size": len(nodes), "dependents": [], "objectives": {}}
-    general |= {"voters": names, "quorum": len(nodes) // 2 + 1}
+    general |= {"coordinators": [], "voters": names, "quorum": len(nodes) // 2 + 1}
     return ClusterFacts(
         cluster="raft",
         system=system,

@@ -264,7 +264,7 @@ def _quoted(values: Values, quote: Callable[[str], str]) -> Values:
 
     def quoted(value: Any) -> Any:
         if isinstance(value, list):
-            return [quote(item) for item in value]
+            return [quoted(item) for item in value]
         return quote(value) if isinstance(value, str) else value
 
     return {name: quoted(value) for name, value in values.items()}
