@@ -1,0 +1,608 @@
+# The audit rules for PostgreSQL under Patroni. docs/reference/audit-rules.md documents the keys.
+facts:
+  # --- Patroni's configuration -----------------------------------------------------------------------------------------
+  config_files: files | select('search', '[.]ya?ml$') | list
+  local:
+    secret: true
+    value: config if config_files else next_environment.PATRONI_CONFIGURATION | default('{}') | from_yaml
+  dynamic:
+    secret: true
+    once: true
+    ask: {api: /config}
+    value: json if status == 200 else undef('the request failed')
+  postgresql:
+    secret: true
+    value: dynamic.postgresql | default({}, true) | combine(local.postgresql | default({}, true), recursive=true)
+  logins:
+    secret: true
+    value: >-
+      {'superuser': {}, 'replication': {}, 'rewind': {}} | combine(local.postgresql.authentication | default({}, true), recursive=true)
+  patroni_variables:
+    secret: true
+    value: dict(next_environment | dictsort | selectattr(0, 'match', 'PATRONI_'))
+  bin_directory: patroni_variables.PATRONI_POSTGRESQL_BIN_DIR | default(local.postgresql.bin_dir) | default('', true)
+
+  members:
+    once: true
+    ask: {api: /cluster}
+    value: json.members
+  status_page:
+    applies: running
+    ask: {api: /patroni}
+    value: json
+  server:
+    about: PostgreSQL's settings, apart from commands, with the files that its configuration names.
+    needs: &superuser a PostgreSQL superuser as `patroni_user`, and permission to run psql as that user
+    ask:
+      sql: >-
+        SELECT json_object_agg(name, current_setting(name))::jsonb
+        || jsonb_build_object('libraries', (SELECT setting FROM pg_config WHERE name = 'PKGLIBDIR'))
+        FROM pg_settings WHERE name !~ '_command$|conninfo' AND name !~ '[.]';
+    value: json
+
+  # --- the next restart ------------------------------------------------------------------------------------------------
+  # Reading pg_file_settings sets `pending_restart` in this session. That separates a value that needs a restart from an
+  # invalid value, because both have the same error.
+  file_settings:
+    secret: true
+    needs: *superuser
+    ask:
+      sql: |-
+        SELECT count(*) FROM pg_file_settings \gset
+        WITH files AS (SELECT f.*, s.pending_restart, s.setting AS raw, s.vartype, s.source,
+          CASE WHEN s.name IS NOT NULL THEN current_setting(s.name) END AS running
+          FROM pg_file_settings f LEFT JOIN pg_settings s ON lower(s.name) = lower(f.name)),
+        changed AS (
+          SELECT name, current_setting(name) AS running, coalesce(
+            (SELECT setting FROM files WHERE lower(files.name) = lower(s.name) ORDER BY seqno DESC LIMIT 1), 'the default') AS next
+          FROM pg_settings s WHERE pending_restart
+          UNION ALL
+          SELECT name, running, setting FROM files
+          WHERE applied AND source IN ('default', 'configuration file') AND lower(setting) NOT IN (lower(raw), lower(running))
+          AND (vartype <> 'bool' OR (setting ~* '^(on|t|y|1)') <> (raw = 'on'))
+          AND (pg_stat_file(sourcefile)).modification > pg_conf_load_time())
+        SELECT json_build_object(
+          'running', (SELECT coalesce(json_object_agg(name, CASE WHEN name ~ 'command|conninfo|pass|secret|key$|token'
+            THEN 'different' ELSE running END), '{}') FROM changed),
+          'next', (SELECT coalesce(json_object_agg(name, CASE WHEN name ~ 'command|conninfo|pass|secret|key$|token'
+            THEN 'changed' ELSE next END), '{}') FROM changed),
+          'values', (SELECT json_object_agg(name, setting ORDER BY seqno) FROM files WHERE name IS NOT NULL),
+          'written', (SELECT json_object_agg(name, setting) FROM files WHERE sourcefile = current_setting('config_file') AND raw IS NOT NULL),
+          'errors', (SELECT coalesce(json_agg(errors), '[]') FROM (
+            SELECT concat(sourcefile, ' line ', sourceline, ': ', name || ': ', error) AS text,
+              sourcefile = current_setting('config_file') AS generated, NULL AS line
+            FROM files WHERE error IS NOT NULL AND pending_restart IS NOT TRUE AND error !~ 'without restarting'
+            UNION ALL
+            SELECT concat(current_setting('hba_file'), ' line ', line_number, ': ', error), false,
+              split_part(pg_read_file(current_setting('hba_file')), chr(10), line_number)
+            FROM pg_hba_file_rules WHERE error IS NOT NULL AND error !~ 'cannot match') errors));
+    value: json
+  # Before each start, Patroni writes postgresql.conf again, and also pg_hba.conf if its own configuration has the lines.
+  fatal_errors: >-
+    (file_settings.errors | rejectattr('generated') | selectattr('line', 'none') | list
+    + (file_settings.errors | selectattr('line', 'in', postgresql.pg_hba) | list
+    if postgresql.pg_hba | default([]) and postgresql.parameters.hba_file is undefined
+    else file_settings.errors | selectattr('line') | list)) | map(attribute='text') | list
+  overwritten_errors:
+    about: The errors in files that Patroni writes again before it starts PostgreSQL.
+    value: file_settings.errors | map(attribute='text') | reject('in', fatal_errors) | list
+  # `patroni --validate-config` cannot be used. It rejects the ports of a running node, and settings that are optional.
+  missing_settings: >-
+    [['restapi.listen', local.restapi.listen is defined or 'PATRONI_RESTAPI_LISTEN' in patroni_variables],
+    ['scope', local.scope is defined or 'PATRONI_SCOPE' in patroni_variables],
+    ['postgresql.listen', local.postgresql.listen is defined or 'PATRONI_POSTGRESQL_LISTEN' in patroni_variables],
+    ['postgresql.data_dir', local.postgresql.data_dir is defined or 'PATRONI_POSTGRESQL_DATA_DIR' in patroni_variables],
+    ['a DCS', dcs_kind]] | rejectattr(1) | map('first') | list
+  config_error: >-
+    missing_files | select('search', '[.]ya?ml$') | map('regex_replace', '$', ' does not exist') | first | default('')
+    or (config_files | join(', ') ~ ' is empty or not valid YAML' if config_files and not local and missing_settings
+    else "Patroni's configuration does not set " ~ missing_settings | join(', ') if missing_settings and (local or patroni_variables)
+    else fatal_errors | join('; '))
+
+  # Patroni reports only some of its running settings. It takes the parameters below from the DCS alone.
+  local_parameters: >-
+    dict(local.postgresql.parameters | default({}, true) | dictsort | selectattr(0, 'in', file_settings.written or {})
+    | rejectattr(0, 'search', 'command|conninfo|pass|secret|key$|token|^(listen_addresses|port|cluster_name|wal_level|hot_standby|'
+    ~ 'wal_log_hints|track_commit_timestamp|wal_keep_\w+|max_(connections|wal_senders|prepared_transactions|locks_per_transaction|'
+    ~ 'replication_slots|worker_processes)|synchronous_standby_names|hot_standby_feedback)$') | rejectattr(1, 'none'))
+  running_settings: >-
+    dict(local_parameters | zip(local_parameters | map('extract', file_settings.written) | map('lower')))
+    | combine({'scope': status_page.patroni.scope, 'postgresql.data_dir': server.data_directory | normpath, 'port': server.port | int,
+    'tags.nofailover': status_page.tags.nofailover | default(false) | bool, 'tags.nosync': status_page.tags.nosync | default(false) | bool},
+    file_settings.running)
+  next_settings: >-
+    dict(local_parameters | zip(local_parameters.values() | map('lower')))
+    | combine({'scope': patroni_variables.PATRONI_SCOPE | default(local.scope) | string,
+    'postgresql.data_dir': next_data_directory | normpath if next_data_directory is match('/') else server.data_directory | normpath,
+    'port': patroni_variables.PATRONI_POSTGRESQL_LISTEN | default(local.postgresql.listen) | string | regex_search('(?<=:)\d+$') | int or 5432,
+    'tags.nofailover': local.tags.nofailover | default(running_settings['tags.nofailover'] and local.tags.failover_priority is defined) | bool,
+    'tags.nosync': local.tags.nosync | default(false) | bool}, file_settings.next)
+  next_data_directory: patroni_variables.PATRONI_POSTGRESQL_DATA_DIR | default(local.postgresql.data_dir)
+  settings_source: "'the configuration of Patroni or PostgreSQL'"
+
+  next_server:
+    secret: true
+    value: server | combine(file_settings['values'] or {})
+  patroni_tls_files:
+    secret: true
+    value: >-
+      local | dictsort | selectattr(0, 'in', ['restapi', dcs_kind]) | map('last') | select('mapping') | map('dictsort') | flatten(levels=1)
+      | list + logins.values() | select('mapping') | map('dictsort') | flatten(levels=1) | list
+      + patroni_variables | dictsort | rejectattr(0, 'match', 'PATRONI_CTL_') | list
+  postgresql_tls_files: >-
+    next_server | dictsort | selectattr(0, 'match', 'ssl_(cert|key|ca|crl)_file$') | selectattr(1) | list
+    if next_server.ssl | bool else []
+  certificate_files: >-
+    (patroni_tls_files | selectattr(0, 'search', '(?i)(certfile|cafile|cert)$') | map('last') | select('string') | select | list
+    + [server.data_directory] | product(postgresql_tls_files | selectattr(0, 'search', 'cert|ca') | map('last')) | map('path_join') | list)
+    | unique | list
+  required_files: >-
+    (certificate_files
+    + patroni_tls_files | selectattr(0, 'search', '(?i)(keyfile|(^|_|ssl)key)$') | map('last') | select('string') | select | list
+    + [server.data_directory] | product(postgresql_tls_files | map('last')) | map('path_join') | list
+    + ([bin_directory ~ '/postgres'] if bin_directory else [])
+    + [server.libraries] | product(preloaded_libraries) | map('path_join') | list) | unique | list
+  preloaded_libraries: >-
+    next_server.shared_preload_libraries | regex_findall('[^\s,"]+') | map('regex_replace', '^[$]libdir/|[.]so$', '')
+    | map('regex_replace', '$', '.so') | list if next_server.dynamic_library_path == '$libdir' else []
+  tls_ports: >-
+    ([ports.api] if local.restapi.certfile is defined or 'PATRONI_RESTAPI_CERTFILE' in patroni_variables else [])
+    + ([{'port': server.port, 'starttls': 'postgres'}] if server.ssl == 'on' else [])
+
+  shared_settings:
+    needs: *superuser
+    ask:
+      sql: >-
+        SELECT json_object_agg(name, CASE WHEN name LIKE '%command' AND setting NOT IN ('', '(disabled)')
+        THEN 'a command with the checksum ' || left(encode(sha256(convert_to(setting, 'UTF8')), 'hex'), 4) ELSE current_setting(name) END)
+        FROM pg_settings WHERE name IN ('archive_mode', 'archive_command', 'archive_library', 'archive_timeout', 'fsync',
+        'full_page_writes', 'synchronous_commit', 'wal_level', 'wal_log_hints', 'wal_keep_size', 'max_slot_wal_keep_size',
+        'max_connections', 'max_wal_senders', 'max_replication_slots', 'max_prepared_transactions', 'max_locks_per_transaction',
+        'max_worker_processes', 'shared_preload_libraries', 'shared_buffers', 'work_mem', 'ssl', 'password_encryption', 'TimeZone',
+        'statement_timeout', 'default_transaction_isolation', 'default_transaction_read_only', 'autovacuum');
+    value: json
+
+  competing_units:
+    about: The distribution's own PostgreSQL units that start at boot, with the data directory or the port of this node.
+    applies: supervisor == 'systemd'
+    command: |-
+      directory=$(readlink -m {{ data_directories[0] | quote }})
+      enabled() { [ "$(systemctl is-enabled "$1" 2>/dev/null)" = enabled ]; }
+      setting() { sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*'\{0,1\}\([^'#[:space:]]*\).*/\1/p" "$2" | tail -n 1; }
+      for file in /etc/postgresql/*/*/postgresql.conf; do
+        [ -r "$file" ] || continue
+        cluster=${file#/etc/postgresql/}
+        unit=postgresql@$(echo "${cluster%/*}" | tr / -).service
+        enabled "$unit" || { enabled postgresql.service && ! grep -Eqs '^[[:space:]]*(manual|disabled)' "${file%/*}/start.conf" &&
+          [ "$(systemctl is-enabled "$unit" 2>/dev/null)" != masked ]; } || continue
+        data=$(setting data_directory "$file")
+        if [ "$(readlink -m "$data")" = "$directory" ]; then echo "$unit: data directory"
+        elif [ "$(setting port "$file")" = {{ patroni_postgresql_port | int }} ] && [ -d "$data" ]; then echo "$unit: port"; fi
+      done
+      for unit in /etc/systemd/system/*.wants/postgresql*.service; do
+        data=$(systemctl show --property=Environment "${unit##*/}" 2>/dev/null | sed -n 's/.*PGDATA=\([^ ]*\).*/\1/p')
+        [ -z "$data" ] || [ "$(readlink -m "$data")" != "$directory" ] || echo "${unit##*/}: data directory"
+      done
+    value: answer | regex_findall('(?m)^(\S+[.]service):.(data directory|port)$')
+
+  # --- what a failover loses -------------------------------------------------------------------------------------------
+  slots:
+    about: The node's replication slots, with the bytes of WAL that each retains.
+    needs: &psql permission to run psql as `patroni_user`
+    ask:
+      sql: >-
+        SELECT coalesce(json_agg(slots), '[]') FROM (SELECT slot_name AS name, slot_type AS type, plugin, active,
+        coalesce(pg_wal_lsn_diff(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END,
+        restart_lsn), 0) AS retained, pg_size_bytes(current_setting('max_wal_size')) AS max_wal_size
+        FROM pg_replication_slots WHERE NOT temporary) slots;
+    value: json
+  slot_names: slots | map(attribute='name') | list
+  promotable:
+    about: Whether the node is a replica that Patroni is allowed to promote.
+    value: not leader and not state.cannot_lead
+  recreated_slots:
+    about: The physical slots that Patroni creates on a new primary, for its members and from `slots`.
+    once: true
+    value: >-
+      members | map(attribute='name') | map('lower') | map('regex_replace', '[-.]', '_') | list
+      + dynamic.slots | default({}, true) | dictsort | selectattr('1.plugin', 'undefined') | map('first') | list
+  catalog:
+    about: The unlogged tables that hold data, and the libraries of C functions, in the first 50 databases.
+    once: true
+    needs: *superuser
+    ask:
+      shell: |-
+        (sql() { {{ patroni_psql | quote }} -XAtw --host={{ patroni_socket_dir | quote }} -p {{ patroni_postgresql_port | int }} -c "$1" </dev/null 2>&1; }
+        export PGOPTIONS='-c statement_timeout=3s -c lock_timeout=1s' PGDATABASE={{ patroni_database | quote }}
+        cd /; databases=$(sql 'SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY oid LIMIT 50') || { echo "$databases"; exit; }
+        printf '%s\n' "$databases" | while IFS= read -r PGDATABASE; do
+          sql "(SELECT 'unlogged ' || current_database() || '.' || oid::regclass FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r'
+            AND (pg_stat_file(pg_relation_filepath(oid), true)).size > 0 LIMIT 200)
+            UNION SELECT 'library ' || probin FROM pg_proc WHERE oid >= 16384 AND probin <> ''" || exit
+        done && echo complete)
+    value: >-
+      {'unlogged': answer | regex_findall('(?m)^unlogged (.*)') | sort, 'libraries': answer | regex_findall('(?m)^library (.*)') | unique | list}
+      if answer is search('complete$') else undef('the request failed')
+  primary_plugins:
+    once: true
+    value: slots | map(attribute='plugin') | select | unique | list
+  needed_libraries:
+    about: The libraries of the databases' extensions and of the primary's logical slots.
+    applies: server.dynamic_library_path == '$libdir'
+    paths: >-
+      [server.libraries] | product((catalog.libraries + primary_plugins) | map('regex_replace', '^[$]libdir/|[.]so$', '')
+      | map('regex_replace', '$', '.so')) | map('path_join') | list
+
+  # --- candidates for promotion ----------------------------------------------------------------------------------------
+  # The primary's position is read first, so that ongoing writes do not appear as lag.
+  primary_position:
+    once: true
+    value: state.last_applied if leader else none
+  lag:
+    about: The bytes of WAL that a replica has not received.
+    applies: running
+    value: >-
+      [(primary_position or 0) - [status_page.xlog.received_location | default(0, true), status_page.xlog.replayed_location | default(0, true)] | max, 0] | max
+  running_obstacle:
+    applies: running
+    value: >-
+      'is the leader' if leader or status_page.role == 'standby_leader'
+      else 'cannot be promoted: ' ~ state.cannot_lead if state.cannot_lead
+      else 'has PostgreSQL in the state ' ~ status_page.state if status_page.state != 'running'
+      else 'is ' ~ lag | human_readable ~ ' behind, more than maximum_lag_on_failover' if lag > patroni_maximum_lag_on_failover | int
+      else 'is not a synchronous standby' if patroni_mode != 'asynchronous' and primary_position
+      and not members | selectattr('role', 'in', ['sync_standby', 'quorum_standby']) | list else ''
+  obstacle:
+    about: Why the node would not be promoted now, or an empty string.
+    value: "'is not running' if running_obstacle is none else running_obstacle"
+  receiver:
+    about: The status of a replica's WAL receiver. It is `primary` on the primary.
+    needs: *superuser
+    ask:
+      sql: >-
+        SELECT to_json(CASE WHEN NOT pg_is_in_recovery() THEN 'primary' WHEN pg_is_wal_replay_paused() THEN 'paused in its replay'
+        ELSE coalesce((SELECT coalesce(status, 'streaming') FROM pg_stat_wal_receiver), 'not connected') END);
+    value: json
+  watchdog_mode: local.watchdog.mode | default('automatic') | string | lower
+  watchdog_device:
+    about: The watchdog device, or none if `watchdog.mode` is off.
+    applies: watchdog_mode in ['auto', 'automatic', 'require', 'required']
+    paths: "[local.watchdog.device | default('/dev/watchdog')]"
+    value: answer[0]
+
+  # --- the DCS ---------------------------------------------------------------------------------------------------------
+  dcs_kind:
+    about: The DCS's section in Patroni's configuration.
+    value: >-
+      (local | list + patroni_variables | map('lower') | map('regex_replace', '^patroni_|_.*', '') | list)
+      | select('in', ['etcd3', 'etcd', 'consul', 'zookeeper', 'exhibitor', 'kubernetes', 'raft']) | first | default('')
+  dcs_endpoints:
+    about: The addresses of etcd or ZooKeeper in Patroni's configuration.
+    value: >-
+      (patroni_variables | dictsort | selectattr(0, 'match', '(?i)PATRONI_' ~ dcs_kind ~ '_(HOSTS?|URL)$') | map('last') | list
+      or local[dcs_kind] | default({}, true) | dictsort | selectattr(0, 'in', ['hosts', 'host', 'url']) | map('last') | flatten)
+      | join(',') | regex_replace('\w+://([^@/,]*@)?', '') | regex_findall('(?:\[[\da-fA-F:]+\]|[\w.-]+)(?::\d+)?') | unique | list
+      if dcs_kind in ['etcd', 'etcd3', 'zookeeper'] else []
+
+  # --- the other role --------------------------------------------------------------------------------------------------
+  archiving:
+    secret: true
+    needs: *superuser
+    ask:
+      sql: >-
+        SELECT json_build_object('on', current_setting('archive_mode') <> 'off' AND coalesce(current_setting('archive_library', true), '') = '',
+        'command', current_setting('archive_command'));
+    value: json
+  # The commands run only on the primary, so they are inspected instead. Quoted text can be meant for another host.
+  archive_programs: >-
+    archiving.command | regex_replace('"[^"]*"|\x27[^\x27]*\x27|#.*|[$][(][^)]*[)]', '""')
+    | regex_findall('(?:^|&&|[;|])\s*(?:\w+=\S*\s+)*([\w./-]+)(?=[\s;]|$)') | unique | list
+  archive_directories: >-
+    [] if archiving.command is search('\b(ssh|mkdir|install|docker|podman|hdfs|hadoop)\b') else
+    (archiving.command | regex_findall('(?:^|[\s>])["\x27]?(/[\w./@+-]*)/[\w.-]*%f')
+    + archiving.command | regex_findall('\b(?:cp|rsync)\s[^;&|]*%p["\x27]?\s+["\x27]?(/[\w./@+-]*?)/?["\x27]?\s*(?:$|[;&|])')) | unique | list
+  scripts:
+    secret: true
+    value: >-
+      (postgresql.callbacks | default({}, true) | dictsort
+      + postgresql | dictsort | selectattr(0, 'in', ['pre_promote', 'before_stop']) | list
+      + postgresql.recovery_conf | default({}, true) | dictsort | selectattr(0, 'search', '_command$') | list
+      + postgresql | dictsort | selectattr(0, 'in', postgresql.create_replica_methods | default([], true))
+      | selectattr('1.command', 'defined') | map('first') | zip(postgresql | dictsort
+      | selectattr(0, 'in', postgresql.create_replica_methods | default([], true)) | selectattr('1.command', 'defined') | map(attribute='1.command')) | list)
+      | selectattr(1) | list
+  unusable:
+    about: The programs and directories of the node's commands that it cannot use, as pairs of a setting and the problem.
+    as_node: true
+    command: |-
+      PATH={{ environment.PATH | default('/usr/local/bin:/usr/bin:/bin') | quote }}
+      program() {
+        case $2 in
+          */*) [ -e "$2" ] || { echo "$1: $2 does not exist"; return; }; [ -f "$2" ] && [ -x "$2" ] || echo "$1: $2 is not executable" ;;
+          *) command -v "$2" >/dev/null || echo "$1: $2 is not installed" ;;
+        esac
+      }
+      directory() { if [ ! -d "$2" ]; then echo "$1: the directory $2 does not exist"; elif [ ! -w "$2" ]; then echo "$1: the directory $2 is not writable"; fi; }
+      {% for name, command in scripts %}
+      program {{ name | quote }} {{ command | string | regex_search('(?<!\S)["\x27]?[^\s="\x27]+(?![^\s"\x27])') | default('true', true) | regex_replace('^["\x27]', '') | quote }}
+      {% endfor %}
+      program use_pg_rewind {{ (bin_directory ~ '/pg_rewind' if bin_directory else 'pg_rewind') | quote }}
+      {% if archiving.on %}
+      cd {{ data_directories[0] | quote }} || exit
+      {% if not archiving.command | trim %}
+      echo "archive_command: it is empty, although archive_mode is on"
+      {% endif %}
+      {% for name in archive_programs %}
+      program archive_command {{ name | quote }}
+      {% endfor %}
+      {% for path in archive_directories %}
+      directory archive_command {{ path | quote }}
+      {% endfor %}
+      {% endif %}
+      true
+    value: answer | regex_findall('(?m)^(\S+):.(.+)') if status == 0 else undef('the request failed')
+  # A failure counts only while its file still waits. If the shell cannot run the command, the archiver exits without counting
+  # a failure. pg_stat_activity lists the archiver since PostgreSQL 14.
+  archiver_problem:
+    about: How the archiver is failing now, or an empty string.
+    needs: *superuser
+    ask:
+      sql: >-
+        WITH ready AS (SELECT left(name, -6) AS name, modification FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'),
+        waiting AS (SELECT count(*) AS files, min(modification) AS since FROM ready),
+        archiver AS (SELECT max(backend_start) AS started FROM pg_stat_activity WHERE backend_type = 'archiver')
+        SELECT to_json(CASE
+        WHEN current_setting('archive_mode') = 'off' OR (pg_is_in_recovery() AND current_setting('archive_mode') = 'on') OR files = 0 THEN ''
+        WHEN last_failed_time > greatest(last_archived_time, pg_postmaster_start_time()) AND last_failed_wal IN (SELECT name FROM ready)
+        THEN 'the last attempt to archive ' || last_failed_wal || ' failed'
+        WHEN started IS NULL AND current_setting('server_version_num')::int >= 140000 AND since < now() - interval '2 s'
+        THEN 'the archiver has failed and exited, as it does if the program of archive_command is missing'
+        WHEN greatest(since, last_archived_time, started, pg_postmaster_start_time()) < now() - interval '5 min' AND started IS NOT NULL
+        THEN 'the archiver has failed to archive any file for five minutes'
+        ELSE '' END) FROM pg_stat_archiver, waiting, archiver;
+    value: json
+  rewinds:
+    about: Whether `use_pg_rewind` is set.
+    value: postgresql.use_pg_rewind | default(false) | bool
+  rewind_problem:
+    about: Why a former primary with diverged WAL could not rejoin, or an empty string.
+    value: >-
+      '' if postgresql.remove_data_directory_on_diverged_timelines | default(false) | bool and not rewinds
+      else 'use_pg_rewind is not set' if not rewinds
+      else 'pg_rewind needs data checksums or wal_log_hints, and both are off' if 'on' not in [server.data_checksums, server.wal_log_hints]
+      else 'pg_rewind needs full_page_writes, which is off' if server.full_page_writes == 'off'
+      else unusable | selectattr(0, 'equalto', 'use_pg_rewind') | map('last') | first | default('')
+  # A standby accepts the same logins as a primary. The passwords are sent on standard input, so no process list shows them.
+  refused_logins:
+    about: The logins to other members that fail from this node, each as the purpose, the member and the error.
+    needs: *psql
+    ask:
+      shell: |-
+        (cd /; export PGCONNECT_TIMEOUT=4 PGAPPNAME=raftfleet
+        attempt() {
+          result=$({{ patroni_psql | quote }} -XAtw -d "$3" -c "$4" 2>&1 </dev/null) && [ "$result" != f ] && return
+          [ "$result" != f ] || result="the role $PGUSER is not allowed to execute the file functions that pg_rewind uses"
+          echo "$1|$2|$(echo "$result" | sed -n '1{s/^psql: error: //; s/^connection to server.* failed: //; s/FATAL: *//; p}')"
+        }
+        {% for purpose in ['replication'] + (['rewind'] if rewinds else []) %}
+        {% set role = 'superuser' if purpose == 'rewind' and not (logins.rewind or 'PATRONI_REWIND_USERNAME' in patroni_variables) else purpose %}
+        (export PGUSER={{ ('postgres' if role == 'superuser' else 'replicator') }}
+        {% for key in ['username', 'password', 'sslmode', 'sslcert', 'sslkey', 'sslrootcert', 'sslcrl', 'gssencmode'] %}
+        {% set value = patroni_variables['PATRONI_' ~ role | upper ~ '_' ~ key | upper] | default(logins[role][key]) | default('', true) %}
+        {% if value %}
+        export PG{{ key | replace('username', 'user') | upper }}={{ value | string | quote }}
+        {% endif %}
+        {% endfor %}
+        {% for member in (members | selectattr('state', 'in', ['running', 'streaming']) | selectattr('host', 'defined') | rejectattr('name', 'equalto', member_name) | list)[:6] %}
+        PGHOST={{ member.host | quote }} PGPORT={{ member.port | default(5432) | int }} attempt {{ purpose }} {{ member.name | quote }} \
+        {% if purpose == 'replication' %}
+          replication=true IDENTIFY_SYSTEM &
+        {% else %}
+          {{ postgresql.database | default('postgres') | quote }} "SELECT bool_and(has_function_privilege(name, 'execute')) FROM unnest(ARRAY['pg_ls_dir(text,boolean,boolean)',
+          'pg_stat_file(text,boolean)', 'pg_read_binary_file(text)', 'pg_read_binary_file(text,bigint,bigint,boolean)']) name" &
+        {% endif %}
+        {% endfor %}
+        wait) &
+        {% endfor %}
+        wait; echo complete)
+    value: answer | regex_findall('(?m)^(replication|rewind)[|](.*?)[|](.*)') | sort if answer is search('complete$') else undef('the request failed')
+  member_name: patroni_variables.PATRONI_NAME | default(local.name) | default('') | string
+
+rules:
+  slot-lost-in-failover:
+    about: >-
+      The primary has a replication slot that a replica does not have, and that Patroni would not create there. That is critical
+      for a logical slot, because its consumer cannot resume.
+    kind: data
+    applies: leader
+    for_each: slots
+    when: >-
+      (item.type == 'logical' or item.name not in recreated_slots)
+      and nodes | selectattr('promotable') | rejectattr('slot_names', 'contains', item.name) | list
+    critical: items | selectattr('type', 'equalto', 'logical') | list
+    evidence: >-
+      the {{ item.type }} slot {{ item.name }} does not exist on
+      {{ nodes | selectattr('promotable') | rejectattr('slot_names', 'contains', item.name) | map(attribute='node') | join(', ') }}
+    consequence: a failover or switchover loses the slot, and its consumer loses the changes that it has not yet received
+    fix: >-
+      declare the slot under `slots` with `patronictl edit-config`, with `database` and `plugin` for a logical slot, and keep
+      `postgresql.use_slots` on. Drop the slot if it is no longer used
+    refuses: [failover]
+
+  unlogged-tables:
+    about: Unlogged tables hold data. They are not replicated.
+    kind: data
+    for_each: catalog.unlogged
+    evidence: the table {{ item }} is unlogged
+    consequence: the table is empty after a failover, a switchover or a crash of PostgreSQL
+    fix: run `ALTER TABLE ... SET LOGGED`, or accept the finding if the application can rebuild the data
+    refuses: [failover]
+
+  asynchronous-replication:
+    about: >-
+      Commits do not wait for a replica, although `max_data_loss` is less than a failover can lose. That is critical if it allows
+      no loss at all.
+    kind: data
+    applies: objectives.data_loss is defined and cluster_size > 1
+    when: objectives.data_loss < patroni_ttl | int and (patroni_mode == 'asynchronous' or patroni_synchronous_commit in ['local', 'off', false])
+    critical: objectives.data_loss == 0
+    evidence: >-
+      {{ 'synchronous_mode is off' if patroni_mode == 'asynchronous' else 'synchronous_commit is ' ~ (patroni_synchronous_commit or 'off') }},
+      and max_data_loss is {{ '%g' % objectives.data_loss }} s
+    consequence: a failover loses the acknowledged writes that no replica has received, for up to {{ patroni_ttl }} s (`ttl`)
+    fix: run `patronictl edit-config -s synchronous_mode=true -p synchronous_commit=on`, or raise `max_data_loss`
+
+  fsync-off:
+    about: PostgreSQL runs with `fsync` or `full_page_writes` off.
+    kind: data
+    for_each: "['fsync', 'full_page_writes']"
+    when: shared_settings[item] == 'off'
+    evidence: "{{ item }} is off"
+    consequence: a power loss can corrupt the node's data, and Patroni would start the node again with that data
+    fix: turn the setting on
+
+  failover-paused:
+    about: The cluster is in maintenance mode, in which Patroni neither promotes a replica nor starts PostgreSQL.
+    kind: return
+    when: state.no_failover
+    critical: true
+    evidence: the cluster is paused
+    consequence: after a crash of the primary, the cluster accepts no writes until someone intervenes
+    fix: run `patronictl resume`
+
+  no-failover-candidate:
+    about: No replica can be promoted, because of its tags, its lag, its watchdog or the synchronous mode.
+    kind: placement
+    applies: cluster_size > 1
+    for_each: nodes if nodes | length == cluster_size and nodes | map(attribute='obstacle') is all else []
+    item: item.node
+    when: item.obstacle != 'is the leader'
+    nodes: items | map(attribute='node')
+    critical: true
+    evidence: "{{ item.node }} {{ item.obstacle }}"
+    consequence: if the primary's host fails, the cluster accepts no writes until that host returns
+    fix: remove the tag `nofailover` or `nosync` from a replica and reload Patroni, or repair its replication
+
+  replica-not-streaming:
+    about: A replica is not receiving or not replaying the primary's WAL.
+    kind: data
+    when: receiver not in ['primary', 'streaming']
+    evidence: its WAL receiver is {{ receiver }}
+    consequence: the replica falls behind. Its promotion would lose writes or take long, and Patroni refuses it above `maximum_lag_on_failover`
+    fix: find the cause in PostgreSQL's log on the replica. `patronictl reinit` copies the data again
+
+  no-watchdog:
+    about: Patroni has no watchdog device, so nothing stops a primary whose Patroni has died or hangs.
+    kind: setting
+    applies: supervisor not in ['container', 'pod'] and cluster_size > 1
+    when: not (watchdog_device and watchdog_device.writable)
+    evidence: >-
+      {{ 'watchdog.mode is off' if not watchdog_device
+      else watchdog_device.path ~ (' is not writable for ' ~ user if watchdog_device.exists else ' does not exist') }}
+    consequence: if only Patroni hangs, PostgreSQL keeps accepting writes after a replica is promoted, and those writes are lost
+    fix: load a watchdog module such as softdog, give the device to Patroni's user, and set `watchdog.mode` to `automatic` or `required`
+
+  single-dcs-endpoint:
+    about: Patroni's configuration names only one member of etcd or ZooKeeper, on another host.
+    kind: placement
+    when: dcs_endpoints | length == 1 and dcs_endpoints[0] | regex_replace(':\d+$', '') not in [address, 'localhost', '127.0.0.1', '[::1]']
+    evidence: "{{ dcs_kind }} has the single endpoint {{ dcs_endpoints[0] }}"
+    consequence: >-
+      while that endpoint is down, Patroni cannot start. With ZooKeeper or `use_proxies`, a running primary is also demoted
+    fix: list all members in `{{ dcs_kind }}.hosts`, or accept the finding if the endpoint is a redundant load balancer
+
+  dcs-not-audited:
+    about: The inventory does not include the DCS, so its quorum, certificates and restart are not audited.
+    kind: placement
+    when: not coordinators and dcs_kind in ['etcd', 'etcd3', 'zookeeper']
+    evidence: Patroni uses {{ dcs_kind }} at {{ dcs_endpoints | join(', ') or 'addresses from DNS' }}, which the inventory does not include
+    consequence: a weakness of the DCS would go unnoticed, and the primary is demoted when the DCS loses its quorum
+    fix: add the DCS's hosts to the inventory as the group `store`. `raftfleet init` does that if it can log in to them
+
+  archive-command-unusable:
+    about: A program or directory of `archive_command` is missing on a node, or PostgreSQL's user cannot use it.
+    kind: role
+    for_each: unusable | selectattr(0, 'equalto', 'archive_command') | map('last')
+    evidence: "archive_command: {{ item }}"
+    consequence: >-
+      archiving fails while this node is the primary. Point-in-time recovery ends there, and WAL accumulates until the disk is full
+    fix: install the program and create or mount the directory on every node
+
+  archiving-fails:
+    about: WAL files are waiting to be archived, and the archiver is failing.
+    kind: role
+    when: archiver_problem
+    evidence: "WAL archiving fails: {{ archiver_problem }}"
+    consequence: point-in-time recovery ends at the last archived file, and WAL accumulates until the disk is full
+    fix: find the error of `archive_command` in PostgreSQL's log on this node
+    after_drill: true
+
+  script-unusable:
+    about: >-
+      The program of a callback, `pre_promote`, `before_stop`, `restore_command` or a method in `create_replica_methods` is missing
+      or not executable.
+    kind: role
+    for_each: unusable | rejectattr(0, 'in', ['archive_command', 'use_pg_rewind'])
+    item: item[0]
+    evidence: "{{ item[0] }}: {{ item[1] }}"
+    consequence: >-
+      the script fails when the node changes its role. A failed `pre_promote` cancels the promotion, and a failed callback
+      can leave a virtual address or a proxy on the old primary
+    fix: install the program on every node, and make it executable for Patroni's user
+
+  missing-library:
+    about: A node does not have the library of an installed extension, or the output plugin of a logical slot.
+    kind: role
+    for_each: needed_libraries
+    item: item.path | basename
+    when: not item.readable
+    evidence: "{{ item.path }} {{ 'is not readable' if item.exists else 'does not exist' }}"
+    consequence: queries and logical replication that use the library fail while this node is the primary
+    fix: install the extension's package on every node
+
+  cannot-rewind:
+    about: A former primary could not discard the WAL that no replica received.
+    kind: role
+    applies: cluster_size > 1
+    when: rewind_problem
+    evidence: "{{ rewind_problem }}"
+    consequence: after a crash and a failover, the former primary does not rejoin until someone runs `patronictl reinit`
+    fix: set `postgresql.use_pg_rewind` and `wal_log_hints` with `patronictl edit-config`, and install pg_rewind
+
+  peer-login-fails:
+    about: >-
+      A node cannot log in to another member with its credentials for replication or for pg_rewind. The audit tries these logins,
+      so it also covers pg_hba.conf, `listen` and firewalls.
+    kind: role
+    for_each: refused_logins
+    item: item[0] ~ ' on ' ~ item[1]
+    evidence: "the {{ item[0] }} login to {{ item[1] }} fails: {{ item[2] }}"
+    consequence: if that member becomes the primary, this node cannot replicate from it or cannot rejoin after a crash
+    fix: correct `postgresql.authentication` on this node, or allow the login in `pg_hba` on every member
+
+  configuration-not-reloadable:
+    about: postgresql.conf or pg_hba.conf has an error that Patroni will overwrite when it next writes the file.
+    kind: restart
+    for_each: overwritten_errors
+    evidence: "{{ item }}"
+    consequence: PostgreSQL ignores the file on a reload, and the next restart discards the manual changes in it
+    fix: remove the line, and make such changes in Patroni's configuration
+
+  postgresql-unit-enabled:
+    about: The distribution's own unit would start PostgreSQL at boot, with the data directory or the port of Patroni's instance.
+    kind: return
+    for_each: competing_units
+    item: item[0]
+    evidence: "{{ item[0] }} starts at boot with the same {{ item[1] }}"
+    consequence: >-
+      after a reboot, a former primary can accept writes outside Patroni's control, or Patroni's PostgreSQL cannot open its port
+    fix: disable the unit. On Debian, also write `manual` to the cluster's start.conf
+
+  inactive-slot:
+    about: A replication slot without a consumer retains more WAL than `max_wal_size`.
+    kind: headroom
+    for_each: slots
+    when: not item.active and item.retained > item.max_wal_size
+    evidence: the inactive slot {{ item.name }} retains {{ item.retained | human_readable }} of WAL
+    consequence: WAL accumulates until the disk is full, unless `max_slot_wal_keep_size` invalidates the slot first
+    fix: start the slot's consumer or drop the slot, and set `max_slot_wal_keep_size`
